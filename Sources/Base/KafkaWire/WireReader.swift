@@ -16,14 +16,14 @@ public struct WireReader: ~Escapable {
     /// Consumes `count` bytes and returns their start position.
     @inlinable @inline(__always)
     public mutating func take(_ count: Int) throws(WireError) -> Int {
-        guard count >= 0, count <= remaining else { throw refusal(of: count) }
+        guard count >= 0, count <= remaining else { throw readError(of: count) }
         let start = position
         position += count
         return start
     }
     /// Returns the error for a failed `take`. It is kept out of line because the many callers are
     /// inlined.
-    @usableFromInline @inline(never) func refusal(of count: Int) -> WireError {
+    @usableFromInline @inline(never) func readError(of count: Int) -> WireError {
         count < 0 ? .badLength(count) : .truncated(needed: count, remaining: remaining)
     }
 

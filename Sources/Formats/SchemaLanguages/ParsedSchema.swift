@@ -86,7 +86,7 @@ package enum ParsedSchema: Sendable {
         default:
             return [
                 SchemaDifference(
-                    rule: "SCHEMA_TYPE_CHANGED", place: "/",
+                    rule: "SCHEMA_TYPE_CHANGED", location: "/",
                     reason:
                         "the \(roles.reader) schema is of type \(language.rawValue), but the " + "\(roles.writer) schema is of type \(writer.language.rawValue)")
             ]

@@ -92,8 +92,8 @@ package final class SchemaBudget {
 
     /// Returns `error` with the place at which it occurred. Limit errors get none, because the
     /// path to them can be hundreds of levels long.
-    func locating(_ error: DataError, at place: @autoclosure () -> String) -> DataError {
-        isExceeded ? error : DataError("\(place()): \(error)")
+    func locating(_ error: DataError, at location: @autoclosure () -> String) -> DataError {
+        isExceeded ? error : DataError("\(location()): \(error)")
     }
 
     /// Marks the budget as exceeded, and returns the error that names the limit.

@@ -17,22 +17,22 @@ package struct SchemaDifference: Sendable, Hashable, CustomStringConvertible {
     /// The registry's name for the rule, such as `READER_FIELD_MISSING_DEFAULT_VALUE`.
     package let rule: String
     /// The path in the schema, such as `/fields/1/type` or `#/properties/a`.
-    package let place: String
+    package let location: String
     /// A description of the violation that names the fields.
     package let reason: String
 
     /// The format that tools expect; they look for `errorType`.
     package var description: String {
-        "{errorType:'\(rule)', description:'\(reason)', path:'\(place)'}"
+        "{errorType:'\(rule)', description:'\(reason)', path:'\(location)'}"
     }
 }
 
 extension SchemaBudget {
     /// Creates a difference, and uses the memory for it.
     func difference(
-        _ rule: String, _ place: String, _ reason: String
+        _ rule: String, _ location: String, _ reason: String
     ) throws(DataError) -> SchemaDifference {
-        try allocate(Self.valueSize + place.utf8.count + reason.utf8.count)
-        return SchemaDifference(rule: rule, place: place, reason: reason)
+        try allocate(Self.valueSize + location.utf8.count + reason.utf8.count)
+        return SchemaDifference(rule: rule, location: location, reason: reason)
     }
 }

@@ -51,10 +51,6 @@ public struct LogConfig: Sendable, Equatable {
     public var compressionType: CompressionType?
     /// The level of `compressionType`; `nil` for the codec's default.
     public var compressionLevel: Int?
-    /// `flush.messages`: the number of records after which a flush is due.
-    public var flushMessages = Int64.max
-    /// `flush.ms`: the time after which a flush is due.
-    public var flushMs = Int64.max
     /// `producer.id.expiration.ms` (a broker config): the idle time after which a producer's state
     /// expires.
     public var producerIDExpirationMs: Int64 = 86_400_000

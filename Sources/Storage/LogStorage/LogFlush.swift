@@ -163,7 +163,7 @@ extension PartitionLog {
         guard ticket.generation == unsynced.generation else {
             return
         }
-        noteFlushed(to: min(ticket.endOffset, logEndOffset))
+        advanceFlushedOffset(to: min(ticket.endOffset, logEndOffset))
         if let epochs = ticket.epochs, epochs.text == self.epochs.text { unsynced.epochs = false }
         unsynced.segments.removeAll { ticket.segments.contains($0.baseOffset) }
         unsynced.snapshots.removeAll { ticket.snapshots.contains($0) }
@@ -174,7 +174,7 @@ extension PartitionLog {
         }
     }
 
-    private func noteFlushed(to end: Offset) {
+    private func advanceFlushedOffset(to end: Offset) {
         guard let held = moving?.heldFlush else {
             flushedOffset = max(flushedOffset, end)
             return

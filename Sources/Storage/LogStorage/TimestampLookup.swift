@@ -64,21 +64,21 @@ extension PartitionLog {
         var found: TimestampedOffset?
         // If a header has no maximum timestamp, only the batch's first timestamp is known. Its
         // records are read once the next batch reaches the target timestamp.
-        var silent: LogSegment.Found?
+        var unreliableBatch: LogSegment.Found?
         try segment.walk(from: start.position, to: segment.size) {
             (header, position) throws(FileError) in
             let batch = LogSegment.Found(header: header, position: position)
             guard header.latestKnownTimestamp >= timestamp else {
-                silent = header.isSilentOnTime ? batch : nil
+                unreliableBatch = header.isSilentOnTime ? batch : nil
                 return true
             }
-            if let silent { found = try record(in: silent, of: segment, notBefore: timestamp) }
-            silent = nil
+            if let unreliableBatch { found = try record(in: unreliableBatch, of: segment, notBefore: timestamp) }
+            unreliableBatch = nil
             if found == nil { found = try record(in: batch, of: segment, notBefore: timestamp) }
             return found == nil
         }
-        if let silent, found == nil {
-            found = try record(in: silent, of: segment, notBefore: timestamp)
+        if let unreliableBatch, found == nil {
+            found = try record(in: unreliableBatch, of: segment, notBefore: timestamp)
         }
         return found
     }

@@ -62,10 +62,10 @@ final class PosixFile: StorageFile {
     }
 
     func isCached(at position: Int, count: Int) throws(FileError) -> Bool {
-        let answer = mf_is_cached(number.load(ordering: .relaxed), Int64(position), count)
+        let status = mf_is_cached(number.load(ordering: .relaxed), Int64(position), count)
         // Either the file system does not support the check, or the disk has failed.
-        if answer < 0 { _ = try readBytes(at: position, count: 1) }
-        return answer != 0
+        if status < 0 { _ = try readBytes(at: position, count: 1) }
+        return status != 0
     }
 
     func prefetch(at position: Int, count: Int) throws(FileError) {

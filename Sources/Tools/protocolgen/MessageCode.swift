@@ -203,18 +203,18 @@ struct MessageCode {
 
     /// Emits code that writes one field, or throws for a value that the version cannot represent.
     private func writeField(_ field: FieldCode, _ code: inout CodeWriter) {
-        let refusal = "\(field.differs) { throw unsupportedField(\"\(field.label)\", version) }"
+        let rejection = "\(field.differs) { throw unsupportedField(\"\(field.label)\", version) }"
         let isTagged = field.field.tag != nil
         guard let condition = field.condition else {
             if !isTagged { for line in field.writes { code.line(line) } }
             return
         }
         if isTagged {
-            if !field.field.isIgnorable { code.line("if !(\(condition)), \(refusal)") }
+            if !field.field.isIgnorable { code.line("if !(\(condition)), \(rejection)") }
             return
         }
         let statement = field.writes.joined(separator: "; ")
-        let otherwise = field.field.isIgnorable ? "" : " else if \(refusal)"
+        let otherwise = field.field.isIgnorable ? "" : " else if \(rejection)"
         code.line("if \(condition) { \(statement) }\(otherwise)")
     }
 

@@ -9,7 +9,7 @@ extension BrokerConfig {
         try checkQuorum()
         try checkListeners()
         try checkAdminListener()
-        try BrokerConfigs.checkTogether(self)
+        try BrokerConfigs.checkConsistency(self)
     }
 
     private func checkIdentity() throws(ConfigError) {
@@ -58,11 +58,11 @@ extension BrokerConfig {
                 "If process.roles contains the 'controller' role, the node id \(nodeID) must be "
                     + "included in controller.quorum.voters")
             let names = listeners.map(\.name)
-            let strange = controllerListenerNames.filter { !names.contains($0) }
+            let undefined = controllerListenerNames.filter { !names.contains($0) }
             try require(
-                strange.isEmpty,
+                undefined.isEmpty,
                 "controller.listener.names must only contain values appearing in listeners when "
-                    + "running the controller role, not \(strange.joined(separator: ","))")
+                    + "running the controller role, not \(undefined.joined(separator: ","))")
         } else {
             try require(
                 !isVoter,
@@ -75,10 +75,10 @@ extension BrokerConfig {
                 controllerListeners.isEmpty,
                 "controller.listener.names must not contain a value appearing in listeners when "
                     + "running just the broker role")
-            let strange = controllerListenerNames.filter { securityProtocols[$0] == nil }
+            let undefined = controllerListenerNames.filter { securityProtocols[$0] == nil }
             try require(
-                strange.isEmpty,
-                "Controller listener \(strange.joined(separator: ",")) is not found in "
+                undefined.isEmpty,
+                "Controller listener \(undefined.joined(separator: ",")) is not found in "
                     + "listener.security.protocol.map")
         }
     }

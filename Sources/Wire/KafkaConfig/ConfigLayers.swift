@@ -11,9 +11,9 @@ struct ConfigLayers {
     /// Sets a key and removes its synonyms from lower layers, so that an override of
     /// `log.retention.hours` wins over `log.retention.ms` in the file.
     ///
-    /// - Parameter fresh: The keys that this layer has set so far, which are kept.
-    private mutating func set(_ key: String, _ value: String, fresh: Set<String>) {
-        for name in Self.relatives(key) where name != key && !fresh.contains(name) {
+    /// - Parameter layerKeys: The keys that this layer has set so far, which are kept.
+    private mutating func set(_ key: String, _ value: String, layerKeys: Set<String>) {
+        for name in Self.synonymKeys(key) where name != key && !layerKeys.contains(name) {
             values[name] = nil
         }
         values[key] = value
@@ -21,15 +21,15 @@ struct ConfigLayers {
 
     /// Adds a layer that overrides the existing values.
     mutating func add(_ entries: [PropertiesFile.Entry]) {
-        var fresh: Set<String> = []
+        var layerKeys: Set<String> = []
         for entry in entries {
-            set(entry.key, entry.value, fresh: fresh)
-            fresh.insert(entry.key)
+            set(entry.key, entry.value, layerKeys: layerKeys)
+            layerKeys.insert(entry.key)
         }
     }
 
     /// Returns the keys that configure the same setting as `key`.
-    private static func relatives(_ key: String) -> [String] {
+    private static func synonymKeys(_ key: String) -> [String] {
         switch key {
         case "log.dir", "log.dirs": ["log.dir", "log.dirs"]
         case "node.id", "broker.id": ["node.id", "broker.id"]

@@ -123,12 +123,12 @@ struct ConfigProviders {
         let key = variable.key
         switch provider {
         case .file(let allowed):
-            guard !variable.path.isEmpty, let path = allowed.admit(variable.path, files) else {
+            guard !variable.path.isEmpty, let path = allowed.allowedPath(variable.path, files) else {
                 return nil
             }
             return try properties(of: path).last { $0.key == key }?.value
         case .directory(let allowed):
-            guard !variable.path.isEmpty, let path = allowed.admit(variable.path, files),
+            guard !variable.path.isEmpty, let path = allowed.allowedPath(variable.path, files),
                 !key.isEmpty, !key.contains("/"), files.isFile("\(path)/\(key)")
             else { return nil }
             return try files.text(of: "\(path)/\(key)")
@@ -194,7 +194,7 @@ private struct AllowedPaths {
     }
 
     /// Returns the path to read, or `nil` if it is outside the allowed paths.
-    func admit(_ path: String, _ files: any ConfigFiles) -> String? {
+    func allowedPath(_ path: String, _ files: any ConfigFiles) -> String? {
         guard let roots else { return path }
         guard let real = files.realPath(path) else { return nil }
         return roots.contains { real == $0 || real.hasPrefix($0 == "/" ? $0 : $0 + "/") }

@@ -35,10 +35,10 @@ struct ConfigReader: ConfigValues {
                 keys.withoutEffect(implemented: implemented))
         }
         add("These config keys can only be set dynamically and are ignored", keys.dynamicOnly)
-        return warnings + oddCombinations
+        return warnings + consistencyWarnings
     }
 
-    private var oddCombinations: [String] {
+    private var consistencyWarnings: [String] {
         var warnings: [String] = []
         let heartbeat = number("broker.heartbeat.interval.ms")
         let session = number("broker.session.timeout.ms")

@@ -19,12 +19,12 @@ extension TopicConfigs {
             }
             values[name] = try definition.parse(text)
         }
-        try checkTogether(
+        try checkConsistency(
             KnownValues(values: values),
             wasRemote: existing.value("remote.storage.enable") == .boolean(true))
     }
 
-    private static func checkTogether(
+    private static func checkConsistency(
         _ values: KnownValues, wasRemote: Bool
     ) throws(ConfigError) {
         let minimum = values.number("min.compaction.lag.ms")

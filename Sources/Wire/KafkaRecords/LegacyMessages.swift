@@ -72,7 +72,7 @@ enum LegacyMessageSet {
         _ bytes: RawSpan, _ header: RecordBatchHeader, limit: Int, into output: inout CodecBuffer
     ) throws(CompressionError) {
         if header.magic == 0, header.compression == .lz4,
-            let repaired = Lz4FrameHeader.withRightChecksum(bytes)
+            let repaired = Lz4FrameHeader.withCorrectedChecksum(bytes)
         {
             // Bytes have no padding.
             try unsafe Compression.decompress(
@@ -98,11 +98,11 @@ enum LegacyMessageSet {
             guard message.header.compression == .none else {
                 throw .invalid("a compressed wrapper message contains another compressed message")
             }
-            let isStamped = message.header.magic == 1 && wrapper.timestampType == .logAppendTime
+            let usesLogAppendTime = message.header.magic == 1 && wrapper.timestampType == .logAppendTime
             records.append(
                 message.record(
                     in: bytes, offset: message.header.baseOffset,
-                    timestamp: isStamped ? wrapper.maxTimestamp : message.header.maxTimestamp))
+                    timestamp: usesLogAppendTime ? wrapper.maxTimestamp : message.header.maxTimestamp))
             position += size
         }
         guard let last = records.last else { throw .invalid("a compressed wrapper message contains no messages") }

@@ -6,7 +6,7 @@ enum Lz4FrameHeader {
     ///
     /// Before format 1, Kafka's clients wrongly included the frame's magic in that checksum
     /// (KIP-57), so it is ignored in format 0.
-    static func withRightChecksum(_ frame: RawSpan) -> [UInt8]? {
+    static func withCorrectedChecksum(_ frame: RawSpan) -> [UInt8]? {
         guard frame.byteCount >= 7 else { return nil }
         let flags = frame.load(UInt8.self, at: 4)
         let count = 2 + (flags & 0x08 == 0 ? 0 : 8) + (flags & 0x01 == 0 ? 0 : 4)

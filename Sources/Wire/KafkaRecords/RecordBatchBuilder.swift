@@ -231,7 +231,7 @@ public struct RecordBatchBuilder: ~Copyable {
         var span = batch.mutableSpan
         // Bytes have no padding, and any value of one is valid.
         var raw = unsafe span.mutableBytes
-        RecordBatchHeader.renewCRC(in: &raw, at: 0)
+        RecordBatchHeader.updateCRC(in: &raw, at: 0)
     }
 
     private static func prefixSize(_ deltas: (offset: Int32, timestamp: Int64)) -> Int {

@@ -38,7 +38,7 @@ extension RecordBatchHeader {
         }
         bytes.storeBigEndian(attributes, at: attributesAt)
         bytes.storeBigEndian(ms, at: timestampAt)
-        renewCRC(in: &bytes, at: position)
+        updateCRC(in: &bytes, at: position)
     }
 
     /// Sets the time after which the cleaner may drop the batch's tombstones and markers (KIP-534),
@@ -53,7 +53,7 @@ extension RecordBatchHeader {
         let attributes = bytes.bytes.load(Int16.self, at: attributesAt)
         bytes.storeBigEndian(attributes | BatchAttributes.deleteHorizon, at: attributesAt)
         bytes.storeBigEndian(ms, at: position + BatchLayout.baseTimestamp)
-        renewCRC(in: &bytes, at: position)
+        updateCRC(in: &bytes, at: position)
     }
 
     /// Sets the fields of an idempotent or transactional producer (KIP-98), and recomputes the CRC.
@@ -69,11 +69,11 @@ extension RecordBatchHeader {
         bytes.storeBigEndian(id.rawValue, at: position + BatchLayout.producerID)
         bytes.storeBigEndian(epoch, at: position + BatchLayout.producerEpoch)
         bytes.storeBigEndian(baseSequence, at: position + BatchLayout.baseSequence)
-        renewCRC(in: &bytes, at: position)
+        updateCRC(in: &bytes, at: position)
     }
 
     /// Recomputes the CRC.
-    static func renewCRC(in bytes: inout MutableRawSpan, at position: Int) {
+    static func updateCRC(in bytes: inout MutableRawSpan, at position: Int) {
         let length = Int(bytes.bytes.load(Int32.self, at: position + BatchLayout.length))
         precondition(
             length >= byteCount - logOverhead

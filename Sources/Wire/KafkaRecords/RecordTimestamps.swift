@@ -12,7 +12,7 @@ extension RecordBatchHeader {
         var remaining = recordCount
         while remaining > 0 {
             guard let length = Self.readVarlong(payload, &position),
-                length >= Self.leastRecordLength, length <= payload.byteCount - position
+                length >= Self.minRecordLength, length <= payload.byteCount - position
             else { return nil }
             let next = position + Int(length)
             // Skip the attributes.
@@ -26,7 +26,7 @@ extension RecordBatchHeader {
     }
 
     /// One byte for each field of a record except its length.
-    private static let leastRecordLength: Int64 = 6
+    private static let minRecordLength: Int64 = 6
 
     /// Reads a varlong like `WireReader`, but inlined and non-throwing to avoid a call per record.
     @inline(__always)

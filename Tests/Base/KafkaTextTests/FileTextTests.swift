@@ -17,18 +17,18 @@ private func bytes(_ text: String, utf16 mark: [UInt8], isBigEndian: Bool) -> [U
         bytes(text, utf16: [0xFF, 0xFE], isBigEndian: false),
         bytes(text, utf16: [0xFE, 0xFF], isBigEndian: true),
     ])
-    func oneTextInEachEncoding(bytes: [UInt8]) {
+    func decodesEachFileEncoding(bytes: [UInt8]) {
         #expect(String(fileBytes: bytes) == Self.text)
     }
 
-    @Test func whatIsNotUTF8IsLatin1() {
+    @Test func fallsBackToLatin1ForInvalidUTF8() {
         #expect(String(fileBytes: [0x47, 0x72, 0xF6, 0xDF, 0x65]) == "Größe")
         // Valid UTF-8 up to a cut character.
         #expect(String(fileBytes: [0xC3, 0xB6, 0xC3]) == "Ã¶Ã")
         #expect(String(fileBytes: (0...255).map { $0 }).unicodeScalars.count == 256)
     }
 
-    @Test func cutAndEmptyFiles() {
+    @Test func decodesTruncatedAndEmptyFiles() {
         #expect(String(fileBytes: []) == "")
         #expect(String(fileBytes: [0xEF, 0xBB, 0xBF]) == "")
         #expect(String(fileBytes: [0xFF, 0xFE]) == "")
@@ -50,7 +50,7 @@ private func bytes(_ text: String, utf16 mark: [UInt8], isBigEndian: Bool) -> [U
         #expect(Array(text.javaTrimmed.unicodeScalars) == Array(trimmed.unicodeScalars))
     }
 
-    @Test func linesEndAsSystemsEndThem() {
+    @Test func splitsLinesAtLFAndCRAndCRLF() {
         #expect("a\nb\r\nc\rd".textLines == ["a", "b", "c", "d"])
         #expect("a\n\nb\r\r\n\r\n".textLines == ["a", "", "b", "", ""])
         #expect("".textLines == [])
@@ -64,11 +64,11 @@ private func bytes(_ text: String, utf16 mark: [UInt8], isBigEndian: Bool) -> [U
         (",a", ["", "a"]), (",", []), (",,", []), ("", [""]), (" ,", [" "]),
         ("a\u{301},\u{301}b", ["a\u{301}", "\u{301}b"]),
     ])
-    func separatorsAtTheEndDoNotCount(text: String, parts: [String]) {
+    func ignoresTrailingSeparators(text: String, parts: [String]) {
         #expect(text.listParts().map(String.init) == parts)
     }
 
-    @Test func otherSeparators() {
+    @Test func splitsAtCustomSeparators() {
         #expect("0:1::".listParts(separator: ":") == ["0", "1"])
     }
 }

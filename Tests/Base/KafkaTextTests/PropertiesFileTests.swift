@@ -6,7 +6,7 @@ import Testing
         try PropertiesFile.parse(text).map { "\($0.key)|\($0.value)" }
     }
 
-    @Test func separatorsCommentsAndBlanks() throws {
+    @Test func parsesSeparatorsCommentsAndWhitespace() throws {
         let text = """
             # comment
               ! another
@@ -23,7 +23,7 @@ import Testing
             try pairs(text) == ["a|1", "b|2", "c|3", "d|4  ", "e|", "f|=5", "g=h: i|j=k"])
     }
 
-    @Test func continuationLines() throws {
+    @Test func joinsContinuationLines() throws {
         #expect(try pairs("a=1,\\\n   2,\\\r\n#3\nb=x\\\\\nc=y") == ["a|1,2,#3", "b|x\\", "c|y"])
         #expect(try pairs("# no \\\na=1") == ["a|1"])
         #expect(try pairs("a=1\\") == ["a|1"])
@@ -31,7 +31,7 @@ import Testing
         #expect(try pairs("") == [])
     }
 
-    @Test func escapes() throws {
+    @Test func resolvesEscapes() throws {
         #expect(try pairs("a=\\u00e9\\t\\n\\q\\uD83D\\uDE00") == ["a|é\t\nq😀"])
         let error = #expect(throws: PropertiesError.self) {
             try PropertiesFile.parse("x=1\r\n\r\na=\\u12g4")
@@ -41,11 +41,11 @@ import Testing
         #expect(throws: PropertiesError.self) { try PropertiesFile.parse("a=\\u+123") }
     }
 
-    @Test func theLastOfEqualKeysCounts() throws {
+    @Test func lastDuplicateKeyWins() throws {
         #expect(try PropertiesFile.parse("a=1\nb=2\na=3").valuesByKey == ["a": "3", "b": "2"])
     }
 
-    @Test func whatIsWrittenReadsBack() throws {
+    @Test func writtenPropertiesRoundTrip() throws {
         let entries: [PropertiesFile.Entry] = [
             .init(key: "a b:c=d#e!f", value: "  x # ! = : \\ é 😀\t\n\r\u{0C}"),
             .init(key: "empty", value: ""),

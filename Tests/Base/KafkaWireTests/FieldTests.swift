@@ -3,7 +3,7 @@ import Testing
 
 /// Strings, bytes, arrays, tagged fields and splices.
 @Suite struct FieldTests {
-    @Test func stringsMustBeUTF8AndFit() throws {
+    @Test func rejectsInvalidOrOversizedStrings() throws {
         let bytes: [UInt8] = [0, 2, 0xC3, 0x28]
         #expect(throws: WireError.badUTF8) {
             var reader = WireReader(bytes.span.bytes)
@@ -25,7 +25,7 @@ import Testing
 
     /// An id that starts with a dash looks like a command-line option, so it is redrawn. Other ids
     /// get the UUID version 4 bits.
-    @Test func noRandomIDBeginsWithADash() {
+    @Test func randomUUIDNeverStartsWithDash() {
         let dash = UInt64(62) << 58
         #expect(KafkaUUID(high: dash, low: 7).description.hasPrefix("-"))
         var generator = Listed(numbers: [dash, 7, 5, 6])
@@ -54,7 +54,7 @@ import Testing
         try reader.finish()
     }
 
-    @Test func countsAreCheckedBeforeMemoryIsTaken() {
+    @Test func checksCountsBeforeAllocating() {
         for count: [UInt8] in [[0x7F, 0xFF, 0xFF, 0xFF], [0, 0, 0, 3], [0xFF, 0xFF, 0xFF, 0xFE]] {
             let bytes = count + [1, 2, 3, 4, 5, 6, 7, 8]
             #expect(throws: WireError.self) {
@@ -65,7 +65,7 @@ import Testing
     }
 
     @Test(arguments: [0, 127, 128, 16_383, 16_384, 3_000_000])
-    func taggedFieldsOfAnySize(_ size: Int) throws {
+    func encodesTaggedFieldsOfAnySize(_ size: Int) throws {
         var writer = WireWriter(capacity: 16)
         let start = writer.beginTagged(3)
         writer.writeRaw([UInt8](repeating: 9, count: size))

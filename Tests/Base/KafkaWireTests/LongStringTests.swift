@@ -11,7 +11,7 @@ import Testing
         return writer.toArray()
     }
 
-    @Test func theLongestIsRead() throws {
+    @Test func readsStringOfMaximumLength() throws {
         let longest = bytes(32_767)
         var reader = WireReader(longest.span.bytes)
         #expect(try reader.readString(compact: true).utf8.count == 32_767)
@@ -19,7 +19,7 @@ import Testing
         #expect(try again.readNullableString(compact: true)?.utf8.count == 32_767)
     }
 
-    @Test func aLongerOneIsRefused() throws {
+    @Test func rejectsStringBeyondMaximumLength() throws {
         let long = bytes(32_768)
         #expect(throws: WireError.badLength(32_768)) {
             var reader = WireReader(long.span.bytes)

@@ -14,7 +14,7 @@ import Testing
     }
 
     @Test(arguments: [0, 1, 127, 128, 16_383, 16_384, UInt32(Int32.max), .max])
-    func unsigned(_ value: UInt32) throws {
+    func encodesUnsignedVarints(_ value: UInt32) throws {
         var writer = WireWriter()
         writer.writeUnsignedVarint(value)
         #expect(
@@ -23,20 +23,20 @@ import Testing
     }
 
     @Test(arguments: [0, -1, 1, 63, -64, 64, .max, .min])
-    func zigzag(_ value: Int32) throws {
+    func encodesZigZagVarints(_ value: Int32) throws {
         var writer = WireWriter()
         writer.writeVarint(value)
         #expect(try read(writer.toArray()) { r throws(WireError) in try r.readVarint() } == value)
     }
 
     @Test(arguments: [0, -1, 1, 63, -64, 64, .max, .min])
-    func zigzag64(_ value: Int64) throws {
+    func encodesZigZagVarlongs(_ value: Int64) throws {
         var writer = WireWriter()
         writer.writeVarlong(value)
         #expect(try read(writer.toArray()) { r throws(WireError) in try r.readVarlong() } == value)
     }
 
-    @Test func tooLong() {
+    @Test func rejectsOverlongVarints() {
         let five: [UInt8] = [0x80, 0x80, 0x80, 0x80, 0x80, 0]
         #expect(throws: WireError.badVarint) {
             _ = try read(five) { r throws(WireError) in try r.readUnsignedVarint() }
@@ -53,7 +53,7 @@ import Testing
         }
     }
 
-    @Test func cutShort() {
+    @Test func rejectsTruncatedInput() {
         for bytes: [UInt8] in [[], [0x80], [0xFF, 0xFF, 0xFF, 0xFF]] {
             #expect(throws: WireError.truncated(needed: 1, remaining: 0)) {
                 _ = try read(bytes) { r throws(WireError) in try r.readUnsignedVarint() }

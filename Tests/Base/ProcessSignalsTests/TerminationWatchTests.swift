@@ -4,7 +4,7 @@ import Testing
 
 /// Each test runs in its own process, because signal handling is process-wide.
 @Suite struct TerminationWatchTests {
-    @Test func aSignalThatComesAtOnceIsHeard() async {
+    @Test func receivesSignalSentImmediately() async {
         await #expect(processExitsWith: .success) {
             for round in 0..<1000 {
                 let (watch, heard) = watching()
@@ -15,7 +15,7 @@ import Testing
         }
     }
 
-    @Test func eachWatchHearsUntilItIsCancelled() async {
+    @Test func eachWatchReceivesSignalsUntilCancelled() async {
         await #expect(processExitsWith: .success) {
             let (first, second) = (watching(), watching())
             kill(getpid(), SIGTERM)
@@ -27,7 +27,7 @@ import Testing
         }
     }
 
-    @Test func afterTheLastWatchASignalEndsTheProcess() async {
+    @Test func signalTerminatesProcessAfterLastWatch() async {
         await #expect(processExitsWith: .signal(SIGTERM)) {
             watching().watch.cancel()
             kill(getpid(), SIGTERM)

@@ -73,7 +73,7 @@ import Testing
             """#, "READER_FIELD_MISSING_DEFAULT_VALUE", mentions: "field v"),
     ]
 
-    @Test(arguments: pairs) func newVersions(_ pair: SchemaPair) throws { try pair.check(.avro) }
+    @Test(arguments: pairs) func checksCompatibilityOfNewVersions(_ pair: SchemaPair) throws { try pair.check(.avro) }
 
     @Test(arguments: [
         BadSchema("{", "invalid JSON at byte 1"),
@@ -94,7 +94,7 @@ import Testing
         BadSchema(
             String(repeating: #"{"type":"array","items":"#, count: 101) + #""int""#
                 + String(repeating: "}", count: 101), "nested deeper than 100"),
-    ]) func badSchemas(_ bad: BadSchema) { bad.check(.avro) }
+    ]) func rejectsInvalidSchemas(_ bad: BadSchema) { bad.check(.avro) }
 
     /// The expected strings are the output of the Avro library.
     @Test(arguments: [
@@ -116,13 +116,13 @@ import Testing
                 + #"{"name":"o","type":{"type":"fixed","name":"F","namespace":"sea","size":2}}],"#
                 + #""x":[1,2.0]}"#
         ),
-    ]) func canonicalText(_ text: String, _ expected: String) throws {
+    ]) func writesCanonicalText(_ text: String, _ expected: String) throws {
         let schema = try AvroSchema(text)
         #expect(schema.canonicalText == expected)
         #expect(try AvroSchema(expected).canonicalText == expected)
     }
 
-    @Test func normalizedTextHasMembersInOrder() throws {
+    @Test func normalizedTextSortsMembers() throws {
         let first = try AvroSchema(#"{"type":"int","b":1,"a":{"d":1,"c":2}}"#)
         let second = try AvroSchema(#"{"a":{"c":2,"d":1},"type":"int","b":1}"#)
         #expect(first.canonicalText != second.canonicalText)
@@ -130,14 +130,14 @@ import Testing
         #expect(second.normalized.canonicalText == first.normalized.canonicalText)
     }
 
-    @Test func typesOfOtherSchemasAreOnlyMentioned() throws {
+    @Test func referencedTypesAreWrittenByName() throws {
         let other = SchemaImport(name: "air.Bird", text: Self.record(""))
         let schema = try AvroSchema(#"{"type":"array","items":"air.Bird"}"#, imports: [other])
         #expect(schema.canonicalText == #"{"type":"array","items":"air.Bird"}"#)
         #expect(try schema.resolvedText().contains(#""name":"Bird""#))
     }
 
-    @Test func oldSchemasNeedNoGoodDefaults() throws {
+    @Test func storedSchemasMayHaveInvalidDefaults() throws {
         let text = Self.field(#""int""#, #","default":"one""#)
         #expect(try AvroSchema(text, checks: .structure).canonicalText.contains("one"))
     }

@@ -193,7 +193,7 @@ import Testing
         expectLimit("limit") { _ = try JSONSchema(text, budget: small()) }
     }
 
-    @Test func theBudgetGrowsWithTheRecord() throws {
+    @Test func budgetGrowsWithTheRecord() throws {
         let schema = try JSONSchema(#"{"uniqueItems":true,"items":{"type":"integer","minimum":0}}"#)
         let values = (0..<5000).map { JSONValue.integer($0) }
         try schema.check(.array(values), budget: SchemaBudget(steps: 0, memory: 0))

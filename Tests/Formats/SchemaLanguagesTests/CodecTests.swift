@@ -13,7 +13,7 @@ import Testing
           {"name":"x","type":{"type":"fixed","name":"X","size":2}}]}
         """#
 
-    @Test func avroDataHasTheBytesOfTheSpecification() throws {
+    @Test func avroEncodingMatchesSpecification() throws {
         // From the examples of Avro's specification.
         for (type, value, bytes) in [
             (#""int""#, "-1", [0x01]), (#""long""#, "-64", [0x7f]),
@@ -31,7 +31,7 @@ import Testing
         }
     }
 
-    @Test func avroRecordsGoThereAndBack() throws {
+    @Test func avroRecordsRoundTrip() throws {
         let schema = try AvroSchema(Self.avro)
         let plain = try JSONValue(
             parsing: #"{"i":1,"l":-9000000000,"s":"é","b":"\u00ff","f":0.5,"d":1e+300,"u":[1,2],"#
@@ -47,7 +47,7 @@ import Testing
         (#"{"i":2147483648}"#, "field i: 2147483648 is not a valid int"),
         (#"{"i":1}"#, "field l of R is missing"),
         (#"{"y":1}"#, "R has no field y"), ("1", "R requires an object, got a number"),
-    ]) func avroValuesThatDoNotFit(_ value: String, _ reason: String) throws {
+    ]) func rejectsValuesThatDoNotMatchAvroSchema(_ value: String, _ reason: String) throws {
         let codec = AvroCodec(try AvroSchema(Self.avro))
         let json = try JSONValue(parsing: value)
         #expect { try codec.encode(json) } throws: { "\($0)".contains(reason) }
@@ -63,12 +63,12 @@ import Testing
                 "limit of 1000000"
             ),
         ] as [(String, [UInt8], String)])
-    func avroDataThatIsNone(_ type: String, _ bytes: [UInt8], _ reason: String) throws {
+    func rejectsMalformedAvroData(_ type: String, _ bytes: [UInt8], _ reason: String) throws {
         let codec = AvroCodec(try AvroSchema(type))
         #expect { try codec.decode(bytes) } throws: { "\($0)".contains(reason) }
     }
 
-    @Test func protobufGoesThereAndBack() throws {
+    @Test func protobufMessagesRoundTrip() throws {
         let schema = try ProtobufSchema(
             """
             syntax = "proto3"; package a; import "google/protobuf/timestamp.proto";
@@ -128,7 +128,7 @@ import Testing
             ),
             (#"{"dependencies":{"a":["b"]}}"#, #"{"a":1}"#, "property b is required"),
         ] as [(String, String, String?)])
-    func valuesAreCheckedByJSONSchema(
+    func validatesValuesAgainstJSONSchema(
         _ schema: String, _ value: String, _ reason: String?
     ) throws {
         let schema = try JSONSchema(schema)
@@ -140,7 +140,7 @@ import Testing
         }
     }
 
-    @Test func prefixesTellTheSchema() throws {
+    @Test func messagePrefixIdentifiesSchema() throws {
         let plain = MessagePrefix(schemaID: 258)
         #expect(plain.bytes == [0, 0, 0, 1, 2])
         #expect(MessagePrefix(schemaID: 1, messageIndexes: [0]).bytes == [0, 0, 0, 0, 1, 0])

@@ -97,7 +97,7 @@ import Testing
             #"{\#(modern),"prefixItems":[{"type":"string"},{"type":"null"}],"items":false}"#),
     ]
 
-    @Test(arguments: pairs) func newVersions(_ pair: SchemaPair) throws { try pair.check(.json) }
+    @Test(arguments: pairs) func checksCompatibilityOfNewVersions(_ pair: SchemaPair) throws { try pair.check(.json) }
 
     @Test(arguments: [
         BadSchema("{", "invalid JSON at byte 1"),
@@ -109,7 +109,7 @@ import Testing
         BadSchema(#"{"required":["a",1]}"#, "\"required\" must be an array of strings"),
         BadSchema(#"{"maxLength":-1,"type":"string"}"#, "\"maxLength\" must be a non-negative"),
         BadSchema(#"{"enum":[]}"#, "\"enum\" must be a non-empty array"),
-    ]) func badSchemas(_ bad: BadSchema) { bad.check(.json) }
+    ]) func rejectsInvalidSchemas(_ bad: BadSchema) { bad.check(.json) }
 
     @Test func textKeepsItsOrderUnlessItIsNormalized() throws {
         let schema = try JSONSchema(#"{ "type": "object", "maxProperties": 1.0, "$id": "a" }"#)
@@ -128,7 +128,7 @@ import Testing
         ] { _ = try JSONSchema(text, imports: [other, named]) }
     }
 
-    @Test func lenientPolicyLetsOpenModelsGrow() throws {
+    @Test func lenientPolicyAllowsAddingToOpenContentModels() throws {
         let old = try JSONSchema(Self.open(""))
         let new = try JSONSchema(Self.open(Self.x))
         #expect(try !new.differences(reading: old).isEmpty)

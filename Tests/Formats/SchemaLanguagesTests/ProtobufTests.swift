@@ -61,7 +61,7 @@ import Testing
             message("map<string, string> a = 1;"), "FIELD_SCALAR_KIND_CHANGED"),
     ]
 
-    @Test(arguments: pairs) func newVersions(_ pair: SchemaPair) throws {
+    @Test(arguments: pairs) func checksCompatibilityOfNewVersions(_ pair: SchemaPair) throws {
         let old = try ParsedSchema(.protobuf, pair.old)
         let new = try ParsedSchema(.protobuf, pair.new)
         let found = try new.differences(reading: old, .backward)
@@ -91,9 +91,9 @@ import Testing
         BadSchema("syntax = \"proto3\"; enum E { A = 1; }", "must be 0 in proto3"),
         BadSchema("/* x", "a comment is not closed"),
         BadSchema("import \"x", "a string has no closing quote"),
-    ]) func badSchemas(_ bad: BadSchema) { bad.check(.protobuf) }
+    ]) func rejectsInvalidSchemas(_ bad: BadSchema) { bad.check(.protobuf) }
 
-    @Test func canonicalTextHasItsOwnLayout() throws {
+    @Test func canonicalTextIgnoresInputLayout() throws {
         let schema = try ProtobufSchema(
             """
             // A comment.
@@ -158,7 +158,7 @@ import Testing
                 """)
     }
 
-    @Test func filesMayImportFiles() throws {
+    @Test func resolvesImportedFiles() throws {
         let wing = SchemaImport(
             name: "wing.proto", text: "package w; message Wing { F f = 1; message F {} }")
         let both = SchemaImport(name: "both.proto", text: "import public \"wing.proto\";")

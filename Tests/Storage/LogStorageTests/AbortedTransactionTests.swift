@@ -58,7 +58,7 @@ import Testing
     }
 
     @Test(arguments: [0..<2, 1000..<1010, 1998..<2000, 0..<2000] as [Range<Int64>])
-    func aFewReadsFindThemAmongMany(offsets: Range<Int64>) throws {
+    func findsAbortedTransactionsWithFewReads(offsets: Range<Int64>) throws {
         let files = try TestLog.fileSystem()
         var config = TestLog.config
         config.segmentBytes = 1 << 20
@@ -76,7 +76,7 @@ import Testing
         #expect(files.readsFromDisk < 20)
     }
 
-    @Test func anIndexThatEndsWithinAnEntryKeepsTheOthers() throws {
+    @Test func truncatedIndexKeepsCompleteEntries() throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
         let all = try fill(log, seed: 1)
@@ -93,7 +93,7 @@ import Testing
     /// A follower or a future replica receives many batches at once, with some transactions that
     /// complete within them and others that stay open.
     @Test(arguments: UInt64(1)...8)
-    func aReplicaThatGotAllAtOnceTellsThemToo(seed: UInt64) throws {
+    func followerReportsAbortsReplicatedInOneAppend(seed: UInt64) throws {
         let leader = try TestLog.open(try TestLog.fileSystem())
         let all = try fill(leader, seed: seed)
         try #require(all.count > 5)

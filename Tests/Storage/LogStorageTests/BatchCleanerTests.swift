@@ -85,7 +85,7 @@ import Testing
 
     // MARK: Records
 
-    @Test func onlyTheLastRecordOfAKeyStays() throws {
+    @Test func retainsOnlyLatestRecordPerKey() throws {
         var cleaner = cleaner()
         let bytes = try batch(
             at: 10, [.init("a", "1"), .init("b", "1"), .init("a", "2")], compression: .lz4)
@@ -97,7 +97,7 @@ import Testing
         #expect(after.compression == .lz4)
     }
 
-    @Test func aBatchWhoseRecordsAllStayIsCopied() throws {
+    @Test func copiesFullyRetainedBatch() throws {
         var cleaner = cleaner()
         let bytes = try batch(at: 10, [.init("a", "1"), .init("b", "1")])
         #expect(try clean(bytes, &cleaner, map(["a": 10, "b": 11])) == bytes)
@@ -105,7 +105,7 @@ import Testing
         #expect(try clean(bytes, &cleaner, map([:])) == bytes)
     }
 
-    @Test func whatTheMapHasNotSeenIsNotTouched() throws {
+    @Test func retainsRecordsBeyondOffsetMap() throws {
         var cleaner = cleaner()
         let bytes = try batch(at: 10, [.init("a", "1"), .init("a", "2")])
         #expect(try clean(bytes, &cleaner, map(["a": 9], upTo: 9)) == bytes)
@@ -114,14 +114,14 @@ import Testing
         #expect(try offsets(half) == [10, 11])
     }
 
-    @Test func recordsWithoutAKeyGoAndAreCounted() throws {
+    @Test func dropsAndCountsKeylessRecords() throws {
         var cleaner = cleaner()
         let bytes = try batch(at: 0, [.init(nil, "1"), .init("a", "1")])
         #expect(try offsets(try clean(bytes, &cleaner, map(["a": 1]))) == [1])
         #expect(cleaner.keylessRecords == 1)
     }
 
-    @Test func theLastBatchOfAProducerAndOfTheLogStayEmpty() throws {
+    @Test func retainsEmptyLastBatchOfProducerAndLog() throws {
         let bytes = try batch(at: 10, [.init("a", "1"), .init("a", "2")], by: .init(id: 7))
         let newer = map(["a": 50])
         var others = cleaner()
@@ -136,7 +136,7 @@ import Testing
 
     // MARK: Tombstones (KIP-534)
 
-    @Test func aTombstoneGetsItsHorizonAtTheFirstCleaningAndGoesAfterIt() throws {
+    @Test func tombstoneGetsDeleteHorizonAndExpiresAfterIt() throws {
         let bytes = try batch(at: 10, [.init("a", nil)])
         let last = map(["a": 10])
         var first = cleaner()
@@ -150,7 +150,7 @@ import Testing
         #expect(try clean(marked, &after, last) == nil)
     }
 
-    @Test func aHorizonBeyondTheEndOfTimeIsTheEndOfTime() throws {
+    @Test func deleteHorizonSaturatesOnOverflow() throws {
         var cleaner = cleaner(now: .max - 1)
         let left = try clean(try batch(at: 0, [.init("a", nil)]), &cleaner, map(["a": 0]))
         #expect(try header(left).deleteHorizonMs == .max)
@@ -173,7 +173,7 @@ import Testing
             lastStableOffset: Offset(10))
     }
 
-    @Test func abortedDataGoesAndItsMarkerOnlyAtTheNextCleaning() throws {
+    @Test func removesAbortedDataBeforeItsMarker() throws {
         let data = try batch(at: 10, [.init("a", "1"), .init("b", "1")], by: producer)
         let end = try marker(at: 12, commit: false)
         let keys = map(["c": 50])
@@ -192,7 +192,7 @@ import Testing
         #expect(try clean(marked, &third, keys) == nil)
     }
 
-    @Test func aCommittedTransactionKeepsItsMarkerWhileDataIsLeft() throws {
+    @Test func retainsCommitMarkerWhileDataRemains() throws {
         let data = try batch(at: 10, [.init("a", "1"), .init("b", "1")], by: producer)
         let end = try marker(at: 12, commit: true)
         let keys = map(["a": 10, "b": 40])
@@ -204,7 +204,7 @@ import Testing
         #expect(try header(try clean(end, &second, keys)).deleteHorizonMs != nil)
     }
 
-    @Test func theMarkerOfAnActiveProducersEpochStaysEmpty() throws {
+    @Test func retainsEmptyMarkerBatchOfActiveProducerEpoch() throws {
         let end = try marker(at: 12, commit: true)
         var first = cleaner()
         let marked = try #require(try clean(end, &first, map([:])))
@@ -219,13 +219,13 @@ import Testing
     @Test(arguments: [
         ControlRecordType.leaderChange.key, ControlRecordType.kraftVoters.key, [0, 0, 0, 99],
     ])
-    func otherControlRecordsStay(key: [UInt8]) throws {
+    func retainsOtherControlRecords(key: [UInt8]) throws {
         let bytes = try controlBatch(key: key, value: [1], at: 12)
         var cleaner = cleaner(now: .max)
         #expect(try clean(bytes, &cleaner, map(["a": 50])) == bytes)
     }
 
-    @Test func anEmptiedMarkerGoesOnceItsHorizonHasPassed() throws {
+    @Test func removesEmptyMarkerAfterDeleteHorizon() throws {
         var first = cleaner()
         let marked = try #require(try clean(try marker(at: 12, commit: true), &first, map([:])))
         let last = [ProducerID(7): BatchCleaner.LastRecord(lastDataOffset: nil, producerEpoch: 2)]
@@ -242,7 +242,7 @@ import Testing
 
     // MARK: Damage
 
-    @Test func recordsOutsideOfTheirBatchAreDamage() throws {
+    @Test func reportsOffsetsOutsideBatchAsCorrupt() throws {
         var cleaner = cleaner()
         let bytes = patched(
             try batch(at: 10, [.init("a", "1"), .init("b", "1")]), at: 23, with: [0, 0, 0, 0])
@@ -251,7 +251,7 @@ import Testing
         }
     }
 
-    @Test func aBatchThatUnpacksToTooMuchIsRefused() throws {
+    @Test func rejectsBatchBeyondDecompressionLimit() throws {
         var cleaner = BatchCleaner(
             rules: .init(
                 now: 0, deleteRetentionMs: 0, decompressionLimit: 100, highWatermark: Offset(1000),

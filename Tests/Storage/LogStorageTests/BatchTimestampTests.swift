@@ -40,7 +40,7 @@ import Testing
     ]
 
     @Test(arguments: CompressionType.allCases)
-    func theHeaderTellsTheLargestTimestampWhateverTheClientWrote(
+    func correctsMaxTimestampInHeader(
         _ compression: CompressionType
     ) throws {
         for claim in Self.claims {
@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    @Test func freshRecordsStayThatAnOldOneLiesBefore() throws {
+    @Test func retentionKeepsSegmentWithRecentRecords() throws {
         let log = try log { $0.retentionMs = Self.hour }
         try log.append(try claiming(nil, [Self.now - 2 * Self.hour]), now: Self.now)
         for _ in 0..<3 { try log.append(try claiming(-1, [Self.now]), now: Self.now) }
@@ -67,7 +67,7 @@ import Testing
         #expect(later.reasons == [.time])
     }
 
-    @Test func logAppendTimeNeedsNoLookAtRecords() throws {
+    @Test func logAppendTimeDoesNotReadRecords() throws {
         let log = try log { $0.timestampType = .logAppendTime }
         for compression in CompressionType.allCases {
             try log.append(try claiming(-1, Self.times, compression), now: Self.now)
@@ -87,7 +87,7 @@ import Testing
     }
 
     @Test(arguments: CompressionType.allCases)
-    func aRecordTooFarAheadIsRefusedWhateverTheHeaderSays(_ compression: CompressionType) throws {
+    func rejectsFutureRecordRegardlessOfHeader(_ compression: CompressionType) throws {
         let log = try log()
         let last = Self.now + Self.hour
         for claim in [nil, -1, Self.now] as [Int64?] {
@@ -99,7 +99,7 @@ import Testing
     }
 
     /// Explicitly configured bounds are checked for every record of every batch.
-    @Test func aBoundThatIsSetCountsForLargeBatchesToo() throws {
+    @Test func configuredTimestampBoundAppliesToLargeBatches() throws {
         let value = String(repeating: "v", count: 10)
         let times = (0...2000 as ClosedRange<Int64>).map { Self.now - $0 * 7 % 2000 }
         let batch = try claiming(Self.now, times + [Self.now + 5000], .gzip, value: value)
@@ -126,8 +126,8 @@ import Testing
         return try #require(try log.batches().first).header.maxTimestamp
     }
 
-    @Test func aLargeCompressedBatchOfNowIsBelieved() throws {
-        let bound = RecordCheck.credibleMs
+    @Test func trustsHeaderOfLargeRecentCompressedBatch() throws {
+        let bound = RecordCheck.trustedSkewMs
         for claim in [Self.now - bound, Self.now, Self.now + bound] {
             #expect(try stored(claim: claim) == claim)
             #expect(try stored(claim: claim, isSmall: true) == claim + 1000)
@@ -139,14 +139,14 @@ import Testing
     }
 
     /// A batch that exceeds the decompression limit is still accepted, as it was before.
-    @Test func whatIsTooLargeToUnpackIsBelieved() throws {
+    @Test func trustsHeaderBeyondDecompressionLimit() throws {
         let log = try log { $0.maxDecompressedBatchBytes = 1000 }
         let batch = try claiming(-1, [5, 7], .zstd, value: String(repeating: "v", count: 1000))
         try log.append(batch, now: Self.now)
         #expect(try log.batches().first?.header.maxTimestamp == 5)
     }
 
-    @Test func recordsThatAreNotAsManyAsTheyCountAreRefused() throws {
+    @Test func rejectsWrongRecordCount() throws {
         let log = try log()
         let batch = patched(
             try claiming(nil), at: BatchLayout.lastOffsetDelta, with: [0, 0, 0, 3])
@@ -179,7 +179,7 @@ import Testing
     }
 
     /// - Parameter forgets: Whether the time index has no entries for such batches.
-    @Test(arguments: [false, true]) func storedBatchesWithSilentHeadersAreNotAncient(
+    @Test(arguments: [false, true]) func storedBatchesWithoutMaxTimestampDoNotExpireEarly(
         forgets: Bool
     ) throws {
         let files = try TestLog.fileSystem()
@@ -197,9 +197,9 @@ import Testing
             try files.open(TestLog.path(0, .timeIndex), .readWrite).truncate(to: 0)
             log = try TestLog.open(files, config, clean: true, now: Self.now)
         }
-        for (asked, offset) in [(0, 0), (5, 1), (6, 2), (191, 39), (195, 39)] as [(Int64, Int64)] {
-            let found = try log.offset(forTimestamp: Self.now + asked, upTo: log.logEndOffset)
-            #expect(found?.offset == Offset(offset), "\(asked)")
+        for (preferred, offset) in [(0, 0), (5, 1), (6, 2), (191, 39), (195, 39)] as [(Int64, Int64)] {
+            let found = try log.offset(forTimestamp: Self.now + preferred, upTo: log.logEndOffset)
+            #expect(found?.offset == Offset(offset), "\(preferred)")
         }
         #expect(try log.offset(forTimestamp: Self.now + 196, upTo: log.logEndOffset) == nil)
         #expect(try log.maxTimestampOffset()?.offset == Offset(39))
@@ -210,7 +210,7 @@ import Testing
         #expect(log.producer(ProducerID(7)) != nil)
     }
 
-    @Test func aSegmentThatBeginsWithASilentHeaderRollsInTime() throws {
+    @Test func segmentRollsOnTimeWithoutFirstMaxTimestamp() throws {
         let log = try log { $0.segmentMs = 1000 }
         try replicate(try old([Self.now], at: 0), to: log)
         try replicate(try old([Self.now + 1000], at: 1), to: log)
@@ -220,7 +220,7 @@ import Testing
     }
 
     /// The age of records without timestamps is that of their file.
-    @Test func aSegmentWithoutTimestampsIsAsOldAsItsLastWrite() throws {
+    @Test func segmentWithoutTimestampsUsesModificationTime() throws {
         let files = try TestLog.fileSystem()
         files.setTime(Self.now)
         var config = TestLog.config
@@ -238,7 +238,7 @@ import Testing
     }
 
     /// Earlier releases copied a producer's timestamp into snapshots from headers that had none.
-    @Test func aProducerOfUnknownAgeOutlivesARestart() throws {
+    @Test func producerWithoutTimestampSurvivesRestart() throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files, now: -1)
         try log.append(
@@ -252,7 +252,7 @@ import Testing
     }
 
     /// A producer that writes old records is not idle, so its retries are still deduplicated.
-    @Test func aProducerOfOldRecordsIsNotForgotten() throws {
+    @Test func producerOfOldRecordsDoesNotExpire() throws {
         let log = try log()
         let batch = try claiming(nil, [5], by: TestProducer(id: 7))
         try log.append(batch, now: Self.now)

@@ -5,7 +5,7 @@ import Testing
 
 /// Tests querying the operating system's page cache.
 @Suite struct CachedReadTests {
-    @Test func aFileIsCachedOnceItIsPrefetched() throws {
+    @Test func prefetchLoadsFileIntoPageCache() throws {
         let folder = FileManager.default.temporaryDirectory.path + "/cached-\(UUID().uuidString)"
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let system = PosixFileSystem()

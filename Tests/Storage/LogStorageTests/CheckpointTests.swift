@@ -29,7 +29,7 @@ import Testing
         #expect(try files.list("/d") == ["recovery-point-offset-checkpoint"])
     }
 
-    @Test func whatJavaWritesIsRead() throws {
+    @Test func readsCheckpointWrittenByKafka() throws {
         for text in [
             "0\n2\nt 1  5\nu\t0 6\n", "0\r\n2\r\nt 1 5\r\nu 0 6\r\n", "0\n2\nt 1 5\nu 0 6",
         ] {
@@ -49,13 +49,13 @@ import Testing
         "0\n1\nt 0 9223372036854775808\n", "0\n1\nt 2147483648 0\n", "0\n1\n\n", "0\n-1\n", "\n",
         "0\n999999999999999999999\nt 0 1\n",
     ])
-    func damageIsReportedWithThePath(text: String) throws {
+    func reportsCorruptCheckpointWithPath(text: String) throws {
         try files.put(checkpoint.path, text)
         let error = #expect(throws: LogDirectoryError.self) { try checkpoint.read() }
         #expect(error?.description.hasPrefix(checkpoint.path + " is corrupt") == true)
     }
 
-    @Test func theCleanStopIsToldOnce() throws {
+    @Test func cleanShutdownIsReportedOnce() throws {
         try files.createDirectory("/d")
         let marker = CleanShutdownFile(in: "/d", fileSystem: files)
         #expect(try marker.take() == nil)
@@ -72,7 +72,7 @@ import Testing
         ("{\"version\":0,\"x\":1,\"brokerEpoch\":9}", 9), ("{\"brokerEpoch\":null}", nil),
         ("[", nil),
     ])
-    func markersOfOtherMakeAreClean(text: String, epoch: Int64?) throws {
+    func otherMarkerFormatsCountAsCleanShutdown(text: String, epoch: Int64?) throws {
         try files.put("/d/.kafka_cleanshutdown", text)
         let marker = CleanShutdownFile(in: "/d", fileSystem: files)
         #expect(try marker.take() == CleanShutdownFile.Content(brokerEpoch: epoch))

@@ -7,7 +7,7 @@ import Testing
 @Suite struct CleanStartTests {
     /// If invalid trailing bytes were kept, data appended after them would be lost at the next
     /// start.
-    @Test(arguments: [false, true]) func whatFollowsTheLastBatchIsCutOff(isClean: Bool) throws {
+    @Test(arguments: [false, true]) func truncatesBytesAfterLastBatch(isClean: Bool) throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
         try log.append(try testBatch([TestRecord("a", "x")]))

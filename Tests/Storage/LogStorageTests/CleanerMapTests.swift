@@ -6,7 +6,7 @@ import Testing
 @Suite struct CleanerMapTests {
     private let secret = KeyHash.Secret(k0: 0x0706_0504_0302_0100, k1: 0x0F0E_0D0C_0B0A_0908)
 
-    @Test func theHashIsSipHashOf128Bits() {
+    @Test func hashIsSipHashOf128Bits() {
         // From the reference implementation's vectors.
         let empty = KeyHash([], secret)
         #expect(empty.low == 0xE6A8_25BA_047F_81A3 && empty.high == 0x9302_55C7_1472_F66D)
@@ -24,7 +24,7 @@ import Testing
         #expect(seen.count == 128)
     }
 
-    @Test func theLastOffsetOfAKeyWins() {
+    @Test func lastOffsetOfAKeyWins() {
         var map = OffsetMap(memoryLimit: 1 << 20, loadFactor: 0.9, keys: 1000, secret: secret)
         for offset in 0..<1000 {
             expect(map.put(key(offset % 300), Offset(Int64(offset))))
@@ -39,7 +39,7 @@ import Testing
         #expect(map.latestOffset == Offset(2000))
     }
 
-    @Test func aFullMapTakesKnownKeysOnly() {
+    @Test func fullMapAcceptsOnlyKnownKeys() {
         var map = OffsetMap(memoryLimit: 24 * 10, loadFactor: 0.5, keys: .max, secret: secret)
         #expect(map.capacity == 5)
         for number in 0..<5 { expect(map.put(key(number), Offset(Int64(number)))) }
@@ -50,7 +50,7 @@ import Testing
         #expect(map.get(key(2)) == Offset(6) && map.get(key(5)) == nil)
     }
 
-    @Test func theSmallestMapStillTakesAKey() {
+    @Test func smallestMapHoldsOneKey() {
         var map = OffsetMap(memoryLimit: 0, loadFactor: 0.01, keys: 0, secret: secret)
         expect(map.put([], .zero))
         expect(!map.put([1], Offset(1)))

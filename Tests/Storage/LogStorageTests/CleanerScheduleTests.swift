@@ -35,7 +35,7 @@ import Testing
         #expect(found.dirtyBytes == 300 && found.cleanBytes == 0 && found.dirtyRatio == 1)
     }
 
-    @Test func theCheckpointSeparatesCleanFromDirty() {
+    @Test func checkpointSeparatesCleanFromDirty() {
         let found = range(log(), checkpoint: 20)
         #expect(found.cleanBytes == 200 && found.dirtyBytes == 100)
         #expect(abs(found.dirtyRatio - 1.0 / 3) < 1e-9)
@@ -46,7 +46,7 @@ import Testing
         #expect(range(log(), checkpoint: 15).dirtyBytes == 200)
     }
 
-    @Test func aCheckpointOutsideOfTheLogIsReset() {
+    @Test func checkpointOutsideOfTheLogIsReset() {
         var trimmed = log()
         trimmed.logStartOffset = Offset(12)
         for checkpoint: Int64 in [5, 41] {
@@ -56,7 +56,7 @@ import Testing
         #expect(!range(trimmed, checkpoint: 12).checkpointIsInvalid)
     }
 
-    @Test func openTransactionsAndYoungRecordsAreLeftAlone() {
+    @Test func skipsOpenTransactionsAndRecentRecords() {
         #expect(range(log(lastStable: 29)).firstUncleanableOffset == Offset(20))
         #expect(range(log(lastStable: 20)).firstUncleanableOffset == Offset(20))
         #expect(range(log(lastStable: 0)).dirtyBytes == 0)
@@ -65,7 +65,7 @@ import Testing
         #expect(range(log(), minLag: .max).dirtyBytes == 0)
     }
 
-    @Test func whatIsDirtyForTooLongIsDueAtOnce() {
+    @Test func maxCompactionLagForcesCleaning() {
         let old = range(log(), checkpoint: 20, maxLag: 700)
         #expect(old.compactionDelayMs == 100)
         #expect(old.isDue(minCleanableDirtyRatio: 1))
@@ -81,7 +81,7 @@ import Testing
             range: range(log(), checkpoint: checkpoint), minCleanableDirtyRatio: 0.5)
     }
 
-    @Test func theDirtiestIsNextAndOnlyOnce() {
+    @Test func selectsDirtiestLogOnce() {
         var schedule = CleaningSchedule()
         let all = [
             candidate("clean", checkpoint: 20), candidate("b", checkpoint: 10),
@@ -107,7 +107,7 @@ import Testing
         expect(schedule.begin([one]) != nil)
     }
 
-    @Test func aCleanerIsToldToStop() {
+    @Test func signalsRunningCleanerToStop() {
         var schedule = CleaningSchedule()
         let one = candidate("t", checkpoint: 0)
         let partition = one.topicPartition
@@ -124,7 +124,7 @@ import Testing
         #expect(schedule.isIdle(partition))
     }
 
-    @Test func logsThatCannotBeCleanedAreLeftAloneAndReported() {
+    @Test func skipsAndReportsUncleanableLogs() {
         var schedule = CleaningSchedule()
         let one = candidate("t", checkpoint: 0)
         schedule.markUncleanable(one.topicPartition, reason: "a batch is damaged")

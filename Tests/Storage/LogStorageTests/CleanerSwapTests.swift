@@ -58,7 +58,7 @@ import Testing
 
     /// Memory for fewer keys than there are, and buffers that hold one batch or a part of one.
     @Test(arguments: [(1 << 20, 1), (1 << 20, 100), (5 * OffsetMap.bytesPerEntry, 1 << 20)])
-    func littleMemoryMakesMoreStepsOfIt(map: Int, buffer: Int) throws {
+    func smallBuffersNeedMoreSteps(map: Int, buffer: Int) throws {
         let (log, last) = try filledLog(try TestLog.fileSystem())
         var settings = CleanerSettings()
         settings.dedupeBufferBytes = map
@@ -93,7 +93,7 @@ import Testing
     }
 
     /// The log is left unchanged for an operator to inspect.
-    @Test(arguments: Damage.allCases) func damageIsNamedWithItsFile(_ damage: Damage) throws {
+    @Test(arguments: Damage.allCases) func reportsCorruptionWithFileName(_ damage: Damage) throws {
         let files = try TestLog.fileSystem()
         let (log, _) = try filledLog(files)
         let work = try work(on: log)
@@ -113,7 +113,7 @@ import Testing
     }
 
     /// Whichever rename fails, no key is without its last value after the next start.
-    @Test(arguments: 0..<12) func aSwapThatFailsHalfWayLosesNothing(renames: Int) throws {
+    @Test(arguments: 0..<12) func interruptedSwapLosesNothing(renames: Int) throws {
         let files = try TestLog.fileSystem()
         let (log, last) = try filledLog(files)
         files.fail(.init(after: renames, operation: "rename"))

@@ -61,7 +61,7 @@ import Testing
         try file.sync()
     }
 
-    @Test func withoutAnyCheckpointACleanedLogIsWhole() throws {
+    @Test func cleanedLogRecoversFullyWithoutCheckpoints() throws {
         let files = try TestLog.fileSystem()
         let (log, last) = try filledLog(files)
         try clean(log)
@@ -76,7 +76,7 @@ import Testing
     }
 
     /// Kills the process at each file system call. No checkpoint has been written.
-    @Test func aKillAtAnyStepLosesNothing() throws {
+    @Test func killAtAnyStepLosesNothing() throws {
         for calls in 0..<1000 {
             let files = try TestLog.fileSystem()
             let (log, last) = try filledLog(files)
@@ -94,7 +94,7 @@ import Testing
     }
 
     /// Reproduces the released bug that the simulator must find.
-    @Test func aGapAboveTheRecoveryPointWouldEndTheLog() throws {
+    @Test func gapAboveTheRecoveryPointWouldEndTheLog() throws {
         try PlantedBug.$active.withValue(.unexplainedGap) {
             let files = try TestLog.fileSystem()
             let (log, _) = try filledLog(files)
@@ -106,7 +106,7 @@ import Testing
 
     // MARK: Gaps left by other cleaners
 
-    @Test func gapsOfOtherCleanersAreKept() throws {
+    @Test func keepsGapsLeftByOtherCleaners() throws {
         let files = try TestLog.fileSystem()
         let (log, _) = try filledLog(files)
         for index in [1, 2, 4] { try empty(log.segments[index]) }
@@ -134,7 +134,7 @@ import Testing
     }
 
     /// A power failure leaves such a hole in a log that was never compacted.
-    @Test func aNewLogHasNoGaps() throws {
+    @Test func newLogHasNoGaps() throws {
         let files = try TestLog.fileSystem()
         let (log, _) = try filledLog(files)
         #expect(log.gapLimit == .zero)
@@ -144,7 +144,7 @@ import Testing
         #expect(found.logEndOffset == hole)
     }
 
-    @Test func whatIsWrittenAnewHasNoGaps() throws {
+    @Test func rewrittenRangeAllowsNoGaps() throws {
         let files = try TestLog.fileSystem()
         let (log, _) = try filledLog(files)
         try clean(log)
@@ -157,7 +157,7 @@ import Testing
         #expect(try GapLimit.read(in: TestLog.directory, files) == Offset(5))
     }
 
-    @Test func aLogThatIsCutInAGapEndsThereAfterARestart() throws {
+    @Test func truncationInsideGapSurvivesRestart() throws {
         let files = try TestLog.fileSystem()
         let (log, _) = try filledLog(files)
         try clean(log)
@@ -178,14 +178,14 @@ import Testing
     }
 
     @Test(arguments: ["x", "-1\n", "12", String(repeating: "1", count: 80) + "\n"])
-    func aDamagedLimitIsNone(_ text: String) throws {
+    func ignoresCorruptGapLimit(_ text: String) throws {
         let files = try TestLog.fileSystem()
         try files.createDirectory(TestLog.directory)
         try files.replaceFile(GapLimit.path(in: TestLog.directory), with: Array(text.utf8))
         #expect(try GapLimit.read(in: TestLog.directory, files) == nil)
     }
 
-    @Test func onlyCompactedLogsHaveALimit() throws {
+    @Test func onlyCompactedLogsHaveGapLimit() throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
         try log.noteGaps()

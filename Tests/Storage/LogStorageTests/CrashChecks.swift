@@ -163,8 +163,8 @@ struct CrashChecks {
 
         func differences(from other: Contents) -> [String] {
             var found: [String] = []
-            func compare<T: Equatable>(_ name: String, _ a: T, _ b: T, _ shown: Bool = true) {
-                if a != b { found.append(shown ? "\(name): \(a), was \(b)" : name) }
+            func compare<T: Equatable>(_ name: String, _ a: T, _ b: T, _ presentedGuard: Bool = true) {
+                if a != b { found.append(presentedGuard ? "\(name): \(a), was \(b)" : name) }
             }
             compare("start", start, other.start)
             compare("end", end, other.end)

@@ -13,7 +13,7 @@ import Testing
     }
 
     @Test(arguments: Script.allCases)
-    func aCrashAtAnyCallIsRecoveredFrom(_ script: Script) throws {
+    func recoversFromCrashAtAnyCall(_ script: Script) throws {
         var tally = PowerCutTally()
         while try run(
             script, until: tally.calls,
@@ -45,7 +45,7 @@ import Testing
     /// Crashes at each call of a recovery. The first crash is tried at every thirteenth call of the
     /// script, or at every call if `POWER_CUTS` is set.
     @Test(arguments: Script.allCases)
-    func aCrashDuringRecoveryIsRecoveredFrom(_ script: Script) throws {
+    func recoversFromCrashDuringRecovery(_ script: Script) throws {
         let step = PowerCutTally.isThorough ? 1 : 13
         var count = script.rawValue.utf8.count % step
         while try run(

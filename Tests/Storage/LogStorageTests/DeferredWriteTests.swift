@@ -12,7 +12,7 @@ import Testing
     init() throws {
         files = try TestLog.fileSystem()
         var config = TestLog.config
-        config.segmentBytes = 4 * LogSegment.mostUnwritten
+        config.segmentBytes = 4 * LogSegment.maxUnwrittenBytes
         log = try TestLog.open(files, config)
     }
 
@@ -28,14 +28,14 @@ import Testing
         try values(of: TestLog.open(files.afterKill(), log.config))
     }
 
-    @Test func aDeletedLogWritesNothing() throws {
+    @Test func deletedLogWritesNothing() throws {
         try appendDeferred("a")
         log.retire()
         try log.writeDeferred()
         #expect(try valuesAfterKill().isEmpty)
     }
 
-    @Test func severalBatchesGetOneWrite() throws {
+    @Test func coalescesBatchesIntoOneWrite() throws {
         files.fail(.init(after: 1, operation: "write", suffix: ".log", isPermanent: true))
         for value in ["a", "b", "c"] { try appendDeferred(value) }
         #expect(log.logEndOffset == Offset(3) && log.hasDeferredWrite)
@@ -45,25 +45,25 @@ import Testing
         #expect(try valuesAfterKill() == ["a", "b", "c"])
     }
 
-    @Test func aReadFindsThem() throws {
+    @Test func readReturnsDeferredBatches() throws {
         try appendDeferred("a")
         #expect(try values(of: log) == ["a"])
     }
 
-    @Test func aFlushMakesThemDurable() throws {
+    @Test func flushMakesDeferredBatchesDurable() throws {
         try appendDeferred("a")
         log.closeIdleFiles()
         try log.flush()
         #expect(try values(of: TestLog.open(files.afterPowerCut(), log.config)) == ["a"])
     }
 
-    @Test func aLaterWriteComesBehindThem() throws {
+    @Test func laterWriteFollowsDeferredBatches() throws {
         try appendDeferred("a")
         try log.append(testBatch([TestRecord(nil, "b")]))
         #expect(try valuesAfterKill() == ["a", "b"])
     }
 
-    @Test func aNewSegmentLeavesNoGap() throws {
+    @Test func newSegmentLeavesNoGap() throws {
         try appendDeferred("a")
         log.config.segmentBytes = 100
         try log.append(testBatch([TestRecord(nil, "b")]))
@@ -71,22 +71,22 @@ import Testing
         #expect(try valuesAfterKill() == ["a", "b"])
     }
 
-    @Test func aTruncationCutsThem() throws {
+    @Test func truncationDropsDeferredBatches() throws {
         for value in ["a", "b"] { try appendDeferred(value) }
         try log.truncate(to: Offset(1))
         try log.append(testBatch([TestRecord(nil, "c")]))
         #expect(try valuesAfterKill() == ["a", "c"])
     }
 
-    @Test(arguments: [0, 1]) func onlySoManyBytesStayInMemory(beyond: Int) throws {
-        let sample = String(repeating: "x", count: LogSegment.mostUnwritten)
+    @Test(arguments: [0, 1]) func limitsDeferredBytes(beyond: Int) throws {
+        let sample = String(repeating: "x", count: LogSegment.maxUnwrittenBytes)
         let overhead = try testBatch([TestRecord(nil, sample)]).count - sample.count
         try appendDeferred(String(sample.dropFirst(overhead - beyond)))
-        #expect(log.sizeInBytes == LogSegment.mostUnwritten + beyond)
+        #expect(log.sizeInBytes == LogSegment.maxUnwrittenBytes + beyond)
         #expect(log.hasDeferredWrite == (beyond == 0))
     }
 
-    @Test func aWriteThatFailedHalfWayIsRepeated() throws {
+    @Test func retriesPartiallyFailedWrite() throws {
         for value in ["a", "b"] { try appendDeferred(value) }
         files.fail(.init(operation: "write", suffix: ".log", partialBytes: 80))
         #expect(throws: FileError.self) { try log.writeDeferred() }
@@ -95,7 +95,7 @@ import Testing
         #expect(try valuesAfterKill() == ["a", "b", "c"])
     }
 
-    @Test func aFailedWriteFailsTheFlush() throws {
+    @Test func failedWriteFailsTheFlush() throws {
         try appendDeferred("a")
         files.fail(.init(operation: "write", suffix: ".log"))
         #expect(throws: LogError.self) { try log.flush() }

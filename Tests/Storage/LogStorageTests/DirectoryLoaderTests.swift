@@ -19,7 +19,7 @@ import Testing
         try files.put("/d/.kafka_cleanshutdown", #"{"version":0,"brokerEpoch":7}"#)
     }
 
-    @Test func thePlanNamesEveryDirectory() throws {
+    @Test func planListsEveryDirectory() throws {
         try makeDirectory()
         let plan = try LogDirectoryLoader.plan("/d", in: files)
         #expect(plan.wasClean && plan.brokerEpoch == 7 && plan.damage.isEmpty)
@@ -34,7 +34,7 @@ import Testing
         #expect(plan.unknown == ["/d/lost+found"] && plan.holdsMetadataLog)
     }
 
-    @Test func aCrashWhileLoadingIsACrash() throws {
+    @Test func crashDuringLoadingCountsAsUncleanShutdown() throws {
         try makeDirectory()
         _ = try LogDirectoryLoader.plan("/d", in: files)
         let second = try LogDirectoryLoader.plan("/d", in: files)
@@ -42,7 +42,7 @@ import Testing
         #expect(second.current.allSatisfy { !$0.cleanShutdown })
     }
 
-    @Test func damagedCheckpointsCountAsEmptyAndAreReported() throws {
+    @Test func corruptCheckpointsCountAsEmptyAndAreReported() throws {
         try makeDirectory()
         try files.put("/d/recovery-point-offset-checkpoint", "0\n9\n")
         try files.put("/d/log-start-offset-checkpoint", "what")
@@ -52,13 +52,13 @@ import Testing
         #expect(plan.current.first?.highWatermark == Offset(4))
     }
 
-    @Test func aMissingDirectoryIsAnError() {
+    @Test func missingDirectoryIsAnError() {
         #expect(throws: LogDirectoryError.self) {
             try LogDirectoryLoader.plan("/nowhere", in: files)
         }
     }
 
-    @Test func theCleanStopIsProvenByAllDirectoriesTogether() throws {
+    @Test func cleanShutdownRequiresAllDirectories() throws {
         for (name, epoch) in [("a", 7), ("b", 7), ("c", 8)] {
             try files.put(
                 "/\(name)/.kafka_cleanshutdown", #"{"version":0,"brokerEpoch":\#(epoch)}"#)

@@ -6,7 +6,7 @@ import Testing
 
 /// Tests the lock file with the operating system's real locks.
 @Suite struct DirectoryLockTests {
-    @Test func aLockKeepsOthersOutUntilItIsReleased() throws {
+    @Test func lockIsExclusiveUntilReleased() throws {
         let directory = NSTemporaryDirectory() + "martlet-lock-\(UUID().uuidString)"
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let files = PosixFileSystem()

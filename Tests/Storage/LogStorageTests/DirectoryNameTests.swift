@@ -16,7 +16,7 @@ import Testing
         ("a-1.abc-future", "a", 1, .future),
         ("__cluster_metadata-0", "__cluster_metadata", 0, .current),
     ])
-    func namesAreParsed(
+    func parsesPartitionDirectoryNames(
         name: String, topic: String, partition: Int32, role: PartitionDirectoryName.Role
     ) throws {
         let parsed = try #require(PartitionDirectoryName(parsing: name))
@@ -29,7 +29,7 @@ import Testing
         "", "lost+found", "-0", "topic-", "topic", "topic-x", "topic--1-", "topic-2147483648",
         "topic-0-delete", "topic-0.-delete", "topic.abc-delete", "to pic-0", "topic-0.x-0y",
     ])
-    func otherNamesAreNot(name: String) {
+    func rejectsOtherDirectoryNames(name: String) {
         #expect(PartitionDirectoryName(parsing: name) == nil)
     }
 

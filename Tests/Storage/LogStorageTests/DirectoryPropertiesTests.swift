@@ -8,7 +8,7 @@ import Testing
         try MetaProperties(parsing: Array(text.utf8), path: "/d/meta.properties")
     }
 
-    @Test func whatKafkaWroteIsRead() throws {
+    @Test func readsPropertiesWrittenByKafka() throws {
         let found = try parse(
             """
             #
@@ -26,7 +26,7 @@ import Testing
         #expect(try MetaProperties(parsing: found.encoded(), path: "") == found)
     }
 
-    @Test func versionZeroNamesTheNodeBroker() throws {
+    @Test func versionZeroUsesBrokerIDKey() throws {
         let found = try parse("broker.id=3\n")
         #expect(found.version == .v0 && found.nodeID == BrokerID(3) && found.clusterID == nil)
         #expect(try MetaProperties(parsing: found.encoded(), path: "") == found)
@@ -38,7 +38,7 @@ import Testing
         "version=1\nnode.id=1", "version=1\nnode.id=x\ncluster.id=c",
         "version=1\nnode.id=1\ncluster.id=c\ndirectory.id=short",
     ])
-    func damageIsNamedWithItsPath(text: String) {
+    func reportsCorruptPropertiesWithPath(text: String) {
         let error = #expect(throws: LogDirectoryError.self) { try parse(text) }
         #expect(error?.description.hasPrefix("/d/meta.properties is corrupt: ") == true)
     }

@@ -23,7 +23,7 @@ import Testing
 
     // MARK: Opening
 
-    @Test func aSecondNodeIsRefusedByName() throws {
+    @Test func rejectsDirectoryLockedByAnotherNode() throws {
         var first = try LogDirectories.open(["/a", "/b/"], in: files)
         #expect(first.all.map(\.path) == ["/a", "/b"])
         let error = #expect(throws: LogDirectoryError.self) {
@@ -38,13 +38,13 @@ import Testing
         second.releaseLocks()
     }
 
-    @Test func aDirectoryGivenTwiceIsAMistake() {
+    @Test func rejectsDuplicateDirectory() {
         #expect(throws: LogDirectoryError.self) {
             try LogDirectories.open(["/a", "/a/"], in: files)
         }
     }
 
-    @Test func oneFailedDirectoryLeavesTheOthers() throws {
+    @Test func failedDirectoryLeavesOthersOnline() throws {
         var directories = try LogDirectories.open(["/a", "/b"], in: files)
         expect(directories.fail("/a", reason: "no space left"))
         expect(!directories.fail("/a", reason: "again"))
@@ -56,7 +56,7 @@ import Testing
         other.releaseLocks()
     }
 
-    @Test func newReplicasGoWhereFewestAre() throws {
+    @Test func newReplicasUseLeastLoadedDirectory() throws {
         try format("/a", meta(id: id(200)))
         try format("/b", meta(id: id(201)))
         var directories = try LogDirectories.open(["/a", "/b", "/c"], in: files)
@@ -92,7 +92,7 @@ import Testing
         #expect(error?.description.contains("node.id is 1, but 2 is expected") == true)
     }
 
-    @Test func directoriesThatDoNotBelongTogetherAreRefused() throws {
+    @Test func rejectsInconsistentDirectories() throws {
         try format("/a", meta(id: id(200)))
         try format("/node", meta(2, id: id(201)))
         try format("/cluster", meta(cluster: "d", id: id(202)))
@@ -105,7 +105,7 @@ import Testing
         try ensemble(["/x"]).verify()
     }
 
-    @Test func aDamagedFileTakesItsDirectoryOffline() throws {
+    @Test func corruptPropertiesTakeDirectoryOffline() throws {
         try format("/a", meta(id: id(200)))
         try files.put("/b/meta.properties", "version=9\n")
         let found = ensemble(["/a", "/b"], metadata: "/a")
@@ -125,7 +125,7 @@ import Testing
         mutating func next() -> UInt64 { numbers.removeFirst() }
     }
 
-    @Test func noIdIsGivenTwice() throws {
+    @Test func generatedDirectoryIDsAreUnique() throws {
         var generator = Repeating(numbers: [1, 500, 1, 500, 1, 500, 1, 501])
         for directory in ["/a", "/b"] { try format(directory, meta()) }
         var found = ensemble(["/a", "/b"])
@@ -135,7 +135,7 @@ import Testing
         #expect(found.directoryID(of: "/b") == drawn(501))
     }
 
-    @Test func missingIdsAreGivenAndWritten() throws {
+    @Test func assignsAndPersistsMissingDirectoryIDs() throws {
         var generator = SplitMix64(seed: 1)
         try format("/a", meta())
         try files.createDirectory("/new")

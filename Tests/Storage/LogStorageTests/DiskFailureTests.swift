@@ -15,7 +15,7 @@ import Testing
     }
 
     @Test(arguments: [".log", ".index"])
-    func aReadThatFailsLeavesTheLogAsItIs(suffix: String) throws {
+    func failedReadLeavesLogUsable(suffix: String) throws {
         let files = try TestLog.fileSystem()
         let log = try filled(files)
         #expect(log.segmentCount > 3)
@@ -37,7 +37,7 @@ import Testing
         #expect(try log.texts().count == 30)
     }
 
-    @Test func bytesThatCannotBeReadAreAnErrorOfTheSlice() throws {
+    @Test func sliceReportsReadError() throws {
         let files = try TestLog.fileSystem()
         let log = try filled(files)
         let read = try log.read(
@@ -48,7 +48,7 @@ import Testing
         #expect(try slice.bytes().count == slice.count)
     }
 
-    @Test func anIndexThatHasBecomeShorterIsAnError() throws {
+    @Test func reportsTruncatedIndex() throws {
         let files = try TestLog.fileSystem()
         let log = try filled(files)
         try files.open(TestLog.path(0, .offsetIndex), .readWrite).truncate(to: 0)
@@ -66,7 +66,7 @@ import Testing
     }
 
     /// The batches are on disk but not indexed, so the log can no longer be trusted.
-    @Test func anIndexThatCannotGrowFailsTheLog() throws {
+    @Test func indexThatCannotGrowFailsTheLog() throws {
         let files = try TestLog.fileSystem()
         var config = TestLog.config
         config.segmentBytes = 1 << 20
@@ -82,7 +82,7 @@ import Testing
     }
 
     @Test(arguments: [PartitionMetadataFile.fileName, ".log", LeaderEpochCache.fileName])
-    func aLogWhoseFilesCannotBeReadDoesNotOpen(name: String) throws {
+    func logWhoseFilesCannotBeReadDoesNotOpen(name: String) throws {
         let files = try TestLog.fileSystem()
         let log = try filled(files)
         try log.flush()
@@ -107,7 +107,7 @@ import Testing
         #expect(reads > 0)
     }
 
-    @Test func aFlushThatDoesNotFindItsFilesFailsTheLog() throws {
+    @Test func flushThatDoesNotFindItsFilesFailsTheLog() throws {
         let files = try TestLog.fileSystem()
         let log = try PartitionLog.open(
             directory: TestLog.directory, topicPartition: TestLog.partition,
@@ -121,7 +121,7 @@ import Testing
         #expect(log.flushedOffset == .zero)
     }
 
-    @Test func toldToBeginWritingTheSystemPromisesNothing() throws {
+    @Test func startingWritebackGuaranteesNoDurability() throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
         try log.append(try testBatch([TestRecord("k", "v")]))
@@ -134,7 +134,7 @@ import Testing
 
     // MARK: Recovery
 
-    @Test func aBatchLargerThanWhatIsReadAtOnceIsRecovered() throws {
+    @Test func recoversBatchLargerThanReadBuffer() throws {
         let files = try TestLog.fileSystem()
         var config = TestLog.config
         config.segmentBytes = 8 << 20
@@ -150,7 +150,7 @@ import Testing
     }
 
     @Test(arguments: [[1, 2, 3], []] as [[UInt8]])
-    func damagedProducerSnapshotsAreRemovedAndTheLogIsRead(_ content: [UInt8]) throws {
+    func removesCorruptProducerSnapshotsAndReplaysLog(_ content: [UInt8]) throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
         for number in 0..<12 as Range<Int32> {
@@ -168,7 +168,7 @@ import Testing
     }
 
     /// Another broker wrote the malformed marker. Its transaction stays open.
-    @Test func aMarkerOnDiskThatCannotBeReadEndsNothing() throws {
+    @Test func unreadableMarkerEndsNoTransaction() throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
         try log.append(
@@ -185,7 +185,7 @@ import Testing
     }
 
     /// If the records cannot be decoded, the lookup falls back to the batch header.
-    @Test func aDamagedBatchIsFoundByItsLargestTimestamp() throws {
+    @Test func findsCorruptBatchByMaxTimestamp() throws {
         let log = try TestLog.open(try TestLog.fileSystem())
         try log.append(try testBatch([TestRecord("k", "a", at: 1000)]))
         var options = RecordBatchBuilder.Options(baseOffset: Offset(1))

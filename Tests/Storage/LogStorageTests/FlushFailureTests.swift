@@ -7,7 +7,7 @@ import Testing
     /// After a failed `fdatasync` the pages count as clean, though they are not on disk: a second
     /// sync that succeeds must not be trusted.
     @Test(arguments: ["sync", "syncDirectory", "rename"])
-    func aFailedFlushFailsTheLogForGood(_ operation: String) throws {
+    func failedFlushFailsLogPermanently(_ operation: String) throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
         try log.append(try testBatch([TestRecord("k", "v")]))
@@ -28,7 +28,7 @@ import Testing
         #expect(throws: LogError.self) { try log.close(clean: true) }
     }
 
-    @Test func aFlushOfWhatWasTruncatedSinceDoesNotCountButItsFailureDoes() throws {
+    @Test func ignoresFlushOfTruncatedDataUnlessItFails() throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
         for value in ["a", "b"] { try log.append(try testBatch([TestRecord("k", value)])) }

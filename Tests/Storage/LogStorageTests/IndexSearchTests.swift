@@ -32,14 +32,14 @@ import Testing
     }
 
     @Test(arguments: [1, -1, 1021, 2579])
-    func eachEntryIsFoundWhateverWasFoundBefore(step: Int) throws {
+    func lookupIsIndependentOfEarlierLookups(step: Int) throws {
         for turn in 0..<6203 {
             let value = (turn * (step + 6203)) % 6203 - 1
             try #require(try entry(atOrBelow: value) == min(value >> 1, 3099), "of \(value)")
         }
     }
 
-    @Test func entriesThatWereCutOffAreForgotten() throws {
+    @Test func truncatedEntriesAreEvicted() throws {
         #expect(try entry(atOrBelow: 2000) == 1000)
         try index.truncate(toCount: 990)
         try append(stride(from: 1980, to: 4000, by: 1))
@@ -47,7 +47,7 @@ import Testing
         #expect(try entry(atOrBelow: 2000) == 1010)
     }
 
-    @Test func whoReadsOnNeedsNoFile() throws {
+    @Test func sequentialLookupsNeedNoFileReads() throws {
         #expect(try entry(atOrBelow: 2000) == 1000)
         files.dropCaches()
         #expect(try cachedEntry(atOrBelow: 2500).get() == 1250)
@@ -56,7 +56,7 @@ import Testing
         #expect(cold?.slice.count == 3000 * 8)
     }
 
-    @Test func theLastEntriesAreLoadedByThemselves() throws {
+    @Test func lastEntriesAreLoadedSeparately() throws {
         files.dropCaches()
         let found = try withoutWaiting { () throws(FileError) in
             try index.integer(Int.self, entry: 2999, at: 0)

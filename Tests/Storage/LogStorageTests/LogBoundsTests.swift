@@ -15,7 +15,7 @@ import Testing
     }
 
     @Test(arguments: [-1, 2, 13] as [Int64])
-    func readsOutsideOfTheLogAreToldItsBounds(offset: Int64) throws {
+    func outOfRangeReadReportsLogBounds(offset: Int64) throws {
         let log = try filled(try TestLog.fileSystem())
         try log.deleteRecords(before: Offset(3))
         let expected = LogError.offsetOutOfRange(
@@ -31,7 +31,7 @@ import Testing
             ).slice == nil)
     }
 
-    @Test func noMoreIsDeletedThanThereIs() throws {
+    @Test func cannotDeleteRecordsBeyondLogEnd() throws {
         let log = try filled(try TestLog.fileSystem())
         let expected = LogError.offsetOutOfRange(
             requested: Offset(13), start: .zero, end: Offset(12))
@@ -41,7 +41,7 @@ import Testing
         #expect(log.logStartOffset == Offset(12))
     }
 
-    @Test func aLogThatIsCutBelowItsFirstSegmentBeginsAnew() throws {
+    @Test func truncationBelowFirstSegmentRestartsLog() throws {
         let log = try filled(try TestLog.fileSystem())
         try log.deleteRecords(before: Offset(8))
         _ = try log.applyRetention(now: 1000, highWatermark: Offset(12))
@@ -53,7 +53,7 @@ import Testing
     }
 
     /// Compaction leaves offset gaps, and a truncated log can end inside one.
-    @Test func aLogThatIsCutBehindAGapHasNothingThere() throws {
+    @Test func truncationAfterGapLeavesNoRecordsThere() throws {
         let leader = try filled(try TestLog.fileSystem(), records: 3)
         let follower = try TestLog.open(try TestLog.fileSystem())
         for batch in try leader.batches() where batch.header.baseOffset != Offset(1) {
@@ -70,7 +70,7 @@ import Testing
 
     /// Recovery trusts data below the checkpointed recovery point, so before a truncation that
     /// point is lowered to the resulting log end offset.
-    @Test func aCutWithinABatchCountsNoneOfItAsOnDisk() throws {
+    @Test func truncationInsideBatchLowersFlushedOffset() throws {
         let log = try filled(try TestLog.fileSystem(), records: 3)
         try log.append(try testBatch(["a", "b", "c"].map { TestRecord("k", $0) }))
         try log.flush()
@@ -82,7 +82,7 @@ import Testing
     }
 
     /// `segment.jitter.ms` keeps partitions from rolling all at once.
-    @Test func segmentsRollSomewhatEarlierThanTheirTime() throws {
+    @Test func jitterRollsSegmentsEarly() throws {
         var config = TestLog.config
         config.segmentBytes = 1 << 20
         config.segmentMs = 1000
@@ -102,7 +102,7 @@ import Testing
     }
 
     /// The disk has lost the records up to the checkpointed log start offset.
-    @Test func aLogThatEndsBelowItsStartIsEmpty() throws {
+    @Test func logThatEndsBelowItsStartIsEmpty() throws {
         let files = try TestLog.fileSystem()
         _ = try filled(files)
         try TestLog.write(.logStartOffset, Offset(100), files)
@@ -122,7 +122,7 @@ import Testing
             logStartOffset: .zero, cleanShutdown: false, now: 1000)
     }
 
-    @Test func theDirectoryOfAnotherTopicIsRefused() throws {
+    @Test func rejectsDirectoryOfAnotherTopic() throws {
         let files = try TestLog.fileSystem()
         let (mine, other) = (KafkaUUID(high: 1, low: 200), KafkaUUID(high: 1, low: 201))
         try open(files, topicID: mine).close()
@@ -134,7 +134,7 @@ import Testing
         #expect(try open(files, topicID: mine).topicID == mine)
     }
 
-    @Test func aMetadataFileOfImpossibleSizeIsNotRead() throws {
+    @Test func metadataFileOfImpossibleSizeIsNotRead() throws {
         let files = try TestLog.fileSystem()
         let path = TestLog.directory + "/" + PartitionMetadataFile.fileName
         try files.put(path, [UInt8](repeating: 32, count: 4097))
@@ -147,7 +147,7 @@ import Testing
     }
 
     /// A log's indexes must list only its own transactions.
-    @Test func whatStandsUnderTheNameOfANewSegmentIsEmptied() throws {
+    @Test func newSegmentTruncatesExistingFiles() throws {
         let files = try TestLog.fileSystem()
         let log = try filled(files)
         let stray = TestLog.path(50, .transactionIndex)
@@ -162,7 +162,7 @@ import Testing
         "00000000000000000000.log.bak", "00000000000000000000.log.swap.deleted", "x.log",
         "00000000000000000000", "-1.log", "00000000000000000000.idx", ".log",
     ])
-    func otherNamesAreNoneOfASegments(name: String) {
+    func rejectsOtherSegmentFileNames(name: String) {
         #expect(SegmentFileName(name) == nil)
     }
 }

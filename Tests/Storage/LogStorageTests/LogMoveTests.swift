@@ -13,7 +13,7 @@ import Testing
     /// The copy starts at a random point of the workload, and the move advances one step after each
     /// change.
     @Test(arguments: 0..<60)
-    func theCopyIsTheLog(_ seed: Int) throws {
+    func copyReplacesSourceLog(_ seed: Int) throws {
         var random = SplitMix64(seed: UInt64(seed))
         let files = try TestLog.fileSystem()
         try files.createDirectory("/other")
@@ -41,7 +41,7 @@ import Testing
 
     /// A process killed at any step leaves a copy from which the next process can resume.
     @Test(arguments: 0..<40)
-    func aRestartGoesOn(_ seed: Int) throws {
+    func moveResumesAfterRestart(_ seed: Int) throws {
         var random = SplitMix64(seed: UInt64(seed))
         var files = try TestLog.fileSystem()
         try files.createDirectory("/other")
@@ -70,7 +70,7 @@ import Testing
         #expect(differences == [], "\(differences)")
     }
 
-    @Test func whatIsNoCopyIsNotGoneOnWith() throws {
+    @Test func doesNotResumeInvalidCopy() throws {
         let files = try TestLog.fileSystem()
         try files.createDirectory("/other")
         let log = try TestLog.open(files)
@@ -121,7 +121,7 @@ import Testing
         #expect(move.copy.epochs == log.epochs)
     }
 
-    @Test func whatIsNotInMemoryIsBroughtThereWithoutTheLock() throws {
+    @Test func prefetchesColdDataOutsideLock() throws {
         let (files, log) = try filled()
         let move = LogMove(of: log, to: try Self.open(files, log))
         files.dropCaches()
@@ -136,7 +136,7 @@ import Testing
         try finish(move, log, files)
     }
 
-    @Test func anOriginalThatCannotBeReadIsNamed() throws {
+    @Test func reportsUnreadableSourceLog() throws {
         let (files, log) = try filled()
         let move = LogMove(of: log, to: try Self.open(files, log))
         for _ in 0..<2 {
@@ -157,7 +157,7 @@ import Testing
         try finish(move, log, files)
     }
 
-    @Test func aCopyThatCannotBeReadIsBegunAnew() throws {
+    @Test func restartsUnreadableCopy() throws {
         let (files, log) = try filled()
         let copy = try Self.open(files, log)
         for batch in try log.batches() {
@@ -175,7 +175,7 @@ import Testing
     }
 
     /// The logs diverge in an epoch that the original never had.
-    @Test func aCopyOfAnotherEpochIsCutToWhatBothHave() throws {
+    @Test func truncatesDivergedCopyToCommonPrefix() throws {
         let files = try TestLog.fileSystem()
         try files.createDirectory("/other")
         let log = try TestLog.open(files)
@@ -197,7 +197,7 @@ import Testing
     }
 
     /// The range to be copied is truncated and overwritten with other records before it is read.
-    @Test func whatWasCutWhileItWasReadIsNotTaken() throws {
+    @Test func discardsDataTruncatedDuringRead() throws {
         let (files, log) = try filled(records: 0)
         let two = try testBatch([TestRecord("k", "x"), TestRecord("k", "y")])
         let one = try #require(
@@ -222,7 +222,7 @@ import Testing
         try finish(move, log, files)
     }
 
-    @Test func tooMuchToCopyUnderTheLockIsCopiedWithoutIt() throws {
+    @Test func copiesLargeRemainderOutsideLock() throws {
         let files = try TestLog.fileSystem()
         try files.createDirectory("/other")
         var config = TestLog.config

@@ -7,7 +7,7 @@ import Testing
 @Suite struct LogStartTests {
     /// The batch's producer and transaction are retained, because the rest of an aborted batch must
     /// not appear committed after a crash.
-    @Test func anAbortedBatchThatTheStartLiesInStaysAborted() throws {
+    @Test func abortedBatchContainingLogStartStaysAborted() throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
         let writer = TestProducer(id: 7, isTransactional: true)
@@ -30,7 +30,7 @@ import Testing
     /// A retried batch is deduplicated even after it has been deleted and the log has been
     /// recovered.
     @Test(arguments: [false, true])
-    func aProducerWhoseRecordsAreDeletedIsNotForgotten(isClean: Bool) throws {
+    func producerStateSurvivesRecordDeletion(isClean: Bool) throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
         let first = try testBatch([TestRecord("a", "x")], by: TestProducer(id: 7))
@@ -55,7 +55,7 @@ import Testing
     /// The same holds for records below the log start offset in its segment, whether they follow
     /// the last snapshot or there is no snapshot.
     @Test(arguments: [false, true])
-    func aProducerWhoseRecordsLieBelowTheStartIsNotForgotten(hasSnapshot: Bool) throws {
+    func keepsProducerWithRecordsBelowLogStart(hasSnapshot: Bool) throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
         while log.segments.count == 1 {

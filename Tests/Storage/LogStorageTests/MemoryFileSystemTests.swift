@@ -6,7 +6,7 @@ import Testing
 @Suite struct MemoryFileSystemTests {
     private let files = MemoryFileSystem()
 
-    @Test func aDirectoryGoesOnlyWhenItIsEmpty() throws {
+    @Test func removesOnlyEmptyDirectories() throws {
         try files.put("/d/a", [1])
         let error = #expect(throws: FileError.self) { try files.remove("/d") }
         #expect(error?.code == 39)
@@ -16,7 +16,7 @@ import Testing
         #expect(try files.status("/d") == nil)
     }
 
-    @Test func aFileMovesToAnotherDirectory() throws {
+    @Test func fileMovesToAnotherDirectory() throws {
         try files.put("/a/x", [7])
         try files.createDirectory("/b")
         for directory in ["/", "/a", "/b"] { try files.syncDirectory(directory) }
@@ -32,7 +32,7 @@ import Testing
 
     /// Ten writes yield 1024 cases. The cases that lose or keep all writes, or exactly one, number
     /// 22.
-    @Test func whatIsTooMuchToTryIsDrawnUpToTheLimit() throws {
+    @Test func samplesPowerCutOutcomesBeyondLimit() throws {
         for number in 0..<10 { try files.put("/\(number)", []) }
         for number in 0..<10 {
             let byte: [UInt8] = [7]

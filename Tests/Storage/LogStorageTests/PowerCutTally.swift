@@ -6,9 +6,9 @@ import LogStorage
 /// `POWER_CUTS=256 swift test --filter Crash` tries every legal subset of unsynced changes where
 /// there are at most 256, and prints the totals.
 struct PowerCutTally {
-    private static let asked = ProcessInfo.processInfo.environment["POWER_CUTS"].flatMap(Int.init)
-    static let isThorough = asked != nil
-    static let limit = asked ?? 4
+    private static let preferred = ProcessInfo.processInfo.environment["POWER_CUTS"].flatMap(Int.init)
+    static let isThorough = preferred != nil
+    static let limit = preferred ?? 4
 
     /// The number of file system calls at which a crash has been simulated so far.
     private(set) var calls = 0

@@ -18,12 +18,12 @@ import Testing
         return state
     }
 
-    @Test func everyRememberedBatchComesBack() throws {
+    @Test func restoresAllRetainedBatches() throws {
         let states = [state(1, batches: 5), state(2, batches: 1), state(9, batches: 3)]
         #expect(try ProducerSnapshot.decode(ProducerSnapshot.encode(states)) == states)
     }
 
-    @Test func theLastEntryOfAProducerIsTheOneThatKafkaKeeps() throws {
+    @Test func lastEntryOfAProducerIsTheOneThatKafkaKeeps() throws {
         let bytes = ProducerSnapshot.encode([state(1, batches: 3)])
         // Version 2, checksum 4, count 4, then entries of 46 bytes.
         #expect(bytes.count == 10 + 3 * 46)
@@ -32,7 +32,7 @@ import Testing
         #expect(last[10..<14] == [0, 0, 0, 29])
     }
 
-    @Test func aNewerEpochForgetsTheOlderBatches() throws {
+    @Test func newerEpochDropsOlderBatches() throws {
         var older = state(1, batches: 2)
         older.currentTxnFirstOffset = nil
         var newer = ProducerState(producerID: ProducerID(1))
@@ -42,7 +42,7 @@ import Testing
         #expect(newer.following(older) == newer)
     }
 
-    @Test func aProducerWithoutBatchesKeepsItsEpoch() throws {
+    @Test func producerWithoutBatchesKeepsItsEpoch() throws {
         var state = ProducerState(producerID: ProducerID(5))
         state.adopt(epoch: 2)
         state.lastTimestamp = 77

@@ -20,7 +20,7 @@ import Testing
         return (files, log, batch.count)
     }
 
-    @Test(arguments: [10, 1000, 5000]) func allThatFitsIsRead(valueBytes: Int) throws {
+    @Test(arguments: [10, 1000, 5000]) func readsAllBatchesWithinLimit(valueBytes: Int) throws {
         let (_, log, size) = try makeLog(valueBytes: valueBytes)
         for count in 1..<Self.batchCount - 3 {
             for spare in [0, 1, size - 1] {
@@ -33,7 +33,7 @@ import Testing
         }
     }
 
-    @Test func theBatchesInBetweenAreNotVisited() throws {
+    @Test func skipsIntermediateBatchHeaders() throws {
         let (files, log, size) = try makeLog(valueBytes: 16_000)
         files.fail(.init(after: 5, operation: "read", suffix: ".log", isPermanent: true))
         let read = try log.read(

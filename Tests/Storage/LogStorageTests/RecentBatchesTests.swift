@@ -40,12 +40,12 @@ import Testing
     }
 
     @Test(arguments: [1, RecentBatches.most, RecentBatches.most + 1, 3 * RecentBatches.most])
-    func theyAreWhatTheFilesSay(batches: Int) throws {
+    func cachedBatchesMatchFiles(batches: Int) throws {
         try append(batches: batches)
         #expect(try reads(cachedOnly: true) == reads(cachedOnly: false))
     }
 
-    @Test func thoseThatWereCutOffAreForgotten() throws {
+    @Test func truncatedBatchesAreEvicted() throws {
         try append(batches: 12)
         try log.truncate(to: Offset(6))
         try append(batches: 5, of: "a longer one")
@@ -53,7 +53,7 @@ import Testing
     }
 
     @Test(arguments: [(RecentBatches.most, false), (RecentBatches.most + 1, true)])
-    func onlyOlderOnesAreLookedUp(batches: Int, readsFiles: Bool) throws {
+    func onlyOlderBatchesNeedIndexLookup(batches: Int, readsFiles: Bool) throws {
         try append(batches: batches)
         try log.flush()
         files.dropCaches()

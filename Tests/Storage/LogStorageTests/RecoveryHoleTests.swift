@@ -30,7 +30,7 @@ import Testing
         try segment.file().sync()
     }
 
-    @Test func theLogIsCutAtAHoleAboveTheRecoveryPoint() throws {
+    @Test func truncatesAtHoleAboveRecoveryPoint() throws {
         let files = try TestLog.fileSystem()
         let (log, bases) = try makeLog(files)
         try #require(bases.count >= 4)
@@ -48,7 +48,7 @@ import Testing
         #expect(info.baseOffset == Offset(bases[2] - 1))
     }
 
-    @Test func theSegmentsBehindAHoleAreGoneDurably() throws {
+    @Test func removesSegmentsAfterHoleDurably() throws {
         let files = try TestLog.fileSystem()
         let (log, bases) = try makeLog(files)
         try log.flush()
@@ -62,7 +62,7 @@ import Testing
         #expect(second.list(TestLog.directory, suffix: ".log").count == 2)
     }
 
-    @Test func anEmptyFileInTheMiddleIsAHole() throws {
+    @Test func emptyFileInTheMiddleIsAHole() throws {
         let files = try TestLog.fileSystem()
         let (log, bases) = try makeLog(files)
         try log.flush()
@@ -71,7 +71,7 @@ import Testing
         #expect(found.logEndOffset == Offset(bases[1]))
     }
 
-    @Test func aMissingSegmentIsAHole() throws {
+    @Test func missingSegmentIsAHole() throws {
         let files = try TestLog.fileSystem()
         let (log, bases) = try makeLog(files)
         try log.flush()
@@ -80,7 +80,7 @@ import Testing
         #expect(found.logEndOffset == Offset(bases[1]))
     }
 
-    @Test func aSegmentThatReachesIntoTheNextOneWins() throws {
+    @Test func earlierOverlappingSegmentWins() throws {
         let files = try TestLog.fileSystem()
         let (log, bases) = try makeLog(files)
         try log.flush()
@@ -97,7 +97,7 @@ import Testing
         #expect(try found.allRecords().map(\.offset.rawValue) == Array(0...bases[2]))
     }
 
-    @Test func aGapIsLegalWhereTheLogWasCompacted() throws {
+    @Test func gapIsLegalWhereTheLogWasCompacted() throws {
         for checkpoint in [OffsetCheckpoint.Kind.cleaner, .logStartOffset] {
             let files = try TestLog.fileSystem()
             let (log, bases) = try makeLog(files)
@@ -109,7 +109,7 @@ import Testing
         }
     }
 
-    @Test func aGapIsLegalBehindASegmentThatHasGapsItself() throws {
+    @Test func allowsGapAfterSegmentWithGaps() throws {
         let files = try TestLog.fileSystem()
         let leader = try makeLog(files)
         let copy = try TestLog.fileSystem()
@@ -127,7 +127,7 @@ import Testing
         #expect(try found.allRecords().count == count)
     }
 
-    @Test func belowTheRecoveryPointNothingIsCut() throws {
+    @Test func neverTruncatesBelowRecoveryPoint() throws {
         let files = try TestLog.fileSystem()
         let (log, bases) = try makeLog(files)
         try log.flush()
@@ -140,7 +140,7 @@ import Testing
     /// A gap in a compacted log may fall exactly where the follower starts a new segment.
     @Test(
         arguments: [1, LogSegment.maxOffsetSpan - 1, LogSegment.maxOffsetSpan + 1], [1, 2])
-    func aGapThatTheLeaderSentIsNoHole(_ gap: Int64, batchesAtOnce: Int) throws {
+    func replicatedGapIsNotAHole(_ gap: Int64, batchesAtOnce: Int) throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
         var end = Offset.zero

@@ -3,7 +3,7 @@ import Testing
 @testable import LogStorage
 
 @Suite struct RetentionDeletionTests {
-    @Test func filesGoWhenTheyAreDue() throws {
+    @Test func deletesFilesAfterDelay() throws {
         let files = MemoryFileSystem()
         try files.createDirectory("/d/sub")
         for name in ["/d/a.deleted", "/d/b.deleted", "/d/sub/c"] {

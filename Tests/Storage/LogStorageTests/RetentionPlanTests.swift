@@ -27,17 +27,17 @@ import Testing
             logEndOffset: Offset(end), highWatermark: Offset(highWatermark), now: now)
     }
 
-    @Test func withoutLimitsNothingGoes() {
+    @Test func deletesNothingWithoutLimits() {
         #expect(plan(segments).count == 0)
     }
 
-    @Test func ageIsThatOfTheYoungestRecord() {
+    @Test func segmentAgeUsesNewestRecord() {
         #expect(plan(segments, retentionMs: 250).reasons == [.time, .time])
         #expect(plan(segments, retentionMs: 300).reasons == [.time])
         #expect(plan(segments, retentionMs: 400).count == 0)
     }
 
-    @Test func aYoungSegmentKeepsTheOlderOnesBehindIt() {
+    @Test func recentSegmentProtectsLaterSegments() {
         var mixed = segments
         mixed[1].largestTimestamp = 1000
         #expect(plan(mixed, retentionMs: 250).count == 1)
@@ -45,7 +45,7 @@ import Testing
         #expect(plan(mixed, retentionMs: 0).count == 0)
     }
 
-    @Test func theActiveSegmentIsRolledWhenAllIsExpired() {
+    @Test func activeSegmentIsRolledWhenAllIsExpired() {
         let all = plan(segments, retentionMs: 50)
         #expect(all.count == 4 && all.rollsActiveSegment)
         var empty = segments
@@ -62,13 +62,13 @@ import Testing
         #expect(plan(segments, retentionBytes: 0).rollsActiveSegment)
     }
 
-    @Test func nothingAboveTheHighWatermarkGoes() {
+    @Test func deletesNothingAboveHighWatermark() {
         #expect(plan(segments, retentionMs: 0, highWatermark: 39).count == 3)
         #expect(plan(segments, retentionMs: 0, highWatermark: 9).count == 0)
         #expect(plan(segments, start: 20, highWatermark: 10).count == 1)
     }
 
-    @Test func whatLiesBelowTheLogStartGoesUnderEveryPolicy() {
+    @Test func deletesBelowLogStartUnderEveryPolicy() {
         for policy in [(false, false), (false, true), (true, false), (true, true)] {
             let found = plan(segments, policy: policy, start: 25)
             #expect(found.reasons == [.logStartOffset, .logStartOffset])
@@ -76,14 +76,14 @@ import Testing
         #expect(plan(segments, start: 40).count == 3)
     }
 
-    @Test func ageAndSizeNeedThePolicyDelete() {
+    @Test func timeAndSizeRetentionRequireDeletePolicy() {
         for policy in [(false, true), (false, false)] {
             #expect(plan(segments, retentionMs: 0, retentionBytes: 0, policy: policy).count == 0)
         }
         #expect(plan(segments, retentionMs: 0, policy: (true, true)).count == 4)
     }
 
-    @Test func reasonsAddUpInOrder() {
+    @Test func appliesDeletionReasonsInOrder() {
         let found = plan(segments, retentionMs: 150, retentionBytes: 200, start: 10)
         #expect(found.reasons == [.logStartOffset, .size, .time])
     }

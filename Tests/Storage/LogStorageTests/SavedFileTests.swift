@@ -30,7 +30,7 @@ enum SavedForm: String, CaseIterable {
 @Suite struct SavedFileTests {
     private let files = MemoryFileSystem()
 
-    @Test(arguments: SavedForm.allCases) func checkpointsOfTheDirectory(form: SavedForm) throws {
+    @Test(arguments: SavedForm.allCases) func readsSavedCheckpoints(form: SavedForm) throws {
         for kind in OffsetCheckpoint.Kind.allCases {
             try files.put("/d/" + kind.rawValue, form.bytes("0\n2\nt 1 5\nu-v 0 6\n"))
             #expect(
@@ -41,7 +41,7 @@ enum SavedForm: String, CaseIterable {
         }
     }
 
-    @Test(arguments: SavedForm.allCases) func metaProperties(form: SavedForm) throws {
+    @Test(arguments: SavedForm.allCases) func readsSavedMetaProperties(form: SavedForm) throws {
         let text =
             "#\n#Mon\ncluster.id=c\nversion=1\ndirectory.id=M-fRREWmThW3nbZqtNz6hg\nnode.id=3\n"
         let found = try MetaProperties(parsing: form.bytes(text), path: "f")
@@ -49,7 +49,7 @@ enum SavedForm: String, CaseIterable {
         #expect(found == MetaProperties(clusterID: "c", nodeID: BrokerID(3), directoryID: id))
     }
 
-    @Test(arguments: SavedForm.allCases) func theCleanStop(form: SavedForm) throws {
+    @Test(arguments: SavedForm.allCases) func readsSavedCleanShutdownFile(form: SavedForm) throws {
         let text = "{\n  \"version\" : 0,\n  \"brokerEpoch\" : 12\n}\n"
         try files.put("/d/.kafka_cleanshutdown", form.bytes(text))
         let marker = CleanShutdownFile(in: "/d", fileSystem: files)
@@ -57,7 +57,7 @@ enum SavedForm: String, CaseIterable {
     }
 
     /// The log keeps its topic id and leader epochs, also across a restart.
-    @Test(arguments: SavedForm.allCases) func filesOfAPartition(form: SavedForm) throws {
+    @Test(arguments: SavedForm.allCases) func readsSavedPartitionFiles(form: SavedForm) throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
         for epoch: Int32 in [0, 3] {
@@ -80,7 +80,7 @@ enum SavedForm: String, CaseIterable {
         ("0\n1\nx 0\n", "line 3"), ("0\r\n1\r\n0\r\n", "line 3"), ("0\n2\n0 0\n", "line 2"),
         ("v\n0\n", "line 1"), ("1\n0\n", "line 1"), ("0\n2\n0 0\n\n1 5 7\n", "line 2"),
     ])
-    func epochsThatCannotBeReadAreNotForgotten(text: String, line: String) throws {
+    func unreadableEpochCheckpointIsNotTreatedAsEmpty(text: String, line: String) throws {
         let files = try TestLog.fileSystem()
         let path = TestLog.directory + "/" + LeaderEpochCache.fileName
         try files.put(path, text)
@@ -97,7 +97,7 @@ enum SavedForm: String, CaseIterable {
         ("version: -1\ntopic_id: AAAAAAAAAAEAAAAAAAAAAg", "line 1"), ("x\r\n", "line 1"),
         ("version: 0\r\ntopic_id: short\r\n", "line 2"),
     ])
-    func damagedMetadataIsNamedWithItsLine(text: String, place: String) throws {
+    func reportsCorruptMetadataWithLine(text: String, place: String) throws {
         try files.put("/d/partition.metadata", text)
         let error = #expect(throws: LogError.self) { try PartitionMetadataFile.read("/d", files) }
         guard case .corrupt(let reason) = error else {
@@ -107,7 +107,7 @@ enum SavedForm: String, CaseIterable {
         #expect(reason.hasPrefix("/d/partition.metadata") && reason.contains(place))
     }
 
-    @Test func aPropertyThatCannotBeReadIsNamedWithItsLine() throws {
+    @Test func reportsMalformedPropertyWithLine() throws {
         let error = #expect(throws: LogDirectoryError.self) {
             try MetaProperties(parsing: Array("version=1\r\nnode.id=\\u00\r\n".utf8), path: "/d/m")
         }

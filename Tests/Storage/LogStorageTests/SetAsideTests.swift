@@ -16,7 +16,7 @@ import Testing
         return log
     }
 
-    @Test func segmentsBehindAHoleAreKeptWithTheirBytes() throws {
+    @Test func setsAsideSegmentsAfterHoleIntact() throws {
         let files = try TestLog.fileSystem()
         let log = try filledLog(files)
         let hole = log.segments[1].baseOffset
@@ -43,7 +43,7 @@ import Testing
         #expect(try again.status("\(aside.directory)/\(name)")?.size == bytes.count)
     }
 
-    @Test func eachTimeHasADirectoryOfItsOwn() throws {
+    @Test func eachRecoveryUsesSeparateDirectory() throws {
         let files = try TestLog.fileSystem()
         let log = try filledLog(files)
         let hole = log.segments[1].baseOffset
@@ -54,7 +54,7 @@ import Testing
     }
 
     /// Corruption in the middle of a segment is not an interrupted write.
-    @Test func whatFollowsADamagedBatchIsKept() throws {
+    @Test func setsAsideDataAfterCorruptBatch() throws {
         let files = try TestLog.fileSystem()
         let log = try filledLog(files)
         let first = try #require(log.segments.first)
@@ -72,7 +72,7 @@ import Testing
     }
 
     /// Covers a partial batch, a partial header, and pages that were never written.
-    @Test(arguments: [10, 100, 0]) func anInterruptedWriteLeavesNothingToKeep(missing: Int) throws {
+    @Test(arguments: [10, 100, 0]) func interruptedWriteLeavesNothingToKeep(missing: Int) throws {
         let files = try TestLog.fileSystem()
         let log = try filledLog(files)
         let last = log.active
@@ -86,7 +86,7 @@ import Testing
     }
 
     /// An impossible length does not indicate an interrupted write.
-    @Test func aDamagedLengthHidesNothing() throws {
+    @Test func setsAsideDataAfterCorruptLength() throws {
         let files = try TestLog.fileSystem()
         let log = try filledLog(files)
         let damaged = try #require(try log.active.batch(holding: log.active.baseOffset))

@@ -41,7 +41,7 @@ import Testing
         try body(folder)
     }
 
-    @Test(arguments: System.allCases) func theEndOfTheCacheIsNotTheEndOfTheFile(
+    @Test(arguments: System.allCases) func endOfTheCacheIsNotTheEndOfTheFile(
         _ system: System
     ) throws {
         try withFolder { folder in
@@ -57,7 +57,7 @@ import Testing
     }
 
     /// A cold log is warmed and read, on every system.
-    @Test(arguments: System.allCases) func aReadNamesWhatIsNotCached(_ system: System) throws {
+    @Test(arguments: System.allCases) func readReportsUncachedRange(_ system: System) throws {
         try withFolder { folder in
             let log = try PartitionLog.open(
                 directory: folder + "/t-0", topicPartition: TestLog.partition, topicID: nil,

@@ -57,7 +57,7 @@ import Testing
         })
 
     @Test(arguments: checkpoints + [properties, cleanShutdown])
-    func aPowerCutLeavesTheOldOrTheNew(_ script: Script) throws {
+    func powerCutLeavesOldOrNewContents(_ script: Script) throws {
         var tally = PowerCutTally()
         while true {
             let files = try TestLog.fileSystem()

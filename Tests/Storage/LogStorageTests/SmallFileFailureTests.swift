@@ -17,7 +17,7 @@ import Testing
         return false
     }
 
-    @Test func aFileThatCannotBeReadIsNotTakenForAMissingOne() throws {
+    @Test func unreadableFileIsNotTreatedAsMissing() throws {
         let checkpoint = OffsetCheckpoint(.recoveryPoint, in: "/d", fileSystem: files)
         let marker = CleanShutdownFile(in: "/d", fileSystem: files)
         try files.createDirectory("/d")
@@ -33,7 +33,7 @@ import Testing
         #expect(try marker.read() == CleanShutdownFile.Content(brokerEpoch: 3))
     }
 
-    @Test func aDamagedCheckpointHoldsNothingThatCouldBeRemoved() throws {
+    @Test func corruptCheckpointHasNoEntriesToRemove() throws {
         let checkpoint = OffsetCheckpoint(.recoveryPoint, in: "/d", fileSystem: files)
         try files.put(checkpoint.path, "9\n")
         try checkpoint.remove([partition])
@@ -43,7 +43,7 @@ import Testing
     /// Startup must fail if the marker cannot be removed; otherwise the next crash would look like
     /// a clean shutdown.
     @Test(arguments: ["remove", "syncDirectory"])
-    func aMarkerThatCannotBeRemovedIsAnError(operation: String) throws {
+    func markerThatCannotBeRemovedIsAnError(operation: String) throws {
         let marker = CleanShutdownFile(in: "/d", fileSystem: files)
         try files.createDirectory("/d")
         try marker.write(brokerEpoch: 3)
@@ -51,7 +51,7 @@ import Testing
         #expect(isIO { _ = try marker.take() })
     }
 
-    @Test func aNodeWithoutAUsableDirectoryDoesNotStart() {
+    @Test func nodeWithoutAUsableDirectoryDoesNotStart() {
         files.fail(.init(operation: "createDirectory", isPermanent: true))
         let error = #expect(throws: LogDirectoryError.self) {
             try LogDirectories.open(["/a", "/b"], in: files)
@@ -61,7 +61,7 @@ import Testing
         #expect(text.contains("; /b: "))
     }
 
-    @Test func aFileThatCannotBeRemovedDoesNotKeepTheOthers() throws {
+    @Test func failedDeletionDoesNotBlockOthers() throws {
         try files.createDirectory("/d")
         for name in ["a", "b", "c"] { try files.put("/d/\(name)", [1]) }
         var pending = PendingDeletions()

@@ -20,21 +20,21 @@ import Testing
             .map { [$0.timestamp, $0.offset.rawValue] }
     }
 
-    @Test func anEmptyLogHasNone() throws {
+    @Test func findsNothingInEmptyLog() throws {
         let log = try log()
         #expect(try found(log, 0) == nil)
         #expect(try log.maxTimestampOffset() == nil)
     }
 
-    @Test func theFirstRecordAtOrAfterTheTimestampIsFound() throws {
+    @Test func firstRecordAtOrAfterTheTimestampIsFound() throws {
         let log = try log()
         for number in 0..<200 as Range<Int64> {
             try log.append(try testBatch([.init("k", "v", at: 1000 + number * 10)]))
         }
         #expect(log.segments.count > 3)
-        for asked in [0, 999, 1000, 1001, 1990, 2500, 2985, 2990] as [Int64] {
-            let number = max(0, (asked - 1000 + 9) / 10)
-            #expect(try found(log, asked) == [1000 + number * 10, number])
+        for preferred in [0, 999, 1000, 1001, 1990, 2500, 2985, 2990] as [Int64] {
+            let number = max(0, (preferred - 1000 + 9) / 10)
+            #expect(try found(log, preferred) == [1000 + number * 10, number])
         }
         #expect(try found(log, 2991) == nil)
         #expect(try found(log, .min) == [1000, 0])
@@ -53,7 +53,7 @@ import Testing
         #expect(try log.maxTimestampOffset()?.offset == Offset(2))
     }
 
-    @Test func timesThatGoBackAcrossSegmentsAreFoundInOffsetOrder() throws {
+    @Test func findsOutOfOrderTimestampsInOffsetOrder() throws {
         let log = try log()
         for number in 0..<100 as Range<Int64> {
             try log.append(try testBatch([.init("k", "v", at: 5000 - number * 10)]))
@@ -64,7 +64,7 @@ import Testing
         #expect(try log.maxTimestampOffset()?.offset == Offset(0))
     }
 
-    @Test func nothingAtOrAboveTheEndIsTold() throws {
+    @Test func returnsNothingAtOrAboveEndOffset() throws {
         let log = try log()
         for number in 0..<10 as Range<Int64> {
             try log.append(try testBatch([.init("k", "v", at: 100 + number)]))
@@ -86,7 +86,7 @@ import Testing
         #expect(try log.maxTimestampOffset()?.offset == Offset(1))
     }
 
-    @Test func recordsWithoutTimestampsAreTheLatestWhereNoneHasOne() throws {
+    @Test func maxTimestampLookupHandlesLogWithoutTimestamps() throws {
         let log = try log()
         for _ in 0..<3 { try log.append(try testBatch([.init("k", "v", at: -1)])) }
         #expect(try found(log, 0) == nil)

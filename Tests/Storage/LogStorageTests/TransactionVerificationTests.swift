@@ -65,21 +65,21 @@ import Testing
             producer, epoch: epoch, sequence: sequence, raisesEpochs: raisesEpochs, now: 1000)
     }
 
-    @Test func aTransactionBeginsWithAGuardAndGoesOnWithout() throws {
+    @Test func onlyFirstBatchOfTransactionNeedsGuard() throws {
         #expect(append(.needs(nil)) == .invalidTxnState)
-        let shown = try #require(try verify())
-        #expect(append(.needs(shown)) == KafkaError.none)
+        let presentedGuard = try #require(try verify())
+        #expect(append(.needs(presentedGuard)) == KafkaError.none)
         #expect(try verify() == nil)
         #expect(append(sequence: 1, .needs(nil)) == KafkaError.none)
-        #expect(append(sequence: 2, .needs(shown)) == KafkaError.none)
+        #expect(append(sequence: 2, .needs(presentedGuard)) == KafkaError.none)
     }
 
-    @Test func otherRecordsNeedNone() {
+    @Test func nonTransactionalRecordsNeedNoGuard() {
         #expect(append(isTransactional: false, .needs(nil)) == KafkaError.none)
         #expect(append(sequence: 1, .none) == KafkaError.none)
     }
 
-    @Test func aMarkerTakesTheGuardAway() throws {
+    @Test func markerInvalidatesGuard() throws {
         let early = try #require(try verify(raisesEpochs: false))
         #expect(mark(epoch: 0, version: 0) == KafkaError.none)
         #expect(append(.needs(early)) == .invalidTxnState)
@@ -91,7 +91,7 @@ import Testing
         #expect(append(.needs(next)) == KafkaError.none)
     }
 
-    @Test func theMarkerOfTheTransactionBeforeLeavesTheGuardOfTheNext() throws {
+    @Test func previousTransactionMarkerKeepsNextGuard() throws {
         let first = try #require(try verify())
         #expect(append(.needs(first)) == KafkaError.none)
         // The producer gets its new epoch before the previous transaction's marker reaches this
@@ -103,20 +103,20 @@ import Testing
     }
 
     /// A former coordinator may still send markers for its earlier decisions.
-    @Test func aMarkerOfAnEarlierCoordinatorIsRefused() {
+    @Test func rejectsMarkerWithStaleCoordinatorEpoch() {
         #expect(append(.none) == .none)
         #expect(mark(epoch: 1, coordinatorEpoch: 2) == .none)
         #expect(mark(epoch: 2, coordinatorEpoch: 1) == .transactionCoordinatorFenced)
         #expect(mark(epoch: 2, coordinatorEpoch: 2) == .none)
     }
 
-    @Test func aFencedProducerIsToldBeforeAnybodyIsAsked() throws {
+    @Test func rejectsFencedProducerBeforeVerification() throws {
         #expect(mark(epoch: 3) == KafkaError.none)
         #expect(throws: AppendError.self) { try verify(epoch: 2) }
         #expect(append(epoch: 2, .needs(nil)) == .invalidProducerEpoch)
     }
 
-    @Test func aLaterBatchDoesNotOvertakeTheFirst() throws {
+    @Test func laterBatchDoesNotOvertakeTheFirst() throws {
         let later = try #require(try verify(sequence: 5, raisesEpochs: false))
         let earlier = try #require(try verify(sequence: 2, raisesEpochs: false))
         #expect(later == earlier)
@@ -129,23 +129,23 @@ import Testing
         #expect(append(epoch: 1, sequence: 4, .needs(next)) == .outOfOrderSequenceNumber)
     }
 
-    @Test func severalBatchesOfOneAppendBeginTogether() throws {
-        let shown = try #require(try verify())
-        #expect(append(records: 3, .needs(shown)) == KafkaError.none)
+    @Test func batchesOfOneAppendShareVerification() throws {
+        let presentedGuard = try #require(try verify())
+        #expect(append(records: 3, .needs(presentedGuard)) == KafkaError.none)
         #expect(append(sequence: 3, records: 2, .needs(nil)) == KafkaError.none)
     }
 
-    @Test func sequencesWrapAfterTheLargest() throws {
-        let shown = try #require(try verify(sequence: .max - 1, raisesEpochs: false))
-        #expect(append(sequence: .max - 1, records: 2, .needs(shown)) == KafkaError.none)
+    @Test func sequenceNumbersWrapAround() throws {
+        let presentedGuard = try #require(try verify(sequence: .max - 1, raisesEpochs: false))
+        #expect(append(sequence: .max - 1, records: 2, .needs(presentedGuard)) == KafkaError.none)
         #expect(append(sequence: 1, .needs(nil)) == .outOfOrderSequenceNumber)
         #expect(append(sequence: 0, records: 2, .needs(nil)) == KafkaError.none)
         #expect(append(sequence: 2, .needs(nil)) == KafkaError.none)
     }
 
-    @Test func whatIsNeverFinishedIsForgotten() throws {
-        let shown = try #require(try verify())
+    @Test func unfinishedVerificationsExpire() throws {
+        let presentedGuard = try #require(try verify())
         log.expireProducers(now: 1000 + log.config.producerIDExpirationMs)
-        #expect(append(.needs(shown)) == .invalidTxnState)
+        #expect(append(.needs(presentedGuard)) == .invalidTxnState)
     }
 }

@@ -8,7 +8,7 @@ import Testing
         try SchemaParser.parse(lines.joined(separator: "\n"), path: "x.schema")
     }
 
-    @Test func aWholeFile() throws {
+    @Test func parsesCompleteFile() throws {
         let file = try parse(
             "api Ping 7 on broker controller", "",
             "request PingRequest versions 1-3 unstable flexible 2+ {",
@@ -43,14 +43,14 @@ import Testing
             "2: error: 'a' is not a struct, so it cannot have fields"
         ),
     ])
-    func refusals(_ text: String, _ message: String) throws {
+    func rejectsInvalidSchemas(_ text: String, _ message: String) throws {
         let error = #expect(throws: SchemaError.self) {
             try SchemaParser.parse(text, path: "x.schema")
         }
         #expect(error?.description == "x.schema:\(message)")
     }
 
-    @Test func conditions() {
+    @Test func generatesVersionConditions() {
         let possible = VersionRange(low: 2, high: 9)
         #expect(VersionRange(low: 0, high: 9).condition(within: possible) == nil)
         #expect(VersionRange(low: 5, high: 9).condition(within: possible) == "version >= 5")
@@ -58,7 +58,7 @@ import Testing
         #expect(VersionRange(low: 3, high: 3).condition(within: possible) == "version == 3")
     }
 
-    @Test func errorCodes() throws {
+    @Test func parsesErrorCodes() throws {
         let codes = try SchemaParser.parseErrors(
             "error 49 INVALID_PRODUCER_ID_MAPPING retriable  // What it says.", path: "e")
         #expect(codes[0].caseName == "invalidProducerIDMapping" && codes[0].isRetriable)

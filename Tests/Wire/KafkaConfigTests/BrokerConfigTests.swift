@@ -38,7 +38,7 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
 }
 
 @Suite struct BrokerConfigTests {
-    @Test func withoutAFile() throws {
+    @Test func usesDefaultsWithoutFile() throws {
         let config = try load(nil)
         #expect(config.roles == [.broker, .controller])
         #expect(config.nodeID == 1)
@@ -68,7 +68,7 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
         #expect(config.logDirs == ["/x"])
     }
 
-    @Test func commandLineBeatsEnvironmentBeatsFile() throws {
+    @Test func commandLineOverridesEnvironmentOverridesFile() throws {
         let file = combined + "\nnum.partitions=2\nlog.retention.ms=5\nnum.io.threads=3"
         let config = try load(
             file,
@@ -88,7 +88,7 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
         #expect(config.topicDefaults == ["retention.ms": .number(-1)])
     }
 
-    @Test func namesOfOneLayerStandSideBySide() throws {
+    @Test func synonymsInOneLayerAreAllKept() throws {
         let config = try load(combined + "\nlog.retention.ms=5\nlog.retention.hours=1")
         #expect(config.topicDefaults == ["retention.ms": .number(5)])
         #expect(config.staticConfigs["log.retention.hours"] == "1")
@@ -105,11 +105,11 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
             "listener.name.plain.scram-sha-256.sasl.jaas.config"
         ),
     ])
-    func environmentNames(variable: String, key: String) {
+    func mapsEnvironmentVariablesToKeys(variable: String, key: String) {
         #expect(ConfigLayers.key(ofVariable: variable) == key)
     }
 
-    @Test func otherVariablesAreLeftAlone() {
+    @Test func ignoresUnrelatedVariables() {
         #expect(ConfigLayers.key(ofVariable: "MARTLET_") == nil)
         #expect(ConfigLayers.key(ofVariable: "KAFKA_NODE_ID") == nil)
     }
@@ -134,7 +134,7 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
             ])
     }
 
-    @Test func requiredKeysAndBrokerID() throws {
+    @Test func checksRequiredKeysAndBrokerID() throws {
         #expect(
             failure(file: "process.roles=broker")
                 == "Missing required configuration \"node.id\" which has no default value.")
@@ -152,7 +152,7 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
 }
 
 @Suite struct ListenerTests {
-    @Test func protocolsAndAdvertisedAddresses() throws {
+    @Test func resolvesProtocolsAndAdvertisedAddresses() throws {
         let config = try load(
             combined,
             overrides: [
@@ -183,7 +183,7 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
         "listener.security.protocol.map=PLAINTEXT:TLS",
         "listener.security.protocol.map=A:SSL,a:SSL",
     ])
-    func refused(overrides: String) {
+    func rejectsInvalidConfig(overrides: String) {
         #expect(failure(overrides) != nil)
     }
 
@@ -192,7 +192,7 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
         "listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://[::1]:9092",
         "advertised.listeners=PLAINTEXT://a:1",
     ])
-    func accepted(overrides: String) {
+    func acceptsValidConfig(overrides: String) {
         #expect(failure(overrides) == nil)
     }
 }
@@ -209,7 +209,7 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
         "log.cleaner.min.compaction.lag.ms=2\nlog.cleaner.max.compaction.lag.ms=1",
         "martlet.durability=maybe", "process.roles=", "process.roles=observer",
     ])
-    func refused(overrides: String) {
+    func rejectsInvalidConfig(overrides: String) {
         #expect(failure(overrides) != nil)
     }
 
@@ -222,11 +222,11 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
         "controller.quorum.voters=\ncontroller.quorum.bootstrap.servers=a:9093",
         "martlet.durability=replicated",
     ])
-    func accepted(overrides: String) {
+    func acceptsValidConfig(overrides: String) {
         #expect(failure(overrides) == nil)
     }
 
-    @Test func rolesDecideOverListenersAndVoters() {
+    @Test func rolesConstrainListenersAndVoters() {
         let broker = [
             "process.roles=broker", "controller.quorum.voters=8@a:9093",
             "listeners=PLAINTEXT://:9092",
@@ -239,7 +239,7 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
         #expect(failure("process.roles=controller\nlisteners=CONTROLLER://:9093") == nil)
     }
 
-    @Test func aBrokerAloneTalksToOneControllerListener() throws {
+    @Test func brokerOnlyNodeUsesFirstControllerListener() throws {
         let broker = """
             process.roles=broker
             node.id=7
@@ -262,7 +262,7 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
         #expect(SecurityProtocol.allCases.map(\.code) == [0, 1, 2, 3])
     }
 
-    @Test func oddButLegalIsWarnedAbout() throws {
+    @Test func warnsAboutUnusualValidConfigs() throws {
         let config = try load(combined, overrides: ["broker.heartbeat.interval.ms=5000"])
         #expect(config.warnings.count == 1)
         #expect(config.warnings.first?.contains("broker.session.timeout.ms") == true)

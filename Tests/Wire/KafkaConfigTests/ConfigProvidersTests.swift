@@ -73,7 +73,7 @@ private struct Files: ConfigFiles {
         "${file:/secrets/db.properties:nothing}", "${env:NOTHING}", "${dir:/secrets:nothing}",
         "${dir:/secrets:../other/x}", "${file::user}",
     ])
-    func whatIsNotKnownStaysAndIsToldOf(variable: String) throws {
+    func keepsAndReportsUnresolvedVariables(variable: String) throws {
         let config = try load("broker.rack=\(variable)")
         #expect(config.text("broker.rack") == variable)
         #expect(
@@ -82,7 +82,7 @@ private struct Files: ConfigFiles {
             ])
     }
 
-    @Test func parametersBoundWhatIsRead() throws {
+    @Test func allowlistsRestrictProviders() throws {
         let bounds = """
             config.providers.file.param.allowed.paths=/link,/other/x
             config.providers.dir.param.allowed.paths=/secrets
@@ -108,7 +108,7 @@ private struct Files: ConfigFiles {
         (providers + "broker.rack=${file:/missing:a}", "/missing"),
         (providers + "broker.rack=${env:path:A}", "path"),
     ])
-    func mistakesAreNamed(lines: String, part: String) {
+    func reportsInvalidProviderConfigs(lines: String, part: String) {
         #expect {
             _ = try load(lines, providers: "")
         } throws: {
@@ -116,7 +116,7 @@ private struct Files: ConfigFiles {
         }
     }
 
-    @Test func aProviderWithoutClassIsToldOf() throws {
+    @Test func warnsAboutProviderWithoutClass() throws {
         let config = try load("broker.rack=${v:a}", providers: "config.providers=v\n")
         #expect(config.text("broker.rack") == "${v:a}")
         #expect(

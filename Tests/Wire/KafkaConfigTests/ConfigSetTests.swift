@@ -38,7 +38,7 @@ private let node = """
     ]
 
     @Test(arguments: spellings)
-    func valuesAreReadThroughEachDoor(spelling: Spelling) throws {
+    func everyConfigSourceParsesValuesAlike(spelling: Spelling) throws {
         let (name, text) = (spelling.name, spelling.text)
         let variable = "MARTLET_" + name.uppercased().replacing(".", with: "_")
         let file = try PropertiesFile.parse(node)
@@ -54,7 +54,7 @@ private let node = """
         #expect(ConfigSet([name: text]).value(name) == spelling.value)
     }
 
-    @Test func whatAKeyDoesNotAllowHasNoValue() {
+    @Test func invalidStoredValueHasNoParsedValue() {
         var configs: ConfigSet = ["retention.ms": "soon", "segment.bytes": "1", "own.key": " a "]
         #expect(configs.value("retention.ms") == nil && configs["retention.ms"] == "soon")
         #expect(configs.value("segment.bytes") == nil)
@@ -65,14 +65,14 @@ private let node = """
         #expect(configs.texts == ["segment.bytes": "1", "own.key": " a "])
     }
 
-    @Test func protocolsOfListenersAreTakenInAnyCase() throws {
+    @Test func listenerProtocolsAreCaseInsensitive() throws {
         let config = try BrokerConfig(
             file: PropertiesFile.parse(
                 node + "listener.security.protocol.map=plaintext:Plaintext , CONTROLLER:plaintext"))
         #expect(config.listeners.map(\.securityProtocol) == [.plaintext, .plaintext])
     }
 
-    @Test func aNodesIDHasTwoNames() throws {
+    @Test func brokerIDIsSynonymOfNodeID() throws {
         let config = try BrokerConfig(file: PropertiesFile.parse(node), implemented: ["listeners"])
         #expect(config.number("broker.id") == 7 && config.number("node.id") == 7)
         #expect(config.warnings.allSatisfy { !$0.contains("broker.id") })

@@ -59,7 +59,7 @@ import Testing
         #expect(BrokerConfigs.all.filter(\.isSensitive).count == 10)
     }
 
-    @Test func listenerPrefixesLeadToTheKeyBehindThem() {
+    @Test func listenerPrefixResolvesToBaseKey() {
         #expect(BrokerConfigs.listenerBaseName("listener.name.in.ssl.protocol") == "ssl.protocol")
         #expect(
             BrokerConfigs.listenerBaseName("listener.name.in.plain.sasl.jaas.config")
@@ -73,7 +73,7 @@ import Testing
         #expect(BrokerConfigs.scope("nothing") == nil)
     }
 
-    @Test func synonymsComeStrongestFirst() {
+    @Test func synonymsAreOrderedByPrecedence() {
         let names = TopicConfigs.synonyms("retention.ms").map(\.name)
         #expect(names == ["log.retention.ms", "log.retention.minutes", "log.retention.hours"])
         #expect(
@@ -110,7 +110,7 @@ import Testing
     }
 
     /// `ConfigSet` parses a key without knowing its resource type.
-    @Test func keysOfOneNameAreReadInOneWay() {
+    @Test func keysWithSameNameParseAlike() {
         let tables = [
             BrokerConfigs.all, TopicConfigs.all, GroupConfigs.all, ClientMetricsConfigs.all,
         ]

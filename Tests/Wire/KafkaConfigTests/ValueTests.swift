@@ -37,7 +37,7 @@ private func message(_ name: String, _ text: String) -> String? {
         ("martlet.memory.max", "16777216", "16777215"), ("node.id", "0", "-1"),
         ("share.delivery.count.limit", "2", "1"),
     ])
-    func limitsHold(name: String, at: String, past: String) throws {
+    func enforcesRanges(name: String, at: String, past: String) throws {
         _ = try parse(name, at)
         #expect(message(name, past) != nil)
     }
@@ -71,7 +71,7 @@ private func message(_ name: String, _ text: String) -> String? {
                 == "Configuration 'cleanup.policy' values must not be empty.")
     }
 
-    @Test func listsAreTrimmedAndRepetitionsDropped() throws {
+    @Test func listsAreTrimmedAndDeduplicated() throws {
         #expect(
             try parse("cleanup.policy", " compact ,delete, compact")
                 == .list(["compact", "delete"]))
@@ -79,7 +79,7 @@ private func message(_ name: String, _ text: String) -> String? {
         #expect(try parse("log.dirs", "/a, /b").description == "/a,/b")
     }
 
-    @Test func blanksAndSignsAreNoPartOfNumbers() throws {
+    @Test func parsesNumbersWithWhitespaceAndSigns() throws {
         #expect(try parse("segment.bytes", " +1048576\n").description == "1048576")
         #expect(try parse("preallocate", " TRUE ").description == "true")
         #expect(try parse("min.cleanable.dirty.ratio", ".5d") == .real(0.5))
@@ -91,7 +91,7 @@ private func message(_ name: String, _ text: String) -> String? {
         }
     }
 
-    @Test func wordsInAnyCaseWhereKafkaTakesThem() throws {
+    @Test func ignoresCaseWhereKafkaDoes() throws {
         _ = try parse("group.consumer.migration.policy", "Bidirectional")
         #expect(
             message("group.consumer.migration.policy", "sideways")
@@ -101,7 +101,7 @@ private func message(_ name: String, _ text: String) -> String? {
         #expect(message("message.timestamp.type", "createtime") != nil)
     }
 
-    @Test func namesThatMustNotBeEmpty() throws {
+    @Test func rejectsEmptyNames() throws {
         _ = try parse("remote.log.storage.manager.impl.prefix", "x.")
         #expect(
             message("remote.log.storage.manager.impl.prefix", "")
@@ -109,7 +109,7 @@ private func message(_ name: String, _ text: String) -> String? {
                 + "String must be non-empty")
     }
 
-    @Test func throttledReplicas() throws {
+    @Test func validatesThrottledReplicas() throws {
         for good in ["*", "", "0:1", "0:1, 2:3"] {
             _ = try parse("leader.replication.throttled.replicas", good)
         }
@@ -118,7 +118,7 @@ private func message(_ name: String, _ text: String) -> String? {
         }
     }
 
-    @Test func votersAndBootstrapServers() throws {
+    @Test func validatesVotersAndBootstrapServers() throws {
         let voters = try QuorumVoter.parse(["1@a:9093", "2@[::1]:9094"])
         #expect(
             voters.map(\.address) == [.init(host: "a", port: 9093), .init(host: "::1", port: 9094)])
@@ -128,7 +128,7 @@ private func message(_ name: String, _ text: String) -> String? {
         #expect(message("controller.quorum.bootstrap.servers", "a:9093,b") != nil)
     }
 
-    @Test func shareOffsetResetByDuration() throws {
+    @Test func validatesShareOffsetResetByDuration() throws {
         for good in ["latest", "earliest", "by_duration:PT1H", "by_duration:P1DT2H3M4.5S"] {
             _ = try parse("share.auto.offset.reset", good)
         }
@@ -140,7 +140,7 @@ private func message(_ name: String, _ text: String) -> String? {
         }
     }
 
-    @Test func rangesInDocumentation() {
+    @Test func formatsRangesForDocumentation() {
         #expect(TopicConfigs.definition("segment.ms")?.validValues.description == "[1,...]")
         #expect(
             TopicConfigs.definition("min.cleanable.dirty.ratio")?.validValues.description
@@ -172,7 +172,7 @@ private func message(_ name: String, _ text: String) -> String? {
         }
     }
 
-    @Test func unknownKeysAreRefused() {
+    @Test func rejectsUnknownKeys() {
         #expect(failure(["retention": "1"]) == "Unknown topic config name: retention")
     }
 
@@ -210,7 +210,7 @@ private func message(_ name: String, _ text: String) -> String? {
         #expect(failure(noCopy.merging(["local.retention.ms": "10"]) { $1 }) == nil)
     }
 
-    @Test func remoteDataIsNotLeftBehind() {
+    @Test func rejectsOrphaningRemoteData() {
         let existing = ["remote.storage.enable": "true"]
         #expect(failure(["remote.storage.enable": "false"], existing: existing) != nil)
         #expect(failure([:], existing: existing) != nil)

@@ -13,7 +13,7 @@ import Testing
         #expect(try Message(decoding: encoded, version: golden.version) == decoded)
     }
 
-    @Test func everyVersionByteForByte() throws {
+    @Test func everyVersionMatchesGoldenBytes() throws {
         let messages = try GoldenMessage.all()
         for golden in messages { try check(golden.type, golden) }
         var seen: [String: Set<Int16>] = [:]

@@ -100,7 +100,7 @@ import Testing
         }
     }
 
-    @Test func aTaggedFieldEndsWhereItsSizeSays() throws {
+    @Test func taggedFieldMustMatchItsDeclaredSize() throws {
         // FetchRequest v12 with a cluster id (tag 0) of "ab": size 3, then with size 4.
         let good = try FetchRequest(clusterID: "ab").encoded(version: 12)
         #expect(try FetchRequest(decoding: good, version: 12).clusterID == "ab")

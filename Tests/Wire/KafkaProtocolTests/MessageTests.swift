@@ -4,7 +4,7 @@ import Testing
 
 /// Tests the rules of individual messages, headers, records and error codes.
 @Suite struct MessageTests {
-    @Test func aVersionThatLacksAFieldRefusesItsValue() throws {
+    @Test func rejectsFieldThatVersionLacks() throws {
         #expect(throws: WireError.self) {
             _ = try FetchRequest(forgottenTopicsData: [.init()])
                 .encoded(version: 6)
@@ -34,7 +34,7 @@ import Testing
         }
     }
 
-    @Test func headerVersions() {
+    @Test func selectsHeaderVersions() {
         #expect(APIKey.produce.requestHeaderVersion(for: 8) == 1)
         #expect(APIKey.produce.requestHeaderVersion(for: 9) == 2)
         #expect(APIKey.produce.responseHeaderVersion(for: 9) == 1)
@@ -44,14 +44,14 @@ import Testing
         #expect(APIKey.offsetDelete.firstFlexibleVersion == nil)
     }
 
-    @Test func theClientIDIsNeverCompact() throws {
+    @Test func clientIDIsNeverCompact() throws {
         let header = RequestHeader(
             requestAPIKey: 18, requestAPIVersion: 3, correlationID: 7, clientID: "ab")
         #expect(
             try header.encoded(version: 2) == [0, 18, 0, 3, 0, 0, 0, 7, 0, 2, 97, 98, 0])
     }
 
-    @Test func apiKeys() {
+    @Test func describesAPIKeys() {
         #expect(APIKey.initProducerID.rawValue == 22)
         #expect(APIKey.initProducerID.name == "InitProducerId")
         #expect(APIKey.initProducerID.validVersions == 0...5)
@@ -65,7 +65,7 @@ import Testing
         }
     }
 
-    @Test func errors() {
+    @Test func describesErrorCodes() {
         #expect(KafkaError.offsetOutOfRange.rawValue == 1)
         #expect(KafkaError.invalidProducerIDMapping.name == "INVALID_PRODUCER_ID_MAPPING")
         #expect(KafkaError.notLeaderOrFollower.isRetriable)
@@ -75,7 +75,7 @@ import Testing
     }
 
     /// A TopicRecord as a broker of Kafka 4.3 wrote it.
-    @Test func metadataRecordFraming() throws {
+    @Test func framesMetadataRecords() throws {
         let id: [UInt8] = [
             0x21, 0xB9, 0xC5, 0x68, 0x84, 0xF0, 0x4D, 0xA7, 0x9C, 0xFB, 0x9D, 0x3D, 0xE0, 0x47,
             0xF6, 0xC0,
@@ -103,7 +103,7 @@ import Testing
     }
 
     /// A tagged field of more than 127 bytes needs a longer size varint than the encoder reserved.
-    @Test func largeTaggedFields() throws {
+    @Test func encodesLargeTaggedFields() throws {
         for length in [125, 126, 127, 128, 16_382, 16_383, 20_000] {
             let request = FetchRequest(clusterID: String(repeating: "x", count: length))
             let bytes = try request.encoded(version: 12)

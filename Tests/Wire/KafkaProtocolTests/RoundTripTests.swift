@@ -13,12 +13,12 @@ import Testing
     }
 
     @Test(arguments: APIKey.allCases)
-    func defaults(_ key: APIKey) throws {
+    func defaultMessagesRoundTrip(_ key: APIKey) throws {
         try roundTrip(key.requestType)
         try roundTrip(key.responseType)
     }
 
-    @Test func ninetyOneKeys() {
+    @Test func definesAllAPIKeys() {
         #expect(APIKey.allCases.count == 91)
         #expect(APIKey.allCases.map(\.rawValue) == (0...94).filter { !(4...7).contains($0) })
         #expect(KafkaError.allCases.map(\.rawValue) == Array(-1...136))

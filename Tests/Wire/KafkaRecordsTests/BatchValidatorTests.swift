@@ -28,7 +28,7 @@ struct BatchValidatorTests {
         return try builder.finish()
     }
 
-    @Test func headers() throws {
+    @Test func validatesBatchHeaders() throws {
         let good = RecordBatchHeader(
             lastOffsetDelta: 1, baseTimestamp: now, maxTimestamp: now + 3_600_000,
             producerID: ProducerID(1), producerEpoch: 0, baseSequence: 0, recordCount: 2)
@@ -55,7 +55,7 @@ struct BatchValidatorTests {
     }
 
     @Test(arguments: CompressionType.allCases)
-    func summary(type: CompressionType) throws {
+    func summarizesValidatedRecords(type: CompressionType) throws {
         let bytes = try batch(type, [(now, [1]), (now + 9, [2]), (now + 9, nil), (now - 5, [3])])
         let summary = try checkRecords(bytes, BatchValidator(decompressedLimit: 1 << 20))
         #expect(summary.recordCount == 4 && summary.maxTimestamp == now + 9)
@@ -66,7 +66,7 @@ struct BatchValidatorTests {
         }
     }
 
-    @Test func keysAndTimestamps() throws {
+    @Test func validatesKeysAndTimestamps() throws {
         let bytes = try batch(.zstd, [(now, nil), (now - 11, [1]), (-1, [2]), (now + 21, nil)])
         let bounds = now - 10...now + 20
         var validator = BatchValidator(

@@ -15,7 +15,7 @@ private func crc32(_ bytes: [UInt8]) -> UInt32 { CRC32.checksum(bytes.span.bytes
 @Suite("CRC-32C")
 struct CRC32CTests {
     /// The vectors of RFC 3720, appendix B.4, and the usual check value.
-    @Test func knownVectors() {
+    @Test func matchesKnownVectors() {
         #expect(crc32c([UInt8]()) == 0)
         #expect(crc32c(Array("123456789".utf8)) == 0xE306_9283)
         #expect(crc32c([UInt8](repeating: 0, count: 32)) == 0x8A91_36AA)
@@ -37,7 +37,7 @@ struct CRC32CTests {
         }
     }
 
-    @Test func updateContinues() {
+    @Test func incrementalUpdateMatchesWholeChecksum() {
         var generator = SplitMix64(seed: 2)
         let bytes = generator.bytes(count: 5_000)
         let whole = crc32c(bytes)

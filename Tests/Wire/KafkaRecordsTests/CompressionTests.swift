@@ -4,7 +4,7 @@ import Testing
 @testable import KafkaRecords
 
 private func repaired(_ frame: [UInt8]) -> [UInt8]? {
-    Lz4FrameHeader.withRightChecksum(frame.span.bytes)
+    Lz4FrameHeader.withCorrectedChecksum(frame.span.bytes)
 }
 
 @Suite("Compression")
@@ -18,7 +18,7 @@ struct CompressionTests {
         (.lz4, Fixtures.lz4LinkedBlocks), (.zstd, Fixtures.zstd), (.zstd, Fixtures.zstdStream),
         (.zstd, Fixtures.zstdTwoFrames),
     ])
-    func readsWhatOthersWrote(type: CompressionType, bytes: [UInt8]) throws {
+    func decompressesOutputOfOtherLibraries(type: CompressionType, bytes: [UInt8]) throws {
         #expect(try decompress(bytes, from: type) == Fixtures.plain)
         // The limit is exact.
         let count = Fixtures.plain.count
@@ -31,7 +31,7 @@ struct CompressionTests {
     }
 
     @Test(arguments: codecs)
-    func roundTrip(type: CompressionType) throws {
+    func compressedDataRoundTrips(type: CompressionType) throws {
         var generator = SplitMix64(seed: 3)
         for count in [0, 1, 100, 32_767, 32_768, 32_769, 65_536, 65_537, 1_000_000] {
             for input in [generator.text(count: count), generator.bytes(count: count)] {
@@ -42,12 +42,12 @@ struct CompressionTests {
     }
 
     /// An empty span has no base address, which a C codec would not accept.
-    @Test(arguments: codecs) func nothingAtAll(type: CompressionType) throws {
+    @Test(arguments: codecs) func emptyDataRoundTrips(type: CompressionType) throws {
         let compressed = try Compression.compress(RawSpan(), as: type)
         #expect(try decompress(compressed, from: type, limit: 0) == [])
     }
 
-    @Test func withoutWrappers() throws {
+    @Test func supportsUnframedFormats() throws {
         let bytes = Array(String(repeating: "swift ", count: 20_000).utf8)
         let block = try Compression.snappyBlock(bytes.span.bytes)
         // A length of 120,000 in front, then elements without any framing.
@@ -67,7 +67,7 @@ struct CompressionTests {
         }
     }
 
-    @Test func everyLevel() throws {
+    @Test func supportsEveryLevel() throws {
         var generator = SplitMix64(seed: 4)
         let input = generator.text(count: 20_000)
         let levels: [(CompressionType, [Int])] = [
@@ -83,7 +83,7 @@ struct CompressionTests {
         }
     }
 
-    @Test func refusesOtherLevels() {
+    @Test func rejectsInvalidLevels() {
         let bad: [(CompressionType, Int)] = [
             (.none, 1), (.snappy, 0), (.gzip, 0), (.gzip, 10), (.gzip, -2), (.lz4, 0), (.lz4, 18),
             (.zstd, 23), (.zstd, -131_073),
@@ -105,13 +105,13 @@ struct CompressionTests {
         #expect(Array(lz4[..<7]) == [0x04, 0x22, 0x4D, 0x18, 0x60, 0x40, 0x82])
     }
 
-    @Test func snappyStreamsMayBeJoined() throws {
+    @Test func acceptsConcatenatedSnappyStreams() throws {
         let joined = Fixtures.snappyFramed + Fixtures.snappyFramed
         #expect(try decompress(joined, from: .snappy) == Fixtures.plain + Fixtures.plain)
     }
 
     /// As in Kafka, bytes after the lz4 end mark or after the last gzip member are ignored.
-    @Test func ignoresWhatFollowsTheEnd() throws {
+    @Test func ignoresTrailingData() throws {
         for (type, bytes) in [
             (CompressionType.gzip, Fixtures.gzip), (.lz4, Fixtures.lz4Independent),
         ] {
@@ -127,14 +127,14 @@ struct CompressionTests {
     /// Input with a ratio of 1000 or more is rejected at the limit, regardless of its declared
     /// size.
     @Test(arguments: codecs)
-    func bombs(type: CompressionType) throws {
+    func rejectsDecompressionBombs(type: CompressionType) throws {
         let bomb = try compress([UInt8](repeating: 0, count: 20_000_000), as: type)
         #expect(throws: CompressionError.tooLarge(limit: 100_000)) {
             try decompress(bomb, from: type, limit: 100_000)
         }
     }
 
-    @Test func liesAboutSizes() {
+    @Test func rejectsFalseDeclaredSizes() {
         // One raw block declares 4 GiB minus one byte; the other declares more than it can hold.
         for block in [
             [0xFF, 0xFF, 0xFF, 0xFF, 0x0F, 0x00, 0x61], [0x80, 0x80, 0x40, 0x00, 0x61],
@@ -161,7 +161,7 @@ struct CompressionTests {
     }
 
     /// Threads reuse their zstd context, so a partly read frame must not affect the next one.
-    @Test func zstdForgetsAHalfReadFrame() throws {
+    @Test func zstdResetsAfterPartialFrame() throws {
         let bomb = try compress([UInt8](repeating: 0, count: 3_000_000), as: .zstd)
         for cut in [bomb, Array(Fixtures.zstdStream.dropLast(9)), [1, 2, 3, 4, 5]] {
             #expect(throws: CompressionError.self) {
@@ -171,7 +171,7 @@ struct CompressionTests {
         }
     }
 
-    @Test func brokenLz4DescriptorOfFormat0() throws {
+    @Test func acceptsBrokenLz4DescriptorInFormat0() throws {
         #expect(throws: CompressionError.self) {
             try decompress(Fixtures.lz4OldKafka, from: .lz4)
         }
@@ -179,7 +179,7 @@ struct CompressionTests {
         #expect(try decompress(frame, from: .lz4) == Fixtures.plain)
     }
 
-    @Test func names() {
+    @Test func usesKafkaCodecNames() {
         for type in CompressionType.allCases {
             #expect(CompressionType(name: type.name) == type)
         }
@@ -196,7 +196,7 @@ struct DamagedCompressionTests {
     ]
 
     @Test(arguments: inputs)
-    func cutShort(type: CompressionType, bytes: [UInt8]) {
+    func rejectsTruncatedInput(type: CompressionType, bytes: [UInt8]) {
         for count in 0..<bytes.count {
             // A framed stream may end after any block, so only the record count can reveal the
             // truncation.
@@ -212,7 +212,7 @@ struct DamagedCompressionTests {
     /// The result is an error or output within the limit, never a crash. Formats with a checksum
     /// detect the flip.
     @Test(arguments: inputs)
-    func flippedBits(type: CompressionType, bytes: [UInt8]) {
+    func flippedBitsNeverTrap(type: CompressionType, bytes: [UInt8]) {
         for index in bytes.indices {
             for bit in 0..<8 {
                 var bad = bytes
@@ -224,7 +224,7 @@ struct DamagedCompressionTests {
     }
 
     @Test(arguments: CompressionTests.codecs)
-    func noise(type: CompressionType) {
+    func randomInputNeverTraps(type: CompressionType) {
         var generator = SplitMix64(seed: 5)
         for _ in 0..<2_000 {
             let count = Int(generator.next() % 200)

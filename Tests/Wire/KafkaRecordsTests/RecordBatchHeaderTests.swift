@@ -13,7 +13,7 @@ func rawBatch(_ header: RecordBatchHeader, payload: [UInt8] = []) -> [UInt8] {
     var bytes = writer.toArray()
     var span = bytes.mutableSpan
     var raw = span.mutableBytes
-    RecordBatchHeader.renewCRC(in: &raw, at: 0)
+    RecordBatchHeader.updateCRC(in: &raw, at: 0)
     return bytes
 }
 
@@ -34,7 +34,7 @@ struct RecordBatchHeaderTests {
         maxTimestamp: 1_700_000_000_009, producerID: ProducerID(9), producerEpoch: 3,
         baseSequence: Int32.max - 1, recordCount: 5)
 
-    @Test func readsWhatItWrote() throws {
+    @Test func headerRoundTrips() throws {
         let bytes = rawBatch(Self.sample, payload: [1, 2, 3])
         let header = try RecordBatchHeader(bytes.span.bytes)
         var expected = Self.sample
@@ -48,7 +48,7 @@ struct RecordBatchHeaderTests {
         try RecordBatchHeader.verifyCRC(bytes.span.bytes, header: header)
     }
 
-    @Test func patchesKeepTheChecksumRight() throws {
+    @Test func patchesKeepChecksumValid() throws {
         var bytes = [9, 9, 9] + rawBatch(Self.sample, payload: [1, 2, 3])
         let before = try RecordBatchHeader(bytes.span.bytes, at: 3)
         do {
@@ -93,7 +93,7 @@ struct RecordBatchHeaderTests {
         }
     }
 
-    @Test func aChecksumNeedsTheWholeBatch() throws {
+    @Test func checksumNeedsTheWholeBatch() throws {
         let good = rawBatch(Self.sample, payload: [1, 2, 3, 4])
         let header = try header(good)
         let cut = Array(good.dropLast())
@@ -104,7 +104,7 @@ struct RecordBatchHeaderTests {
 
     /// Setting an unchanged timestamp must not recompute the checksum, which would make a corrupt
     /// batch valid.
-    @Test func aTimestampThatIsThereAlreadyLeavesTheChecksum() throws {
+    @Test func unchangedTimestampKeepsChecksum() throws {
         var bytes = rawBatch(Self.sample, payload: [1, 2, 3])
         bytes[bytes.count - 1] ^= 1
         let before = bytes
@@ -123,7 +123,7 @@ struct RecordBatchHeaderTests {
         #expect(TimestampType.logAppendTime.name == "LogAppendTime")
     }
 
-    @Test func refusesWhatIsNoHeader() {
+    @Test func rejectsInvalidHeaders() {
         let good = rawBatch(Self.sample)
         for count in 0..<good.count {
             #expect(throws: BatchError.self) {
@@ -153,7 +153,7 @@ struct RecordBatchHeaderTests {
 
 @Suite("Batch iterator")
 struct BatchIteratorTests {
-    @Test func walksBatchesAndLeavesTheCutOne() throws {
+    @Test func iteratesBatchesAndSkipsTruncatedLast() throws {
         let one = rawBatch(RecordBatchHeaderTests.sample)
         let two = rawBatch(RecordBatchHeaderTests.sample, payload: [7, 7])
         let all = one + two
@@ -169,7 +169,7 @@ struct BatchIteratorTests {
         }
     }
 
-    @Test func stopsAtNonsense() throws {
+    @Test func stopsAtInvalidBatch() throws {
         let one = rawBatch(RecordBatchHeaderTests.sample)
         for nonsense in [[UInt8](repeating: 0, count: 17), [UInt8](repeating: 0xFF, count: 80)] {
             let bytes = one + nonsense

@@ -25,7 +25,7 @@ struct RecordBatchTests {
     ]
 
     @Test(arguments: Array(zip(CompressionType.allCases, fixtures)))
-    func readsWhatKafkaPythonWrote(type: CompressionType, bytes: [UInt8]) throws {
+    func readsKafkaPythonOutput(type: CompressionType, bytes: [UInt8]) throws {
         #expect(try records(bytes) == fixtureRecords)
         let header = try batchHeader(bytes)
         #expect(header.compression == type && header.recordCount == 3)
@@ -35,7 +35,7 @@ struct RecordBatchTests {
     }
 
     /// Compares byte for byte, which is possible without compression.
-    @Test func writesWhatKafkaPythonWrites() throws {
+    @Test func matchesKafkaPythonOutput() throws {
         var builder = RecordBatchBuilder(
             .init(
                 partitionLeaderEpoch: try batchHeader(Fixtures.batchNone)
@@ -125,7 +125,7 @@ struct RecordBatchTests {
 
     /// Skips the checksum in order to exercise the length checks within the batch.
     @Test(arguments: fixtures)
-    func damage(bytes: [UInt8]) {
+    func corruptInputNeverTraps(bytes: [UInt8]) {
         for count in 0..<bytes.count {
             #expect(throws: BatchError.self) { try recordsUnchecked(Array(bytes[..<count])) }
         }
@@ -155,7 +155,7 @@ struct RecordBatchTests {
     }
 
     @Test(arguments: [[], [2, 97], [2, 97, 4, 98], [3], [2, 97, 2, 98]] as [[UInt8]])
-    func headersThatEndEarlyAreInvalid(_ bytes: [UInt8]) {
+    func rejectsTruncatedRecordHeaders(_ bytes: [UInt8]) {
         let error = #expect(throws: BatchError.self) {
             try RecordCursor.headers(bytes.span.bytes, count: 2)
         }
@@ -166,14 +166,14 @@ struct RecordBatchTests {
         #expect(reason.hasPrefix("a record's headers are malformed: "))
     }
 
-    @Test func headerCountIsCheckedBeforeMemoryIsTaken() {
+    @Test func checksHeaderCountBeforeAllocating() {
         // A record of 12 bytes that declares 2^30 headers.
         let record: [UInt8] = [22, 0, 0, 0, 1, 1, 0x80, 0x80, 0x80, 0x80, 0x08, 0]
         let bytes = rawBatch(RecordBatchHeader(recordCount: 1), payload: record)
         #expect(throws: BatchError.self) { try records(bytes) }
     }
 
-    @Test func varintSizes() {
+    @Test func computesVarintSizes() {
         for (value, size) in [
             (0, 1), (-1, 1), (63, 1), (-64, 1), (64, 2), (8191, 2), (8192, 3), (.max, 10),
             (.min, 10),
@@ -191,7 +191,7 @@ extension UInt32 {
 
 @Suite("Message formats 0 and 1")
 struct LegacyMessageTests {
-    @Test func readsWhatKafkaPythonWrote() throws {
+    @Test func readsKafkaPythonOutput() throws {
         let sets: [(Int8, [UInt8], CompressionType)] = [
             (0, Fixtures.messages0None, .none), (0, Fixtures.messages0Gzip, .gzip),
             (0, Fixtures.messages0Snappy, .snappy), (0, Fixtures.messages0Lz4, .lz4),
@@ -214,7 +214,7 @@ struct LegacyMessageTests {
     }
 
     /// Patches the offset and timestamp of a format 1 wrapper, as brokers of that era did.
-    @Test func wrapperGivesOffsetsAndTime() throws {
+    @Test func wrapperDeterminesOffsetsAndTimestamps() throws {
         var bytes = Fixtures.messages1Gzip
         bytes.replaceSubrange(0..<8, with: [0, 0, 0, 0, 0, 0, 0, 50])
         #expect(try recordsUnchecked(bytes).map(\.offset.rawValue) == [48, 49, 50])
@@ -237,7 +237,7 @@ struct LegacyMessageTests {
     }
 
     /// Each level of nesting could multiply the decompressed size.
-    @Test func compressedMessagesHoldNoCompressedOnes() throws {
+    @Test func rejectsNestedCompressedMessages() throws {
         let plain = message([7], attributes: 0)
         let inner = message(try compress(plain, as: .gzip), attributes: 1)
         #expect(try records(inner).map(\.value) == [[7]])
@@ -247,7 +247,7 @@ struct LegacyMessageTests {
         ) { try records(outer) }
     }
 
-    @Test func damage() {
+    @Test func corruptInputNeverTraps() {
         for bytes in [
             Fixtures.messages0Gzip, Fixtures.messages1Gzip, Fixtures.messages1Snappy,
             Fixtures.messages0Lz4, Fixtures.messages1Lz4,
@@ -271,7 +271,7 @@ struct LegacyMessageTests {
 @Suite("Control records")
 struct ControlRecordTests {
     @Test(arguments: [true, false])
-    func transactionMarker(isCommit: Bool) throws {
+    func transactionMarkerRoundTrips(isCommit: Bool) throws {
         let marker = TransactionMarker(isCommit: isCommit, coordinatorEpoch: 77)
         let bytes = try marker.batch(
             producerID: ProducerID(5), producerEpoch: 3, timestamp: 1_000, baseOffset: Offset(8))
@@ -283,7 +283,7 @@ struct ControlRecordTests {
         #expect(try TransactionMarker(found[0]) == marker)
     }
 
-    @Test func types() throws {
+    @Test func parsesControlRecordTypes() throws {
         for type in ControlRecordType.allCases {
             #expect(try ControlRecordType.parse(Record(key: type.key, value: nil)) == type)
         }

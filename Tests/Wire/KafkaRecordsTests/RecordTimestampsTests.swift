@@ -28,13 +28,13 @@ import Testing
     }
 
     @Test(arguments: [0, 5, 58, 59, 100, 8_200, 1_100_000])
-    func recordsOfEverySizeAreWalkedOver(valueBytes: Int) throws {
+    func scansRecordsOfEverySize(valueBytes: Int) throws {
         let now: Int64 = 1_700_000_000_000
         let times = [now, now + 300_000, now - 1, now + 299_999]
         #expect(try walk(try batch(times, valueBytes: valueBytes)) == now + 300_000)
     }
 
-    @Test func timestampsMayBeAnything() throws {
+    @Test func acceptsAnyTimestamp() throws {
         #expect(try walk(try batch([-1, -1])) == -1)
         #expect(try walk(try batch([-5])) == -1, "what lies before 1970 is no largest timestamp")
         #expect(try walk(try batch([0, .max])) == .max)
@@ -42,7 +42,7 @@ import Testing
         #expect(try walk(try batch([.min, 5])) == 5)
     }
 
-    @Test func whatIsNotTheCountedRecordsGivesNothing() throws {
+    @Test func returnsNilForWrongRecordCount() throws {
         let good = try batch([10, 20])
         #expect(try walk(good) == 20)
         for count in [1, 3, .max] as [Int32] {
@@ -59,7 +59,7 @@ import Testing
         }
     }
 
-    @Test func aSilentHeaderTellsWhenItsFirstRecordWas() {
+    @Test func missingMaxTimestampFallsBackToFirstRecord() {
         var header = RecordBatchHeader(baseTimestamp: 500, maxTimestamp: -1, recordCount: 1)
         #expect(header.isSilentOnTime && header.latestKnownTimestamp == 500)
         header.maxTimestamp = 0

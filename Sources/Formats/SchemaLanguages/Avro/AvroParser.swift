@@ -34,53 +34,53 @@ struct AvroParser {
     }
 
     private mutating func type(
-        _ json: JSONValue, in namespace: String, at place: String, depth: Int
+        _ json: JSONValue, in namespace: String, at location: String, depth: Int
     ) throws(DataError) -> AvroType {
         guard depth < SchemaLimits.depth else {
-            throw error(place, "types are nested deeper than \(SchemaLimits.depth) levels")
+            throw error(location, "types are nested deeper than \(SchemaLimits.depth) levels")
         }
-        try budget.spend(on: place)
+        try budget.spend(on: location)
         switch json {
-        case .string(let name): return try named(name, JSONObject(), in: namespace, at: place)
+        case .string(let name): return try named(name, JSONObject(), in: namespace, at: location)
         case .array(let branches):
-            return try union(branches, in: namespace, at: place, depth: depth)
+            return try union(branches, in: namespace, at: location, depth: depth)
         case .object(let object):
             guard let type = object["type"] else {
-                throw error(place, "a type object must have a \"type\" attribute")
+                throw error(location, "a type object must have a \"type\" attribute")
             }
             guard let name = type.string else {
                 // A type nested in `type` is equivalent to the nested type itself.
-                return try self.type(type, in: namespace, at: place + "/type", depth: depth + 1)
+                return try self.type(type, in: namespace, at: location + "/type", depth: depth + 1)
             }
-            return try self.type(name, object, in: namespace, at: place, depth: depth)
-        default: throw error(place, "expected a type name, a type object or a union, got \(json.kind)")
+            return try self.type(name, object, in: namespace, at: location, depth: depth)
+        default: throw error(location, "expected a type name, a type object or a union, got \(json.kind)")
         }
     }
 
     private mutating func type(
-        _ name: String, _ object: JSONObject, in namespace: String, at place: String, depth: Int
+        _ name: String, _ object: JSONObject, in namespace: String, at location: String, depth: Int
     ) throws(DataError) -> AvroType {
         switch name {
         case "record", "error", "enum", "fixed":
-            return try define(name, object, in: namespace, at: place, depth: depth)
+            return try define(name, object, in: namespace, at: location, depth: depth)
         case "array":
             guard let items = object["items"] else {
-                throw error(place, "an array type must have an \"items\" attribute")
+                throw error(location, "an array type must have an \"items\" attribute")
             }
-            let type = try self.type(items, in: namespace, at: place + "/items", depth: depth + 1)
+            let type = try self.type(items, in: namespace, at: location + "/items", depth: depth + 1)
             return .array(type, rest(of: object, without: Self.ofSchemas))
         case "map":
             guard let values = object["values"] else {
-                throw error(place, "a map type must have a \"values\" attribute")
+                throw error(location, "a map type must have a \"values\" attribute")
             }
-            let type = try self.type(values, in: namespace, at: place + "/values", depth: depth + 1)
+            let type = try self.type(values, in: namespace, at: location + "/values", depth: depth + 1)
             return .map(type, rest(of: object, without: Self.ofSchemas))
-        default: return try named(name, object, in: namespace, at: place)
+        default: return try named(name, object, in: namespace, at: location)
         }
     }
 
     private func named(
-        _ name: String, _ object: JSONObject, in namespace: String, at place: String
+        _ name: String, _ object: JSONObject, in namespace: String, at location: String
     ) throws(DataError) -> AvroType {
         if let primitive = AvroPrimitive(rawValue: name) {
             return .primitive(primitive, rest(of: object, without: Self.ofSchemas))
@@ -89,21 +89,21 @@ struct AvroParser {
         for candidate in [AvroName(name, in: namespace).full, AvroName(name, in: "").full]
         where definitions[candidate] != nil { return .named(candidate) }
         throw error(
-            place,
+            location,
             "unknown type \"\(name)\": it is not a primitive type, and is defined neither earlier " + "in this schema nor in a referenced schema")
     }
 
     private mutating func union(
-        _ branches: [JSONValue], in namespace: String, at place: String, depth: Int
+        _ branches: [JSONValue], in namespace: String, at location: String, depth: Int
     ) throws(DataError) -> AvroType {
         var types: [AvroType] = []
         var names = UTF8Set()
         for (index, branch) in branches.enumerated() {
-            let place = "\(place)/\(index)"
-            let type = try self.type(branch, in: namespace, at: place, depth: depth + 1)
-            if case .union = type { throw error(place, "a union cannot directly contain another union") }
+            let location = "\(location)/\(index)"
+            let type = try self.type(branch, in: namespace, at: location, depth: depth + 1)
+            if case .union = type { throw error(location, "a union cannot directly contain another union") }
             guard names.insert(type.name).inserted else {
-                throw error(place, "the union contains \(type.name) twice")
+                throw error(location, "the union contains \(type.name) twice")
             }
             types.append(type)
         }
@@ -113,22 +113,22 @@ struct AvroParser {
     // MARK: Named types
 
     private mutating func define(
-        _ kind: String, _ object: JSONObject, in namespace: String, at place: String, depth: Int
+        _ kind: String, _ object: JSONObject, in namespace: String, at location: String, depth: Int
     ) throws(DataError) -> AvroType {
         guard let given = object["name"]?.string, !given.isEmpty else {
-            throw error(place, "\(kind == "enum" ? "an" : "a") \(kind) type must have a \"name\" attribute")
+            throw error(location, "\(kind == "enum" ? "an" : "a") \(kind) type must have a \"name\" attribute")
         }
         let name = AvroName(given, in: object["namespace"]?.string ?? namespace)
         try allocate(name.name, in: name.namespace)
-        try check(name.name, at: place)
+        try check(name.name, at: location)
         // An inherited namespace has been checked with the enclosing type.
         if !name.namespace.hasSameBytes(as: namespace) {
-            for part in name.namespace.split(separator: ".") { try check(String(part), at: place) }
+            for part in name.namespace.split(separator: ".") { try check(String(part), at: location) }
         }
-        let aliases = try texts(object["aliases"], "aliases", at: place)
+        let aliases = try texts(object["aliases"], "aliases", at: location)
         for alias in aliases { try allocate(alias, in: name.namespace) }
         guard definitions[name.full] == nil, AvroPrimitive(rawValue: name.full) == nil else {
-            throw error(place, "the type \(name.full) is defined twice")
+            throw error(location, "the type \(name.full) is defined twice")
         }
         var definition = AvroDefinition(
             name: name, kind: .record([], isError: kind == "error"), doc: object["doc"]?.string,
@@ -139,75 +139,75 @@ struct AvroParser {
         switch kind {
         case "enum":
             definition.properties["default"] = nil
-            let (symbols, defaultSymbol) = try symbols(object, at: place)
+            let (symbols, defaultSymbol) = try symbols(object, at: location)
             definition.kind = .enumeration(symbols, defaultSymbol: defaultSymbol)
             definition.indexes = UTF8Dictionary(zip(symbols, symbols.indices))
         case "fixed":
             guard let size = object["size"]?.integer, size >= 0 else {
-                throw error(place, "a fixed type must have a \"size\" attribute with its number of bytes")
+                throw error(location, "a fixed type must have a \"size\" attribute with its number of bytes")
             }
             definition.kind = .fixed(size: size)
         default:
-            let fields = try fields(object, in: name.namespace, at: place, depth: depth)
+            let fields = try fields(object, in: name.namespace, at: location, depth: depth)
             definition.kind = .record(fields, isError: kind == "error")
             definition.indexes = UTF8Dictionary(zip(fields.map(\.name), fields.indices))
         }
         definitions[name.full] = definition
-        if checks == .all { try checkDefaults(of: definition, at: place) }
+        if checks == .all { try checkDefaults(of: definition, at: location) }
         return .named(name.full)
     }
 
     private func symbols(
-        _ object: JSONObject, at place: String
+        _ object: JSONObject, at location: String
     ) throws(DataError) -> (symbols: [String], defaultSymbol: String?) {
         guard object["symbols"] != nil else {
-            throw error(place, "an enum type must have a \"symbols\" attribute")
+            throw error(location, "an enum type must have a \"symbols\" attribute")
         }
-        let symbols = try texts(object["symbols"], "symbols", at: place)
-        for symbol in symbols { try check(symbol, at: place + "/symbols") }
+        let symbols = try texts(object["symbols"], "symbols", at: location)
+        for symbol in symbols { try check(symbol, at: location + "/symbols") }
         guard UTF8Set(symbols).count == symbols.count else {
-            throw error(place + "/symbols", "the enum has a duplicate symbol")
+            throw error(location + "/symbols", "the enum has a duplicate symbol")
         }
         let defaultSymbol = object["default"]?.string
         // Earlier releases stored schemas whose default is only Unicode-equivalent to a symbol.
         if let defaultSymbol, !symbols.containsBytes(of: defaultSymbol),
             checks == .all || !symbols.contains(defaultSymbol)
         {
-            throw error(place, "the default \"\(defaultSymbol)\" is not one of the enum's symbols")
+            throw error(location, "the default \"\(defaultSymbol)\" is not one of the enum's symbols")
         }
         return (symbols, defaultSymbol)
     }
 
     private mutating func fields(
-        _ object: JSONObject, in namespace: String, at place: String, depth: Int
+        _ object: JSONObject, in namespace: String, at location: String, depth: Int
     ) throws(DataError) -> [AvroField] {
         guard let list = object["fields"]?.array else {
-            throw error(place, "a record type must have a \"fields\" array")
+            throw error(location, "a record type must have a \"fields\" array")
         }
         var fields: [AvroField] = []
         var names = UTF8Set()
         for (index, json) in list.enumerated() {
-            let place = "\(place)/fields/\(index)"
+            let location = "\(location)/fields/\(index)"
             guard let member = json.object, let name = member["name"]?.string else {
-                throw error(place, "a field must be an object with a \"name\" attribute")
+                throw error(location, "a field must be an object with a \"name\" attribute")
             }
-            guard let type = member["type"] else { throw error(place, "field \(name) has no type") }
-            try check(name, at: place)
+            guard let type = member["type"] else { throw error(location, "field \(name) has no type") }
+            try check(name, at: location)
             guard names.insert(name).inserted else {
-                throw error(place, "the record has two fields named \(name)")
+                throw error(location, "the record has two fields named \(name)")
             }
             let order = member["order"]?.string?.lowercased()
             guard ["ascending", "descending", "ignore", nil].contains(order) else {
-                throw error(place, "a field's \"order\" must be ascending, descending or ignore")
+                throw error(location, "a field's \"order\" must be ascending, descending or ignore")
             }
             fields.append(
                 AvroField(
                     name: name,
                     type: try self.type(
-                        type, in: namespace, at: place + "/type", depth: depth + 1),
+                        type, in: namespace, at: location + "/type", depth: depth + 1),
                     doc: member["doc"]?.string, defaultValue: member["default"],
                     order: order == "ascending" ? nil : order,
-                    aliases: try texts(member["aliases"], "aliases", at: place),
+                    aliases: try texts(member["aliases"], "aliases", at: location),
                     properties: rest(of: member, without: Self.ofFields)))
         }
         return fields
@@ -222,11 +222,11 @@ struct AvroParser {
     }
 
     private func texts(
-        _ json: JSONValue?, _ name: String, at place: String
+        _ json: JSONValue?, _ name: String, at location: String
     ) throws(DataError) -> [String] {
         guard let json else { return [] }
         guard let elements = json.array, elements.allSatisfy({ $0.string != nil }) else {
-            throw error(place, "\"\(name)\" must be an array of strings")
+            throw error(location, "\"\(name)\" must be an array of strings")
         }
         return elements.compactMap(\.string)
     }
@@ -239,7 +239,7 @@ struct AvroParser {
             object.members.filter { !names.contains($0.name) }.map { ($0.name, $0.value) })
     }
 
-    private func check(_ name: String, at place: String) throws(DataError) {
+    private func check(_ name: String, at location: String) throws(DataError) {
         guard checks == .all else { return }
         let isValid = name.utf8.enumerated().allSatisfy { index, byte in
             switch byte {
@@ -252,13 +252,13 @@ struct AvroParser {
         }
         guard isValid, !name.isEmpty else {
             throw error(
-                place,
+                location,
                 "\"\(name)\" is not a valid Avro name: use only letters, digits and _, and do not " + "start with a digit")
         }
     }
 
     private func checkDefaults(
-        of definition: AvroDefinition, at place: String
+        of definition: AvroDefinition, at location: String
     ) throws(DataError) {
         guard case .record(let fields, _) = definition.kind else { return }
         let matcher = AvroValueMatcher(definitions: definitions, budget: budget)
@@ -267,12 +267,12 @@ struct AvroParser {
                 continue
             }
             throw error(
-                "\(place)/fields/\(index)",
+                "\(location)/fields/\(index)",
                 "the default \(value) of field \(field.name) is not a valid \(field.type.name)")
         }
     }
 
-    private func error(_ place: String, _ reason: String) -> DataError {
-        DataError("at \(place.isEmpty ? "the top level" : place): \(reason)")
+    private func error(_ location: String, _ reason: String) -> DataError {
+        DataError("at \(location.isEmpty ? "the top level" : location): \(reason)")
     }
 }

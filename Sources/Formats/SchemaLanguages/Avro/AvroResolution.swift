@@ -39,41 +39,41 @@ private struct AvroComparison {
         self.roles = roles
     }
 
-    private static func join(_ place: String, _ part: String) -> String {
-        place == "/" ? "/\(part)" : "\(place)/\(part)"
+    private static func join(_ location: String, _ part: String) -> String {
+        location == "/" ? "/\(part)" : "\(location)/\(part)"
     }
 
     mutating func compare(
-        _ read: AvroType, _ written: AvroType, at place: String
+        _ read: AvroType, _ written: AvroType, at location: String
     ) throws(DataError) -> [SchemaDifference] {
         try budget.enter()
         defer { budget.leave() }
-        try budget.spend(place.utf8.count / 256)
+        try budget.spend(location.utf8.count / 256)
         if case .union(let branches) = written {
             var found: [SchemaDifference] = []
             for (index, branch) in branches.enumerated() {
-                let place = Self.join(place, "\(index)")
+                let location = Self.join(location, "\(index)")
                 if case .union(let readable) = read {
-                    found += try compare(readable, branch, at: place)
+                    found += try compare(readable, branch, at: location)
                 } else {
-                    found += try compare(read, branch, at: place)
+                    found += try compare(read, branch, at: location)
                 }
             }
             return found
         }
-        if case .union(let branches) = read { return try compare(branches, written, at: place) }
+        if case .union(let branches) = read { return try compare(branches, written, at: location) }
         switch (read, written) {
         case (.array(let read, _), .array(let written, _)):
-            return try compare(read, written, at: Self.join(place, "items"))
+            return try compare(read, written, at: Self.join(location, "items"))
         case (.map(let read, _), .map(let written, _)):
-            return try compare(read, written, at: Self.join(place, "values"))
+            return try compare(read, written, at: Self.join(location, "values"))
         case (.primitive(let read, _), .primitive(let written, _)) where read.reads(written):
             return []
-        case (.named(let read), .named(let written)): return try compare(read, written, at: place)
+        case (.named(let read), .named(let written)): return try compare(read, written, at: location)
         default:
             return [
                 try budget.difference(
-                    "TYPE_MISMATCH", place,
+                    "TYPE_MISMATCH", location,
                     "type \(read.name) in the \(roles.reader) schema cannot read type " + "\(written.name) of the \(roles.writer) schema")
             ]
         }
@@ -81,14 +81,14 @@ private struct AvroComparison {
 
     /// One branch of the reader's union is enough.
     private mutating func compare(
-        _ branches: [AvroType], _ written: AvroType, at place: String
+        _ branches: [AvroType], _ written: AvroType, at location: String
     ) throws(DataError) -> [SchemaDifference] {
         for branch in branches where try !hasOtherName(branch, than: written) {
-            if try compare(branch, written, at: place).isEmpty { return [] }
+            if try compare(branch, written, at: location).isEmpty { return [] }
         }
         return [
             try budget.difference(
-                "MISSING_UNION_BRANCH", place,
+                "MISSING_UNION_BRANCH", location,
                 "the union in the \(roles.reader) schema has no branch that can read type " + "\(written.name) of the \(roles.writer) schema")
         ]
     }
@@ -114,7 +114,7 @@ private struct AvroComparison {
     }
 
     private mutating func compare(
-        _ read: String, _ written: String, at place: String
+        _ read: String, _ written: String, at location: String
     ) throws(DataError) -> [SchemaDifference] {
         try budget.spend((read.utf8.count + written.utf8.count) / 64)
         let pair = Pair(reader: UTF8Key(read), writer: UTF8Key(written))
@@ -131,41 +131,41 @@ private struct AvroComparison {
         if try !matches(read, written.name) {
             found.append(
                 try budget.difference(
-                    "NAME_MISMATCH", Self.join(place, "name"),
+                    "NAME_MISMATCH", Self.join(location, "name"),
                     "\(written.name.full) of the \(roles.writer) schema is named " + "\(read.name.full) in the \(roles.reader) schema; add the alias " + "\(written.name.full) to it"))
         }
-        found += try compare(read, written, at: place)
+        found += try compare(read, written, at: location)
         found = Array(found.prefix(SchemaLimits.differences))
         known[pair] = found
         return found
     }
 
     private mutating func compare(
-        _ read: AvroDefinition, _ written: AvroDefinition, at place: String
+        _ read: AvroDefinition, _ written: AvroDefinition, at location: String
     ) throws(DataError) -> [SchemaDifference] {
         switch (read.kind, written.kind) {
         case (.record(let readFields, _), .record(let writtenFields, _)):
-            return try compare(readFields, writtenFields, written.indexes, of: read, at: place)
+            return try compare(readFields, writtenFields, written.indexes, of: read, at: location)
         case (.enumeration(_, let fallback), .enumeration(let symbols, _)):
             for symbol in symbols { try budget.spend(on: symbol) }
             let missing = symbols.filter { read.indexes[$0] == nil }
             guard !missing.isEmpty, fallback == nil else { return [] }
             return [
                 try budget.difference(
-                    "MISSING_ENUM_SYMBOLS", Self.join(place, "symbols"),
+                    "MISSING_ENUM_SYMBOLS", Self.join(location, "symbols"),
                     "enum \(read.name.full) of the \(roles.reader) schema lacks the symbols " + "\(missing.joined(separator: ", ")) of the \(roles.writer) schema, and " + "has no default symbol")
             ]
         case (.fixed(let readSize), .fixed(let size)):
             guard readSize != size else { return [] }
             return [
                 try budget.difference(
-                    "FIXED_SIZE_MISMATCH", Self.join(place, "size"),
+                    "FIXED_SIZE_MISMATCH", Self.join(location, "size"),
                     "fixed \(read.name.full) has \(readSize) bytes in the \(roles.reader) schema " + "but \(size) in the \(roles.writer) schema")
             ]
         default:
             return [
                 try budget.difference(
-                    "TYPE_MISMATCH", place,
+                    "TYPE_MISMATCH", location,
                     "\(read.name.full) is of type \(read.kind.name) in the \(roles.reader) schema " + "but \(written.kind.name) in the \(roles.writer) schema")
             ]
         }
@@ -173,19 +173,19 @@ private struct AvroComparison {
 
     private mutating func compare(
         _ read: [AvroField], _ written: [AvroField], _ indexes: UTF8Dictionary<Int>,
-        of record: AvroDefinition, at place: String
+        of record: AvroDefinition, at location: String
     ) throws(DataError) -> [SchemaDifference] {
         var found: [SchemaDifference] = []
         for (index, field) in read.enumerated() {
-            let place = Self.join(place, "fields/\(index)")
+            let location = Self.join(location, "fields/\(index)")
             let names = [field.name] + field.aliases
             for name in names { try budget.spend(on: name) }
             if let source = names.compactMap({ indexes[$0] }).first {
-                found += try compare(field.type, written[source].type, at: place + "/type")
+                found += try compare(field.type, written[source].type, at: location + "/type")
             } else if field.defaultValue == nil, try !hasDefaultSymbol(field.type) {
                 found.append(
                     try budget.difference(
-                        "READER_FIELD_MISSING_DEFAULT_VALUE", place,
+                        "READER_FIELD_MISSING_DEFAULT_VALUE", location,
                         "field \(field.name) of \(record.name.full) is in the \(roles.reader) " + "schema but not in the \(roles.writer) schema, and has no default"))
             }
         }

@@ -52,12 +52,12 @@ private struct AvroEncoder {
             try budget.allocate(value.size)
             try Self.write(value, primitive, to: &bytes)
         case .array(let items, _):
-            guard let elements = value.array else { throw Self.misfit(value, type) }
+            guard let elements = value.array else { throw Self.typeMismatch(value, type) }
             if !elements.isEmpty { bytes.append(zigZag: Int64(elements.count)) }
             for element in elements { try write(element, items, to: &bytes) }
             bytes.append(0)
         case .map(let values, _):
-            guard let object = value.object else { throw Self.misfit(value, type) }
+            guard let object = value.object else { throw Self.typeMismatch(value, type) }
             if !object.isEmpty { bytes.append(zigZag: Int64(object.members.count)) }
             for member in object.members {
                 try budget.allocate(member.name.utf8.count)
@@ -71,7 +71,7 @@ private struct AvroEncoder {
             try write(value, branches[index], to: &bytes)
         case .named(let name):
             try budget.spend(name.utf8.count / 64)
-            guard let definition = schema.definitions[name] else { throw Self.misfit(value, type) }
+            guard let definition = schema.definitions[name] else { throw Self.typeMismatch(value, type) }
             try write(value, definition, to: &bytes)
         }
     }
@@ -129,7 +129,7 @@ private struct AvroEncoder {
         }
     }
 
-    private static func misfit(_ value: JSONValue, _ type: AvroType) -> DataError {
+    private static func typeMismatch(_ value: JSONValue, _ type: AvroType) -> DataError {
         DataError("\(value) is not a valid \(type.name)")
     }
 

@@ -25,14 +25,14 @@ private struct JSONSchemaChecker {
     /// Whether the schema itself is invalid, which no alternative can make up for.
     private var isInvalid = false
     /// The resolved references, by document and text.
-    private var targets: [JSONSchemaPlace: Target] = [:]
+    private var targets: [JSONSchemaLocation: Target] = [:]
 
     init(documents: [JSONSchemaDocument], budget: SchemaBudget) {
         self.documents = documents
         self.budget = budget
     }
 
-    private func wrong(_ reason: @autoclosure () -> String) -> DataError {
+    private func violation(_ reason: @autoclosure () -> String) -> DataError {
         guard !isProbing || isInvalid else { return DataError("") }
         return DataError("at \((["#"] + path).joined(separator: "/")): \(reason())")
     }
@@ -41,7 +41,7 @@ private struct JSONSchemaChecker {
     {
         try budget.enter()
         defer { budget.leave() }
-        if schema.boolean == false { throw wrong("the schema allows no value here") }
+        if schema.boolean == false { throw violation("the schema allows no value here") }
         guard let rules = schema.object else { return }
         try budget.spend()
         if let reference = rules["$ref"]?.string {
@@ -84,18 +84,18 @@ private struct JSONSchemaChecker {
     private mutating func resolve(_ reference: String, in document: Int) throws(DataError) -> Target
     {
         try budget.spend(reference.utf8.count / 64)
-        let key = JSONSchemaPlace(document: document, fragment: reference)
+        let key = JSONSchemaLocation(document: document, fragment: reference)
         if let known = targets[key] { return known }
         var target: Target = (.boolean(true), document)
         try budget.spend(reference.utf8.count / 8)
         if !reference.contains("json-schema.org/") {
-            guard let place = try documents.place(of: reference, in: document, budget: budget),
-                let schema = try documents[place.document].part(at: place.fragment, budget: budget)
+            guard let location = try documents.location(of: reference, in: document, budget: budget),
+                let schema = try documents[location.document].part(at: location.fragment, budget: budget)
             else {
                 isInvalid = true
-                throw wrong("cannot resolve \"$ref\": \(reference)")
+                throw violation("cannot resolve \"$ref\": \(reference)")
             }
-            target = (schema, place.document)
+            target = (schema, location.document)
         }
         targets[key] = target
         return target
@@ -106,7 +106,7 @@ private struct JSONSchemaChecker {
         case .success(let isFound): return isFound
         case .failure(let error):
             isInvalid = true
-            throw wrong(
+            throw violation(
                 "the schema's pattern \(pattern.abbreviated) is invalid (\(error.reason)); "
                     + "register a version with an ECMA-262 regular expression")
         }
@@ -136,15 +136,15 @@ private struct JSONSchemaChecker {
                 types.containsBytes(of: value.typeName)
                     || isInteger && types.containsBytes(of: "integer")
             else {
-                throw wrong("expected \(types.joined(separator: " or ")), got \(value.kind)")
+                throw violation("expected \(types.joined(separator: " or ")), got \(value.kind)")
             }
         }
         if let allowed = rules["enum"]?.array, try !contains(value, allowed) {
-            throw wrong(
+            throw violation(
                 "\(value) is not one of the allowed values: " + "\(allowed.map(\.description).joined(separator: ", "))")
         }
         if let only = rules["const"], try !contains(value, [only]) {
-            throw wrong("expected the constant \(only), got \(value)")
+            throw violation("expected the constant \(only), got \(value)")
         }
     }
 
@@ -172,11 +172,11 @@ private struct JSONSchemaChecker {
                 if keyword == "anyOf" { break }
             }
             guard count == 1 else {
-                throw wrong("\(keyword): the value matches \(count) of \(schemas.count) subschemas")
+                throw violation("\(keyword): the value matches \(count) of \(schemas.count) subschemas")
             }
         }
         if let schema = rules["not"], try fits(value, schema, in: document) {
-            throw wrong("the value must not match the \"not\" subschema")
+            throw violation("the value must not match the \"not\" subschema")
         }
         if let condition = rules["if"] {
             let isMet = try fits(value, condition, in: document)
@@ -192,14 +192,14 @@ private struct JSONSchemaChecker {
         let hasLimit = rules["maxLength"] != nil || rules["minLength"] != nil
         if hasLimit { try budget.spend(text.utf8.count / 64) }
         let count = hasLimit ? text.unicodeScalars.count : 0
-        if let most = try double(rules["maxLength"]), Double(count) > most {
-            throw wrong("the string has \(count) characters, but maxLength is \(most)")
+        if let upper = try double(rules["maxLength"]), Double(count) > upper {
+            throw violation("the string has \(count) characters, but maxLength is \(upper)")
         }
-        if let least = try double(rules["minLength"]), Double(count) < least {
-            throw wrong("the string has \(count) characters, but minLength is \(least)")
+        if let lower = try double(rules["minLength"]), Double(count) < lower {
+            throw violation("the string has \(count) characters, but minLength is \(lower)")
         }
         if let pattern = rules["pattern"]?.string, try !matches(text, pattern) {
-            throw wrong("the string does not match the pattern \(pattern)")
+            throw violation("the string does not match the pattern \(pattern)")
         }
     }
 
@@ -212,37 +212,37 @@ private struct JSONSchemaChecker {
             maximum: rules["exclusiveMaximum"]?.boolean ?? false,
             minimum: rules["exclusiveMinimum"]?.boolean ?? false
         )
-        if let most = try double(rules["maximum"]),
-            number > most || excludes.maximum && number == most
+        if let upper = try double(rules["maximum"]),
+            number > upper || excludes.maximum && number == upper
         {
-            throw wrong("\(text) is greater than the maximum of \(most)")
+            throw violation("\(text) is greater than the maximum of \(upper)")
         }
-        if let least = try double(rules["minimum"]),
-            number < least || excludes.minimum && number == least
+        if let lower = try double(rules["minimum"]),
+            number < lower || excludes.minimum && number == lower
         {
-            throw wrong("\(text) is less than the minimum of \(least)")
+            throw violation("\(text) is less than the minimum of \(lower)")
         }
         if let limit = try double(rules["exclusiveMaximum"]), number >= limit {
-            throw wrong("\(text) is not less than the exclusive maximum of \(limit)")
+            throw violation("\(text) is not less than the exclusive maximum of \(limit)")
         }
         if let limit = try double(rules["exclusiveMinimum"]), number <= limit {
-            throw wrong("\(text) is not greater than the exclusive minimum of \(limit)")
+            throw violation("\(text) is not greater than the exclusive minimum of \(limit)")
         }
         guard case .number(let divisor)? = rules["multipleOf"] else { return }
         try budget.spend(DecimalNumber.cost(text, divisor))
         if !DecimalNumber(text).isMultiple(of: DecimalNumber(divisor)) {
-            throw wrong("\(text) is not a multiple of \(divisor)")
+            throw violation("\(text) is not a multiple of \(divisor)")
         }
     }
 
     private func checkCount(
-        _ count: Int, _ rules: JSONObject, _ least: String, _ most: String
+        _ count: Int, _ rules: JSONObject, _ lower: String, _ upper: String
     ) throws(DataError) {
-        if let limit = try double(rules[most]), Double(count) > limit {
-            throw wrong("found \(count) entries, but \(most) is \(limit)")
+        if let limit = try double(rules[upper]), Double(count) > limit {
+            throw violation("found \(count) entries, but \(upper) is \(limit)")
         }
-        if let limit = try double(rules[least]), Double(count) < limit {
-            throw wrong("found \(count) entries, but \(least) is \(limit)")
+        if let limit = try double(rules[lower]), Double(count) < limit {
+            throw violation("found \(count) entries, but \(lower) is \(limit)")
         }
     }
 
@@ -254,7 +254,7 @@ private struct JSONSchemaChecker {
         try checkCount(elements.count, rules, "minItems", "maxItems")
         if rules["uniqueItems"]?.boolean == true {
             for element in elements { try budget.spend(on: element) }
-            if Set(elements).count < elements.count { throw wrong("the array has duplicate items, but uniqueItems is true") }
+            if Set(elements).count < elements.count { throw violation("the array has duplicate items, but uniqueItems is true") }
         }
         let prefix = rules["prefixItems"]?.array ?? rules["items"]?.array ?? []
         let isOld = rules["items"]?.array != nil
@@ -269,7 +269,7 @@ private struct JSONSchemaChecker {
             count += 1
         }
         if rules["minContains"] == nil, count == 0 {
-            throw wrong("no item of the array matches the \"contains\" subschema")
+            throw violation("no item of the array matches the \"contains\" subschema")
         }
         try checkCount(count, rules, "minContains", "maxContains")
     }
@@ -279,7 +279,7 @@ private struct JSONSchemaChecker {
     ) throws(DataError) {
         try checkCount(object.members.count, rules, "minProperties", "maxProperties")
         for name in try strings(rules["required"]) ?? [] where object[name] == nil {
-            throw wrong("the required property \(name) is missing")
+            throw violation("the required property \(name) is missing")
         }
         let patterns = rules["patternProperties"]?.object?.members ?? []
         for member in object.members {
@@ -310,7 +310,7 @@ private struct JSONSchemaChecker {
                     continue
                 }
                 for name in names where object[name] == nil {
-                    throw wrong("the property \(name) is required when \(member.name) is present")
+                    throw violation("the property \(name) is required when \(member.name) is present")
                 }
             }
         }

@@ -23,7 +23,7 @@ extension JSONSchema {
             let next = comparison.known.filter { !$0.value.isEmpty }
             if !comparison.hasAssumed || next.count == refuted.count {
                 return found.map {
-                    SchemaDifference(rule: $0.rule, place: "#\($0.place)", reason: $0.reason)
+                    SchemaDifference(rule: $0.rule, location: "#\($0.location)", reason: $0.reason)
                 }
             }
             refuted = next
@@ -62,10 +62,10 @@ struct JSONSchemaComparison {
         self.refuted = refuted
     }
 
-    func broken(_ rule: String, _ place: String = "", _ reason: String) throws(DataError)
+    func incompatibility(_ rule: String, _ location: String = "", _ reason: String) throws(DataError)
         -> [SchemaDifference]
     {
-        [try budget.difference(rule, place.isEmpty ? "" : "/\(place)", reason)]
+        [try budget.difference(rule, location.isEmpty ? "" : "/\(location)", reason)]
     }
 
     /// Follows references to the target node.
@@ -82,16 +82,16 @@ struct JSONSchemaComparison {
     func oldNode(_ index: Int) -> JSONSchemaNode { old.nodes[resolved(index, in: old)] }
     func newNode(_ index: Int) -> JSONSchemaNode { new.nodes[resolved(index, in: new)] }
 
-    /// Returns the differences between two subschemas, with paths under `place`.
+    /// Returns the differences between two subschemas, with paths under `location`.
     mutating func compare(
-        _ oldIndex: Int, _ newIndex: Int, at place: String = ""
+        _ oldIndex: Int, _ newIndex: Int, at location: String = ""
     ) throws(DataError) -> [SchemaDifference] {
         let pair = Pair(old: resolved(oldIndex, in: old), new: resolved(newIndex, in: new))
         let found = try compare(pair)
-        guard !place.isEmpty else { return found }
+        guard !location.isEmpty else { return found }
         return try found.map { difference throws(DataError) in
             try budget.difference(
-                difference.rule, "/\(place.abbreviated)\(difference.place)", difference.reason)
+                difference.rule, "/\(location.abbreviated)\(difference.location)", difference.reason)
         }
     }
 
@@ -115,14 +115,14 @@ struct JSONSchemaComparison {
 
     /// Compares two subschemas, either of which may be absent.
     mutating func compare(
-        optional oldIndex: Int?, _ newIndex: Int?, at place: String
+        optional oldIndex: Int?, _ newIndex: Int?, at location: String
     ) throws(DataError) -> [SchemaDifference] {
         switch (oldIndex, newIndex) {
         case (let oldIndex?, let newIndex?):
-            return try compare(oldIndex, newIndex, at: place)
+            return try compare(oldIndex, newIndex, at: location)
         case (nil, _?):
-            return try broken(
-                "SCHEMA_ADDED", place, "the \(roles.reader) schema adds a subschema that restricts this value")
+            return try incompatibility(
+                "SCHEMA_ADDED", location, "the \(roles.reader) schema adds a subschema that restricts this value")
         default: return []
         }
     }
@@ -146,7 +146,7 @@ struct JSONSchemaComparison {
         case (.constant(let old), .constant(let new)):
             try budget.spend(on: old)
             guard old != new else { return [] }
-            return try broken("ENUM_ARRAY_CHANGED", "const", "the constant changed from \(old) to \(new)")
+            return try incompatibility("ENUM_ARRAY_CHANGED", "const", "the constant changed from \(old) to \(new)")
         case (.enumeration(let old), .enumeration(let new)):
             for value in old + new { try budget.spend(on: value) }
             let allowed = Set(new)
@@ -154,19 +154,19 @@ struct JSONSchemaComparison {
             guard !missing.isEmpty else { return [] }
             let rule = allowed.isSubset(of: old) ? "ENUM_ARRAY_NARROWED" : "ENUM_ARRAY_CHANGED"
             let values = missing.map(\.description).joined(separator: ", ")
-            return try broken(
+            return try incompatibility(
                 rule, "enum",
                 "the \(roles.reader) schema does not allow the enum values \(values) of the " + "\(roles.writer) schema")
         case (.negation(let old), .negation(let new)):
             // The new schema may only exclude values that the old one excluded.
             guard try !isExcluded(new, by: old) else { return [] }
-            return try broken(
+            return try incompatibility(
                 "NOT_TYPE_EXTENDED", "not", "\"not\" excludes more values in the \(roles.reader) schema")
         case (.combined(let criterion, let parts), .combined(let newCriterion, let newParts)):
             return try compare(criterion, parts, newCriterion, newParts)
         default:
             if old.isConnectBytes, new.isConnectBytes { return [] }
-            return try broken(
+            return try incompatibility(
                 "TYPE_CHANGED", "",
                 "the type is \(old.shape.name) in the \(roles.writer) schema but " + "\(new.shape.name) in the \(roles.reader) schema")
         }

@@ -14,7 +14,7 @@ extension JSONSchemaComparison {
             guard let node = new.property(name), new.required.contains(name),
                 !newNode(node).hasDefault
             else { continue }
-            found += try broken(
+            found += try incompatibility(
                 "REQUIRED_ATTRIBUTE_ADDED", "required/\(name)",
                 "property \(name) is required only by the \(roles.reader) schema, and has no " + "default")
         }
@@ -47,12 +47,12 @@ extension JSONSchemaComparison {
     ) throws(DataError) -> [SchemaDifference] {
         guard let new, old != new else { return [] }
         guard let old else {
-            return try broken(
+            return try incompatibility(
                 "\(rule)_ADDED", keyword,
                 "the \(roles.reader) schema adds \(keyword) \(new)")
         }
         guard isUpper ? new < old : new > old else { return [] }
-        return try broken(
+        return try incompatibility(
             "\(rule)_\(isUpper ? "DECREASED" : "INCREASED")", keyword,
             "\(keyword) is \(new) in the \(roles.reader) schema but \(old) in the \(roles.writer) " + "schema")
     }
@@ -63,19 +63,19 @@ extension JSONSchemaComparison {
     private mutating func removed(
         _ name: String, _ node: Int, _ new: JSONSchemaNode.ObjectRules
     ) throws(DataError) -> [SchemaDifference] {
-        let place = "properties/\(name)"
+        let location = "properties/\(name)"
         if isOpen(new, newNode) { return [] }
         if let cover = try cover(of: name, new, newNode) {
             if isLenient { return [] }
             guard try !compare(node, cover).isEmpty else { return [] }
-            return try broken(
-                "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", place,
+            return try incompatibility(
+                "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", location,
                 "property \(name) is not in the \(roles.reader) schema, whose rules for " + "additional properties reject its values")
         }
         if isLenient { return [] }
         if case .nothing = oldNode(node).shape { return [] }
-        return try broken(
-            "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", place,
+        return try incompatibility(
+            "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", location,
             "property \(name) is not in the \(roles.reader) schema, which allows no additional " + "properties")
     }
 
@@ -85,7 +85,7 @@ extension JSONSchemaComparison {
         _ name: String, _ node: Int, _ old: JSONSchemaNode.ObjectRules,
         _ new: JSONSchemaNode.ObjectRules
     ) throws(DataError) -> [SchemaDifference] {
-        let place = "properties/\(name)"
+        let location = "properties/\(name)"
         let isRequired = new.required.contains(name)
         let isMissing = isRequired && !newNode(node).hasDefault
         if isOpen(old, oldNode) {
@@ -95,21 +95,21 @@ extension JSONSchemaComparison {
                 !isRequired
                 ? "OPTIONAL_PROPERTY_ADDED"
                 : isMissing ? "REQUIRED_PROPERTY_ADDED" : "REQUIRED_PROPERTY_WITH_DEFAULT_ADDED"
-            return try broken(
-                "\(rule)_TO_OPEN_CONTENT_MODEL", place,
+            return try incompatibility(
+                "\(rule)_TO_OPEN_CONTENT_MODEL", location,
                 "property \(name) is only in the \(roles.reader) schema; the \(roles.writer) " + "schema has an open content model, so its data may have any value for it. " + "To be able to add properties, set \"additionalProperties\": false")
         }
         var found: [SchemaDifference] = []
         if !isLenient, let cover = try cover(of: name, old, oldNode),
             try !compare(cover, node).isEmpty
         {
-            found += try broken(
-                "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", place,
+            found += try incompatibility(
+                "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", location,
                 "property \(name) is only in the \(roles.reader) schema, and rejects values that " + "the \(roles.writer) schema allows for it")
         }
         if isMissing {
-            found += try broken(
-                "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL", place,
+            found += try incompatibility(
+                "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL", location,
                 "property \(name) is only in the \(roles.reader) schema, is required, and has no " + "default")
         }
         return found
@@ -159,7 +159,7 @@ extension JSONSchemaComparison {
             guard !names.allSatisfy({ before?.contains($0) == true }) else { continue }
             let rule =
                 before.map { $0.allSatisfy(names.contains) ? "EXTENDED" : "CHANGED" } ?? "ADDED"
-            found += try broken(
+            found += try incompatibility(
                 "DEPENDENCY_ARRAY_\(rule)", "dependencies/\(name)",
                 "the \(roles.reader) schema requires more properties when \(name) is present")
         }
@@ -174,7 +174,7 @@ extension JSONSchemaComparison {
                 }
                 if !results.contains(where: \.isEmpty) { found += results[0] }
             } else {
-                found += try broken(
+                found += try incompatibility(
                     "DEPENDENCY_SCHEMA_ADDED", "dependencies/\(name)",
                     "the \(roles.reader) schema adds a subschema that applies when \(name) is " + "present")
             }
@@ -190,13 +190,13 @@ extension JSONSchemaComparison {
     ) throws(DataError) -> [SchemaDifference] {
         if old.isAllowed != new.isAllowed {
             guard old.isAllowed, !isLenient else { return [] }
-            return try broken(
+            return try incompatibility(
                 "\(rule)_REMOVED", keyword, "\(keyword) is false only in the \(roles.reader) schema"
             )
         }
         if old.node == nil, new.node != nil {
             guard !isLenient else { return [] }
-            return try broken(
+            return try incompatibility(
                 "\(rule)_NARROWED", keyword,
                 "only the \(roles.reader) schema restricts \(keyword)")
         }
@@ -210,14 +210,14 @@ extension JSONSchemaComparison {
         if let old, case .nothing = oldNode(old).shape { return [] }
         if case .nothing = newNode(new).shape {
             guard !isLenient else { return [] }
-            return try broken(
+            return try incompatibility(
                 "\(rule)_REMOVED", keyword, "\(keyword) is false only in the \(roles.reader) schema"
             )
         }
         if isAnything(new, newNode), old != nil { return [] }
         if let old, !isAnything(old, oldNode) { return try compare(old, new, at: keyword) }
         guard !isLenient else { return [] }
-        return try broken(
+        return try incompatibility(
             "\(rule)_NARROWED", keyword,
             "only the \(roles.reader) schema restricts \(keyword)")
     }
@@ -230,13 +230,13 @@ extension JSONSchemaComparison {
         var found = try compare(optional: old.items, new.items, at: "items")
         for index in 0..<max(old.first.count, new.first.count) {
             try budget.spend()
-            let place = "items/\(index)"
+            let location = "items/\(index)"
             if index >= new.first.count {
-                found += try removedItem(old.first[index], new, place)
+                found += try removedItem(old.first[index], new, location)
             } else if index >= old.first.count {
-                found += try addedItem(new.first[index], old, place)
+                found += try addedItem(new.first[index], old, location)
             } else {
-                found += try compare(old.first[index], new.first[index], at: place)
+                found += try compare(old.first[index], new.first[index], at: location)
             }
         }
         found += try compareRest(
@@ -251,7 +251,7 @@ extension JSONSchemaComparison {
         found += try count(
             old.minContains, new.minContains, "minContains", "MIN_CONTAINS", isUpper: false)
         if new.isUnique, !old.isUnique {
-            found += try broken(
+            found += try incompatibility(
                 "UNIQUE_ITEMS_ADDED", "uniqueItems",
                 "the \(roles.reader) schema adds uniqueItems")
         }
@@ -266,38 +266,38 @@ extension JSONSchemaComparison {
     }
 
     private mutating func removedItem(
-        _ node: Int, _ new: JSONSchemaNode.ArrayRules, _ place: String
+        _ node: Int, _ new: JSONSchemaNode.ArrayRules, _ location: String
     ) throws(DataError) -> [SchemaDifference] {
         if isOpen(new, newNode) { return [] }
         if let cover = cover(new.additional, new.unevaluated, newNode) {
-            let found = try compare(node, cover, at: place)
+            let found = try compare(node, cover, at: location)
             guard !found.isEmpty else { return [] }
             return try found
-                + broken(
-                    "ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", place,
+                + incompatibility(
+                    "ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", location,
                     "this array item is not in the \(roles.reader) schema, whose rules for " + "additional items reject its values")
         }
         if case .nothing = oldNode(node).shape { return [] }
-        return try broken(
-            "ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL", place,
+        return try incompatibility(
+            "ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL", location,
             "this array item is not in the \(roles.reader) schema, which allows no additional " + "items")
     }
 
     private mutating func addedItem(
-        _ node: Int, _ old: JSONSchemaNode.ArrayRules, _ place: String
+        _ node: Int, _ old: JSONSchemaNode.ArrayRules, _ location: String
     ) throws(DataError) -> [SchemaDifference] {
         if isOpen(old, oldNode) {
             if case .anything = newNode(node).shape { return [] }
-            return try broken(
-                "ITEM_ADDED_TO_OPEN_CONTENT_MODEL", place,
+            return try incompatibility(
+                "ITEM_ADDED_TO_OPEN_CONTENT_MODEL", location,
                 "this array item is only in the \(roles.reader) schema; data of the " + "\(roles.writer) schema may have any value at its position")
         }
         guard let cover = cover(old.additional, old.unevaluated, oldNode) else { return [] }
-        let found = try compare(cover, node, at: place)
+        let found = try compare(cover, node, at: location)
         guard !found.isEmpty else { return [] }
         return try found
-            + broken(
-                "ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", place,
+            + incompatibility(
+                "ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", location,
                 "this array item is only in the \(roles.reader) schema, and rejects values that " + "the \(roles.writer) schema allows at its position")
     }
 }

@@ -90,12 +90,12 @@ struct JSONSchemaDocument: Sendable {
 }
 
 /// The target of a reference.
-struct JSONSchemaPlace: Hashable, Sendable {
+struct JSONSchemaLocation: Hashable, Sendable {
     let document: Int
     /// The part after the `#`.
     let fragment: String
 
-    static func == (a: JSONSchemaPlace, b: JSONSchemaPlace) -> Bool {
+    static func == (a: JSONSchemaLocation, b: JSONSchemaLocation) -> Bool {
         a.document == b.document && a.fragment.hasSameBytes(as: b.fragment)
     }
 
@@ -107,15 +107,15 @@ struct JSONSchemaPlace: Hashable, Sendable {
 
 extension [JSONSchemaDocument] {
     /// Resolves a `$ref` in the document with this index. Returns nil if it has no target.
-    func place(of reference: String, in document: Int, budget: SchemaBudget) throws(DataError)
-        -> JSONSchemaPlace?
+    func location(of reference: String, in document: Int, budget: SchemaBudget) throws(DataError)
+        -> JSONSchemaLocation?
     {
         try budget.spend(1 + reference.utf8.count / 8)
         let parts = reference.split(
             separator: "#", maxSplits: 1, omittingEmptySubsequences: false)
         let fragment = parts.count > 1 ? String(parts[1]) : ""
         guard let name = parts.first, !name.isEmpty else {
-            return JSONSchemaPlace(document: document, fragment: fragment)
+            return JSONSchemaLocation(document: document, fragment: fragment)
         }
         let base = JSONSchemaDocument.identifier(of: self[document].json) ?? ""
         try budget.spend(base.utf8.count / 8)
@@ -123,14 +123,14 @@ extension [JSONSchemaDocument] {
         for candidate in candidates {
             try budget.spend(count * (16 + candidate.utf8.count) / 128)
             if let index = firstIndex(where: { $0.names.contains(candidate) }) {
-                return JSONSchemaPlace(document: index, fragment: fragment)
+                return JSONSchemaLocation(document: index, fragment: fragment)
             }
         }
         guard self[document].acceptsEquivalentNames else { return nil }
         for candidate in candidates {
             try budget.spend(count * (1 + candidate.utf8.count / 8))
             if let index = firstIndex(where: { $0.names.contains { $0 == candidate } }) {
-                return JSONSchemaPlace(document: index, fragment: fragment)
+                return JSONSchemaLocation(document: index, fragment: fragment)
             }
         }
         return nil

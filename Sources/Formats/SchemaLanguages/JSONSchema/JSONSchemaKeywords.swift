@@ -3,17 +3,17 @@ import KafkaText
 /// Reads the keywords of one schema.
 struct JSONSchemaKeywords {
     private let object: JSONObject
-    private let place: String
+    private let location: String
     private let budget: SchemaBudget
 
-    init(_ object: JSONObject, place: String, budget: SchemaBudget) {
+    init(_ object: JSONObject, location: String, budget: SchemaBudget) {
         self.budget = budget
         self.object = object
-        self.place = place
+        self.location = location
     }
 
     private func error(_ key: String, _ expected: String, _ found: JSONValue) -> DataError {
-        DataError("at \(place): \"\(key)\" must be \(expected), got \(found)")
+        DataError("at \(location): \"\(key)\" must be \(expected), got \(found)")
     }
 
     /// Reads a non-negative integer.

@@ -5,8 +5,8 @@ import KafkaText
 struct JSONSchemaLoader {
     private(set) var documents: [JSONSchemaDocument]
     private(set) var nodes: [JSONSchemaNode] = []
-    private var places: [JSONSchemaPlace: Int] = [:]
-    private var waiting: [JSONSchemaPlace] = []
+    private var locations: [JSONSchemaLocation: Int] = [:]
+    private var waiting: [JSONSchemaLocation] = []
     /// The estimated memory of the nodes of one schema or type.
     private static let nodeSize = 256
     /// From 2019-09 on, `$ref` may have sibling keywords.
@@ -35,44 +35,44 @@ struct JSONSchemaLoader {
     }
 
     mutating func load() throws(DataError) {
-        _ = node(at: JSONSchemaPlace(document: 0, fragment: ""))
-        while let place = waiting.popLast(), let index = places[place] {
-            guard let json = try documents[place.document].part(at: place.fragment, budget: budget)
+        _ = node(at: JSONSchemaLocation(document: 0, fragment: ""))
+        while let location = waiting.popLast(), let index = locations[location] {
+            guard let json = try documents[location.document].part(at: location.fragment, budget: budget)
             else {
-                throw DataError("the reference \"#\(place.fragment)\" does not exist in the referenced schema")
+                throw DataError("the reference \"#\(location.fragment)\" does not exist in the referenced schema")
             }
             let loaded = try load(
-                json, Position(place: "#\(place.fragment.abbreviated)", place.document, 0))
+                json, Position(location: "#\(location.fragment.abbreviated)", location.document, 0))
             nodes[index] = nodes[loaded]
         }
     }
 
     /// Returns the node for a location. A new node is queued for loading.
-    private mutating func node(at place: JSONSchemaPlace) -> Int {
-        if let index = places[place] { return index }
+    private mutating func node(at location: JSONSchemaLocation) -> Int {
+        if let index = locations[location] { return index }
         nodes.append(JSONSchemaNode(json: .null))
-        places[place] = nodes.count - 1
-        waiting.append(place)
+        locations[location] = nodes.count - 1
+        waiting.append(location)
         return nodes.count - 1
     }
 
     /// The loader's current location.
     private struct Position {
-        let place: String
+        let location: String
         let document: Int
         let depth: Int
 
-        init(place: String, _ document: Int, _ depth: Int) {
-            self.place = place
+        init(location: String, _ document: Int, _ depth: Int) {
+            self.location = location
             self.document = document
             self.depth = depth
         }
 
         func inside(_ name: String) -> Position {
-            Position(place: "\(place)/\(name.abbreviated)", document, depth + 1)
+            Position(location: "\(location)/\(name.abbreviated)", document, depth + 1)
         }
 
-        func error(_ reason: String) -> DataError { DataError("at \(place): \(reason)") }
+        func error(_ reason: String) -> DataError { DataError("at \(location): \(reason)") }
     }
 
     private mutating func add(
@@ -88,7 +88,7 @@ struct JSONSchemaLoader {
         guard position.depth < SchemaLimits.depth else {
             throw position.error("schemas are nested deeper than \(SchemaLimits.depth) levels")
         }
-        try budget.spend(4 + position.place.utf8.count / 64)
+        try budget.spend(4 + position.location.utf8.count / 64)
         try budget.allocate(Self.nodeSize)
         if let boolean = json.boolean { return add(boolean ? .anything : .nothing, json) }
         guard let object = json.object else {
@@ -120,15 +120,15 @@ struct JSONSchemaLoader {
         try budget.spend(text.utf8.count / 8)
         // Meta-schemas, which no registry contains, accept anything.
         if text.contains("json-schema.org/") { return add(.anything, json) }
-        guard let place = try documents.place(of: text, in: position.document, budget: budget)
+        guard let location = try documents.location(of: text, in: position.document, budget: budget)
         else {
             throw position.error(
                 "\"\(text)\" is not among the schema's references; register that schema and list " + "it in \"references\"")
         }
-        guard try documents[place.document].part(at: place.fragment, budget: budget) != nil else {
+        guard try documents[location.document].part(at: location.fragment, budget: budget) != nil else {
             throw position.error("cannot resolve \"$ref\": \(text)")
         }
-        return add(.reference(node(at: place)), json)
+        return add(.reference(node(at: location)), json)
     }
 
     /// Loads each group of keywords as a separate schema. A value must match all of them.
@@ -218,7 +218,7 @@ struct JSONSchemaLoader {
     ) throws(DataError) -> Int {
         try budget.spend()
         try budget.allocate(Self.nodeSize)
-        let keywords = JSONSchemaKeywords(object, place: position.place, budget: budget)
+        let keywords = JSONSchemaKeywords(object, location: position.location, budget: budget)
         // In a list of types, duplicates are identified by the type name.
         let json = object["type"]?.array == nil ? json : .string(type)
         switch type {

@@ -8,12 +8,12 @@ extension JSONSchemaComparison {
     ) throws(DataError) -> [SchemaDifference] {
         guard let new else { return [] }
         guard let old else {
-            return try broken(
+            return try incompatibility(
                 "\(rule)_ADDED", keyword,
                 "the \(roles.reader) schema adds \(keyword) \(new)")
         }
         guard isUpper ? new < old : new > old else { return [] }
-        return try broken(
+        return try incompatibility(
             "\(rule)_\(isUpper ? "DECREASED" : "INCREASED")", keyword,
             "\(keyword) is \(new) in the \(roles.reader) schema but \(old) in the \(roles.writer) " + "schema")
     }
@@ -26,7 +26,7 @@ extension JSONSchemaComparison {
         found += try limit(old.minLength, new.minLength, "minLength", "MIN_LENGTH", isUpper: false)
         try budget.spend(on: new.pattern ?? "")
         if let pattern = new.pattern, old.pattern?.hasSameBytes(as: pattern) != true {
-            found += try broken(
+            found += try incompatibility(
                 old.pattern == nil ? "PATTERN_ADDED" : "PATTERN_CHANGED", "pattern",
                 "the pattern of the \(roles.reader) schema differs from that of the " + "\(roles.writer) schema")
         }
@@ -48,7 +48,7 @@ extension JSONSchemaComparison {
             found += try compareMultiples(old.multipleOf, multiple)
         }
         if new.isInteger, !old.isInteger {
-            found += try broken(
+            found += try incompatibility(
                 "TYPE_NARROWED", "",
                 "the type is number in the \(roles.writer) schema but integer in the " + "\(roles.reader) schema")
         }
@@ -59,14 +59,14 @@ extension JSONSchemaComparison {
         -> [SchemaDifference]
     {
         guard let old else {
-            return try broken(
+            return try incompatibility(
                 "MULTIPLE_OF_ADDED", "multipleOf",
                 "the \(roles.reader) schema adds multipleOf \(new)")
         }
         try budget.spend(2 * DecimalNumber.cost(old, new))
         let (before, after) = (DecimalNumber(old), DecimalNumber(new))
         if before.isMultiple(of: after) { return [] }
-        return try broken(
+        return try incompatibility(
             after.isMultiple(of: before) ? "MULTIPLE_OF_EXPANDED" : "MULTIPLE_OF_CHANGED",
             "multipleOf",
             "multipleOf \(old) in the \(roles.writer) schema allows values that are not multiples " + "of \(new)")
@@ -84,7 +84,7 @@ extension JSONSchemaComparison {
             || isSingle.old && (isSingle.new || newCriterion == .one)
             || isSingle.new && oldCriterion == .all
         guard isExtended else {
-            return try broken(
+            return try incompatibility(
                 "COMBINED_TYPE_CHANGED", "",
                 "\(oldCriterion.rawValue) in the \(roles.writer) schema is " + "\(newCriterion.rawValue) in the \(roles.reader) schema")
         }
@@ -92,16 +92,16 @@ extension JSONSchemaComparison {
         let new = try distinct(newParts, in: new)
         var found: [SchemaDifference] = []
         if old.count < new.count, newCriterion == .all {
-            found += try broken(
+            found += try incompatibility(
                 "PRODUCT_TYPE_EXTENDED", "",
                 "allOf has \(new.count) subschemas in the \(roles.reader) schema but \(old.count) " + "in the \(roles.writer) schema")
         } else if old.count > new.count, oldCriterion != .all {
-            found += try broken(
+            found += try incompatibility(
                 "SUM_TYPE_NARROWED", "",
                 "\(oldCriterion.rawValue) has \(old.count) subschemas in the \(roles.writer) " + "schema but \(new.count) in the \(roles.reader) schema")
         }
         if try matches(old, new) < min(old.count, new.count) {
-            found += try broken(
+            found += try incompatibility(
                 "COMBINED_TYPE_SUBSCHEMAS_CHANGED", oldCriterion.rawValue,
                 "a subschema of the \(roles.writer) schema has no compatible subschema in the " + "\(roles.reader) schema")
         }

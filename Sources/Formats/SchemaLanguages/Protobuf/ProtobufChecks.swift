@@ -19,10 +19,10 @@ struct ProtobufChecks {
         }
     }
 
-    private func checkNames(_ names: [String], in place: String) throws(DataError) {
+    private func checkNames(_ names: [String], in location: String) throws(DataError) {
         var seen = UTF8Set()
         for name in names where !seen.insert(name).inserted {
-            throw DataError("\(name) is defined twice in \(place)")
+            throw DataError("\(name) is defined twice in \(location)")
         }
     }
 

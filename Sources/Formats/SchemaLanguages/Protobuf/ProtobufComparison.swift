@@ -32,17 +32,17 @@ private struct ProtobufComparison {
         self.roles = roles
     }
 
-    private func broken(_ rule: String, _ place: String, _ reason: String) throws(DataError)
+    private func incompatibility(_ rule: String, _ location: String, _ reason: String) throws(DataError)
         -> [SchemaDifference]
     {
-        [try budget.difference(rule, "#/\(place)", reason)]
+        [try budget.difference(rule, "#/\(location)", reason)]
     }
 
     mutating func compare() throws(DataError) -> [SchemaDifference] {
         var found: [SchemaDifference] = []
         let package = (old: old.file.package ?? "", new: new.file.package ?? "")
         if package.old != package.new {
-            found += try broken(
+            found += try incompatibility(
                 "PACKAGE_CHANGED", "",
                 "the package is '\(package.new)' in the \(roles.reader) schema but " + "'\(package.old)' in the \(roles.writer) schema")
         }
@@ -53,30 +53,30 @@ private struct ProtobufComparison {
 
     private mutating func compare(
         _ old: [ProtobufMessage], _ new: [ProtobufMessage], scopes: (old: String, new: String),
-        at place: String
+        at location: String
     ) throws(DataError) -> [SchemaDifference] {
         for message in old + new {
             try budget.spend(
-                1 + message.options.count / 8 + (place.utf8.count + message.name.utf8.count) / 64)
+                1 + message.options.count / 8 + (location.utf8.count + message.name.utf8.count) / 64)
         }
         let byName = UTF8Dictionary(new.reversed().map { ($0.name, $0) })
         var found: [SchemaDifference] = []
         for message in old where !message.isMapEntry {
-            let place = place.isEmpty ? message.name : "\(place)/\(message.name)"
+            let location = location.isEmpty ? message.name : "\(location)/\(message.name)"
             guard let other = byName[message.name] else {
-                found += try broken(
-                    "MESSAGE_REMOVED", place,
+                found += try incompatibility(
+                    "MESSAGE_REMOVED", location,
                     "message \(message.name) is not in the \(roles.reader) schema")
                 continue
             }
-            found += try compare(message, other, in: scopes, at: place)
+            found += try compare(message, other, in: scopes, at: location)
         }
         return found
     }
 
     private mutating func compare(
         _ old: ProtobufMessage, _ new: ProtobufMessage, in scopes: (old: String, new: String),
-        at place: String
+        at location: String
     ) throws(DataError) -> [SchemaDifference] {
         let scopes = (
             old: scopes.old.isEmpty ? old.name : "\(scopes.old).\(old.name)",
@@ -89,18 +89,18 @@ private struct ProtobufComparison {
         try budget.spend(old.allFields.count + new.allFields.count)
         for oneof in old.oneofs + new.oneofs { try budget.spend(on: oneof.name) }
         let fields = ProtobufFieldComparison(old, new, roles, budget)
-        var found = try fields.memberships(at: place)
+        var found = try fields.memberships(at: location)
         for field in old.allFields.sorted(by: { $0.number < $1.number }) {
-            try budget.spend(on: place)
-            let place = "\(place)/\(field.number)"
+            try budget.spend(on: location)
+            let location = "\(location)/\(field.number)"
             if let other = fields.newFields[field.number] {
-                found += try compare(field, other, of: old, scopes, at: place)
+                found += try compare(field, other, of: old, scopes, at: location)
             } else {
-                found += try fields.removed(field, at: place)
+                found += try fields.removed(field, at: location)
             }
         }
-        found += try fields.added(at: place)
-        return found + (try compare(old.messages, new.messages, scopes: scopes, at: place))
+        found += try fields.added(at: location)
+        return found + (try compare(old.messages, new.messages, scopes: scopes, at: location))
     }
 
     // MARK: Fields
@@ -140,7 +140,7 @@ private struct ProtobufComparison {
 
     private mutating func compare(
         _ old: ProtobufField, _ new: ProtobufField, of message: ProtobufMessage,
-        _ scopes: (old: String, new: String), at place: String
+        _ scopes: (old: String, new: String), at location: String
     ) throws(DataError) -> [SchemaDifference] {
         let kinds = try (kind(old, in: scopes.old, self.old), kind(new, in: scopes.new, self.new))
         let change =
@@ -150,49 +150,49 @@ private struct ProtobufComparison {
             guard let before = old.label, let after = new.label, before != after,
                 kind != ProtobufScalar.string.wireKind
             else { return [] }
-            return try broken(
-                "FIELD_NUMERIC_LABEL_CHANGED", place,
+            return try incompatibility(
+                "FIELD_NUMERIC_LABEL_CHANGED", location,
                 "field \(new.name) = \(new.number) of \(message.name) is \(after.rawValue) in the " + "\(roles.reader) schema but \(before.rawValue) in the \(roles.writer) " + "schema")
         }
-        return try compare(kinds.0, kinds.1, scopes, change, at: place)
+        return try compare(kinds.0, kinds.1, scopes, change, at: location)
     }
 
     private mutating func compare(
         _ old: Kind, _ new: Kind, _ scopes: (old: String, new: String), _ change: String,
-        at place: String
+        at location: String
     ) throws(DataError) -> [SchemaDifference] {
         switch (old, new) {
         case (.scalar(let old), .scalar(let new)):
-            return try old == new ? [] : broken("FIELD_SCALAR_KIND_CHANGED", place, change)
+            return try old == new ? [] : incompatibility("FIELD_SCALAR_KIND_CHANGED", location, change)
         case (.map(let oldKey, let oldValue), .map(let newKey, let newValue)):
             var found: [SchemaDifference] = []
             for (before, after) in [(oldKey, newKey), (oldValue, newValue)] {
                 found += try compare(
                     kind(before, in: scopes.old, self.old), kind(after, in: scopes.new, self.new),
-                    scopes, change, at: place)
+                    scopes, change, at: location)
             }
             return found
         case (.message(let old), .message(let new)):
-            return try compareMessages(old, new, change, at: place)
-        default: return try broken("FIELD_KIND_CHANGED", place, change)
+            return try compareMessages(old, new, change, at: location)
+        default: return try incompatibility("FIELD_KIND_CHANGED", location, change)
         }
     }
 
     private mutating func compareMessages(
-        _ oldName: String, _ newName: String, _ change: String, at place: String
+        _ oldName: String, _ newName: String, _ change: String, at location: String
     ) throws(DataError) -> [SchemaDifference] {
         guard let old = old.types[oldName], let new = new.types[newName],
             case .message(let oldMessage) = old.kind, case .message(let newMessage) = new.kind
         else {
-            return try oldName == newName ? [] : broken("FIELD_NAMED_TYPE_CHANGED", place, change)
+            return try oldName == newName ? [] : incompatibility("FIELD_NAMED_TYPE_CHANGED", location, change)
         }
         guard old.localName(oldName) == new.localName(newName) else {
-            return try broken("FIELD_NAMED_TYPE_CHANGED", place, change)
+            return try incompatibility("FIELD_NAMED_TYPE_CHANGED", location, change)
         }
         // Messages in the same file are also reached at their definition, but compared only once.
         let scopes = (old: Self.scope(of: oldName), new: Self.scope(of: newName))
         let found = try compare(oldMessage, newMessage, in: scopes, at: old.localName(oldName))
-        return try found.isEmpty ? [] : found + broken("FIELD_NAMED_TYPE_CHANGED", place, change)
+        return try found.isEmpty ? [] : found + incompatibility("FIELD_NAMED_TYPE_CHANGED", location, change)
     }
 
     private static func scope(of name: String) -> String {

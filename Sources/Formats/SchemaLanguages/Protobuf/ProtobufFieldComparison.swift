@@ -38,14 +38,14 @@ struct ProtobufFieldComparison {
         ) { first, _ in first }
     }
 
-    private func broken(_ rule: String, _ place: String, _ reason: String) throws(DataError)
+    private func incompatibility(_ rule: String, _ location: String, _ reason: String) throws(DataError)
         -> [SchemaDifference]
     {
-        [try budget.difference(rule, "#/\(place)", reason)]
+        [try budget.difference(rule, "#/\(location)", reason)]
     }
 
     /// Reports fields that were moved into a oneof with other fields.
-    func memberships(at place: String) throws(DataError) -> [SchemaDifference] {
+    func memberships(at location: String) throws(DataError) -> [SchemaDifference] {
         var found: [SchemaDifference] = []
         for oneof in new.oneofs {
             var groups = UTF8Set()
@@ -60,10 +60,10 @@ struct ProtobufFieldComparison {
                 }
             }
             guard groups.count > 1 else { continue }
-            found += try broken(
+            found += try incompatibility(
                 moved.count > 1
                     ? "MULTIPLE_FIELDS_MOVED_TO_ONEOF" : "FIELD_MOVED_TO_EXISTING_ONEOF",
-                "\(place)/\(oneof.name)",
+                "\(location)/\(oneof.name)",
                 "oneof \(oneof.name) of \(new.name) in the \(roles.reader) schema has fields that " + "the \(roles.writer) schema allows to be set together: "
                     + oneof.fields.map(\.name).joined(separator: ", "))
         }
@@ -71,30 +71,30 @@ struct ProtobufFieldComparison {
     }
 
     /// Checks an old field that the new message lacks.
-    func removed(_ field: ProtobufField, at place: String) throws(DataError) -> [SchemaDifference] {
+    func removed(_ field: ProtobufField, at location: String) throws(DataError) -> [SchemaDifference] {
         if let oneof = oldOneofs[field.number] {
             // Removing a oneof with all its fields is compatible.
             try budget.spend(on: oneof)
             guard keptOneofs.contains(oneof) else { return [] }
-            return try broken(
-                "ONEOF_FIELD_REMOVED", place,
+            return try incompatibility(
+                "ONEOF_FIELD_REMOVED", location,
                 "field \(field.name) = \(field.number) of oneof \(oneof) of \(old.name) is not in "
                     + "the \(roles.reader) schema")
         }
         guard field.label == .required else { return [] }
-        return try broken(
-            "REQUIRED_FIELD_REMOVED", place,
+        return try incompatibility(
+            "REQUIRED_FIELD_REMOVED", location,
             "required field \(field.name) = \(field.number) of \(old.name) is not in the "
                 + "\(roles.reader) schema")
     }
 
     /// Checks the fields that only the new message has.
-    func added(at place: String) throws(DataError) -> [SchemaDifference] {
+    func added(at location: String) throws(DataError) -> [SchemaDifference] {
         var found: [SchemaDifference] = []
         for field in new.allFields
         where field.label == .required && !oldNumbers.contains(field.number) {
-            found += try broken(
-                "REQUIRED_FIELD_ADDED", "\(place)/\(field.number)",
+            found += try incompatibility(
+                "REQUIRED_FIELD_ADDED", "\(location)/\(field.number)",
                 "field \(field.name) = \(field.number) of \(new.name) is required, but is not in " + "the \(roles.writer) schema")
         }
         return found

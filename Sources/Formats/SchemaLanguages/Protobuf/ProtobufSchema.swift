@@ -62,7 +62,7 @@ package struct ProtobufSchema: Sendable {
         file = try Self.parse(text, imports: imports, budget: budget)
         var symbols = ProtobufSymbols(budget: budget)
         try symbols.add(file, imports: imports, checks: checks)
-        try symbols.payForUse(with: [:])
+        try symbols.chargeForUse(with: [:])
         types = symbols.types
         extensions = symbols.extensions
         guard checks == .all else { return }
@@ -123,7 +123,7 @@ package struct ProtobufSchema: Sendable {
             try budget.spend(descriptor.size)
             var symbols = ProtobufSymbols(budget: budget)
             for other in imports { try symbols.add(try parse(other.text, budget: budget)) }
-            try symbols.payForUse(with: descriptor.types)
+            try symbols.chargeForUse(with: descriptor.types)
             return ProtobufCodec(
                 types: symbols.types.adding(descriptor.types),
                 extensions: symbols.extensions + descriptor.extensions, isPlain: true)
@@ -145,9 +145,9 @@ private struct ProtobufSymbols {
     init(budget: SchemaBudget) { self.budget = budget }
 
     /// Pays for the operations on the added files that cannot throw. See `ProtobufCosts`.
-    func payForUse(with others: ProtobufTypes) throws(DataError) {
+    func chargeForUse(with others: ProtobufTypes) throws(DataError) {
         let costs = ProtobufCosts(types: types.adding(others), budget: budget)
-        for file in files { try costs.pay(for: file) }
+        for file in files { try costs.charge(for: file) }
     }
 
     /// Adds a file's imports, and then the file itself.

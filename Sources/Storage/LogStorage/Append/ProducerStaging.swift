@@ -107,7 +107,7 @@ struct ProducerStaging {
         }
         if completed.isEmpty { return [] }
         var aborted: [AbortedTransaction] = []
-        for (transaction, laterBegin) in zip(completed, laterBegins()) {
+        for (transaction, laterBegin) in zip(completed, laterTransactionStarts()) {
             if transaction.isAbort {
                 sometimes(.abortIndexed)
                 aborted.append(
@@ -124,7 +124,7 @@ struct ProducerStaging {
 
     /// Returns, for each completed transaction, the lowest first offset of the transactions that
     /// complete later in the same append. The table lacks those that also started in this append.
-    private func laterBegins() -> [Offset] {
+    private func laterTransactionStarts() -> [Offset] {
         var begins: [Offset] = []
         var earliest = Offset(.max)
         for transaction in completed.reversed() {
@@ -153,11 +153,11 @@ struct ProducerStaging {
         _ header: RecordBatchHeader, _ state: ProducerState, _ check: TransactionCheck,
         _ table: ProducerTable
     ) throws(AppendError) {
-        guard case .needs(let shown) = check, !state.isInTransaction(epoch: header.producerEpoch),
+        guard case .needs(let presentedGuard) = check, !state.isInTransaction(epoch: header.producerEpoch),
             !PlantedBug.zombieWrites.isPlanted
         else { return }
         let current = table.verifications[header.producerID]?.current
-        guard let shown, shown == current else {
+        guard let presentedGuard, presentedGuard == current else {
             throw .kafka(
                 .invalidTxnState,
                 "producer \(header.producerID) has no open transaction that includes this " + "partition")
@@ -169,11 +169,11 @@ struct ProducerStaging {
     ) throws(AppendError) {
         if let verification {
             // With one epoch per transaction, a missing sequence cannot be explained by expiration.
-            let mustBegin = verification.raisesEpochs && state.isEmpty && header.baseSequence != 0
-            guard !mustBegin, header.baseSequence <= verification.lowestSequence else {
+            let mustStartAtZero = verification.raisesEpochs && state.isEmpty && header.baseSequence != 0
+            guard !mustStartAtZero, header.baseSequence <= verification.lowestSequence else {
                 throw .kafka(
                     .outOfOrderSequenceNumber,
-                    "out-of-order sequence number for producer \(header.producerID): its first " + "batch has \(header.baseSequence), expected " + "\(mustBegin ? 0 : verification.lowestSequence)")
+                    "out-of-order sequence number for producer \(header.producerID): its first " + "batch has \(header.baseSequence), expected " + "\(mustStartAtZero ? 0 : verification.lowestSequence)")
             }
         }
         // Any sequence is accepted from an unknown producer (new, expired, or with its records
@@ -202,12 +202,12 @@ struct ProducerStaging {
         // From transaction version 2, each transaction has its own epoch. A marker with the current
         // epoch is therefore late, unless it is a retry of the marker that ended the transaction
         // (KIP-890).
-        let isRepeat =
+        let isRetry =
             epoch == state.producerEpoch
             && (state.currentTxnFirstOffset == nil || epoch == Int16.max)
         let isValid =
             transactionVersion >= 2
-            ? epoch > state.producerEpoch || isRepeat : epoch >= state.producerEpoch
+            ? epoch > state.producerEpoch || isRetry : epoch >= state.producerEpoch
         guard isValid else {
             throw .kafka(
                 .invalidProducerEpoch,

@@ -16,7 +16,7 @@ struct RecordCheck {
 
     /// The maximum distance from the leader's clock at which the header's largest timestamp is
     /// trusted without reading the records.
-    static let credibleMs: Int64 = 60_000
+    static let trustedSkewMs: Int64 = 60_000
     /// Batches with several records are always decompressed up to this size, regardless of the
     /// header.
     static let smallBytes = 1024
@@ -31,13 +31,13 @@ struct RecordCheck {
             if config.compact { _ = try validate(header, batches, at: position) }
             return now
         }
-        if !looksAtEveryRecord {
+        if !validatesEveryRecord {
             if header.compression == .none {
                 let records = batches.extracting(
                     position + RecordBatchHeader.byteCount..<position + header.sizeInBytes)
                 let largest = header.largestTimestamp(in: records)
                 if let largest, largest <= latest { return largest }
-            } else if isCredible(header) {
+            } else if isHeaderTrusted(header) {
                 return header.maxTimestamp
             }
         }
@@ -53,7 +53,7 @@ struct RecordCheck {
             return try validator.validateRecords(batches, at: position, header: header, now: now)
                 .maxTimestamp
         } catch {
-            if case .unreadable(.compression(.tooLarge)) = error, !looksAtEveryRecord {
+            if case .unreadable(.compression(.tooLarge)) = error, !validatesEveryRecord {
                 return min(header.latestKnownTimestamp, latest)
             }
             throw AppendError(error)
@@ -62,7 +62,7 @@ struct RecordCheck {
 
     /// Whether the topic's configuration requires reading every record, to check keys or explicitly
     /// configured timestamp bounds.
-    private var looksAtEveryRecord: Bool {
+    private var validatesEveryRecord: Bool {
         config.compact || config.timestampBeforeMaxMs < .max
             || config.timestampAfterMaxMs < Self.defaultAfterMaxMs
     }
@@ -71,11 +71,11 @@ struct RecordCheck {
     private var latest: Int64 { now.saturatingSum(max(0, config.timestampAfterMaxMs)) }
 
     /// Returns whether the header of a compressed batch can be trusted without decompressing it.
-    private func isCredible(_ header: RecordBatchHeader) -> Bool {
+    private func isHeaderTrusted(_ header: RecordBatchHeader) -> Bool {
         let largest = header.maxTimestamp
         guard header.baseTimestamp >= 0, header.baseTimestamp <= largest, largest <= latest,
-            largest >= now.saturatingDifference(Self.credibleMs),
-            largest <= now.saturatingSum(Self.credibleMs)
+            largest >= now.saturatingDifference(Self.trustedSkewMs),
+            largest <= now.saturatingSum(Self.trustedSkewMs)
         else { return false }
         return header.recordCount == 1
             ? largest == header.baseTimestamp : header.sizeInBytes > Self.smallBytes

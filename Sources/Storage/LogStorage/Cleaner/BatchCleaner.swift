@@ -53,13 +53,13 @@ struct BatchCleaner {
     ) throws(BatchError) -> Outcome {
         let batch = try classify(bytes, header)
         let stays = isNeededEmpty(header)
-        if batch.isDoomed && !stays { return .dropped }
+        if batch.dropsAllRecords && !stays { return .dropped }
         // Batches beyond the range of the offset map are kept unchanged.
-        if !batch.isDoomed && header.magic == 2 && header.baseOffset > map.latestOffset {
+        if !batch.dropsAllRecords && header.magic == 2 && header.baseOffset > map.latestOffset {
             return .kept
         }
         let kept: Kept =
-            batch.isDoomed ? Kept(changed: true) : try filter(bytes, header, batch, map)
+            batch.dropsAllRecords ? Kept(changed: true) : try filter(bytes, header, batch, map)
         guard kept.records.isEmpty else { return try rewrite(header, batch, kept) }
         // The legacy formats have no producer IDs and cannot represent an empty batch.
         guard stays, header.magic == 2 else { return .dropped }
@@ -71,7 +71,7 @@ struct BatchCleaner {
 
     private struct Class {
         /// Whether all records are dropped: aborted data, or a marker past its delete horizon.
-        var isDoomed: Bool
+        var dropsAllRecords: Bool
         /// Whether this is a marker with no remaining data, which starts its delete horizon.
         var isEmptyMarker = false
     }
@@ -79,12 +79,12 @@ struct BatchCleaner {
     private mutating func classify(
         _ bytes: RawSpan, _ header: RecordBatchHeader
     ) throws(BatchError) -> Class {
-        guard header.isControl else { return Class(isDoomed: transactions.isAborted(header)) }
+        guard header.isControl else { return Class(dropsAllRecords: transactions.isAborted(header)) }
         let marker = transactions.end(header, type: try Self.controlType(bytes, header))
         if let listed = marker.listed { self.listed.append(listed) }
-        let isOver = header.deleteHorizonMs.map { $0 <= rules.now } ?? false
-        if PlantedBug.droppedMarker.isPlanted { return Class(isDoomed: true) }
-        return Class(isDoomed: marker.isEmpty && isOver, isEmptyMarker: marker.isEmpty)
+        let isPastHorizon = header.deleteHorizonMs.map { $0 <= rules.now } ?? false
+        if PlantedBug.droppedMarker.isPlanted { return Class(dropsAllRecords: true) }
+        return Class(dropsAllRecords: marker.isEmpty && isPastHorizon, isEmptyMarker: marker.isEmpty)
     }
 
     /// Returns the marker type of a control batch, or `nil` for an emptied batch or an unknown

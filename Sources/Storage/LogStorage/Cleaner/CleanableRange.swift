@@ -87,8 +87,8 @@ public struct CleanableRange: Sendable, Equatable {
         if config.minCompactionLagMs > 0 {
             let horizon = now.saturatingDifference(config.minCompactionLagMs)
             let from = segmentIndex(log.segments, of: firstDirty)
-            let young = log.segments[from...].dropLast().first { $0.largestTimestamp > horizon }
-            if let young { bound = min(bound, young.baseOffset) }
+            let firstRecent = log.segments[from...].dropLast().first { $0.largestTimestamp > horizon }
+            if let firstRecent { bound = min(bound, firstRecent.baseOffset) }
         }
         return bound
     }

@@ -93,8 +93,8 @@ public final class CleanerWork {
     /// After an error, call `cancel`. The log is then unchanged or cleaned up to some group.
     public func step() throws(CleanerError) -> Step {
         switch state {
-        case .mapping(let index, let walk): return try mapSome(index, walk)
-        case .cleaning(let group, let index, let walk): return try cleanSome(group, index, walk)
+        case .mapping(let index, let walk): return try mapChunk(index, walk)
+        case .cleaning(let group, let index, let walk): return try cleanChunk(group, index, walk)
         case .sealing(let group): return try seal(group)
         case .waiting: return .needsLock
         case .swapping: preconditionFailure("only log recovery can finish a failed segment swap")
@@ -157,7 +157,7 @@ public final class CleanerWork {
 
     // MARK: Mapping
 
-    private func mapSome(_ index: Int, _ open: SegmentWalk?) throws(CleanerError) -> Step {
+    private func mapChunk(_ index: Int, _ open: SegmentWalk?) throws(CleanerError) -> Step {
         guard index < input.segments.count else { return try beginCleaning() }
         var walk = try reopen(open, index)
         let path = walk.path
@@ -273,7 +273,7 @@ public final class CleanerWork {
         state = .cleaning(group: group, index: groups[group].lowerBound, walk: nil)
     }
 
-    private func cleanSome(
+    private func cleanChunk(
         _ group: Int, _ index: Int, _ open: SegmentWalk?
     ) throws(CleanerError) -> Step {
         guard index < groups[group].upperBound else {

@@ -102,7 +102,7 @@ extension PartitionLog {
     ) throws(FileError) -> [String] {
         let replaced = Array(segments[range])
         var files: [String] = []
-        for segment in replaced { files += try giveUp(segment) }
+        for segment in replaced { files += try renameForDeletion(segment) }
         let segment = writer.replacement(
             modified: replaced[replaced.count - 1].modified, now: now)
         try segment.rename(to: .live)

@@ -129,7 +129,7 @@ public struct LogDirectories: Sendable {
     /// Cordoned directories are skipped unless there are no others.
     public func choices(preferring id: KafkaUUID? = nil) -> [LogDirectory] {
         let online = self.online
-        if let id, let asked = online.first(where: { $0.id == id }) { return [asked] }
+        if let id, let preferred = online.first(where: { $0.id == id }) { return [preferred] }
         let open = online.filter { !$0.isCordoned }
         guard !open.isEmpty else { return Array(online.prefix(1)) }
         // Ties keep the configuration order.

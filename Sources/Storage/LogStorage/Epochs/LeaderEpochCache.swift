@@ -62,15 +62,15 @@ package struct LeaderEpochCache: Equatable, Sendable {
         entries.last { $0.startOffset <= offset }?.epoch ?? .none
     }
 
-    /// Returns the largest epoch not above `asked` and its end offset, or (-1, -1) if unknown.
-    func endOffset(for asked: LeaderEpoch, logEnd: Offset) -> (LeaderEpoch, Offset) {
-        guard asked != .none else { return (.none, Offset(-1)) }
-        if asked == latest { return (asked, logEnd) }
-        guard let next = entries.firstIndex(where: { $0.epoch > asked }) else {
+    /// Returns the largest epoch not above `preferred` and its end offset, or (-1, -1) if unknown.
+    func endOffset(for preferred: LeaderEpoch, logEnd: Offset) -> (LeaderEpoch, Offset) {
+        guard preferred != .none else { return (.none, Offset(-1)) }
+        if preferred == latest { return (preferred, logEnd) }
+        guard let next = entries.firstIndex(where: { $0.epoch > preferred }) else {
             return (.none, Offset(-1))
         }
         // An epoch older than the log's first epoch ends where that first epoch starts.
-        if next == 0 { return (asked, entries[0].startOffset) }
+        if next == 0 { return (preferred, entries[0].startOffset) }
         return (entries[next - 1].epoch, entries[next].startOffset)
     }
 }

@@ -100,7 +100,7 @@ struct PowerCutSurvival {
         /// Only the changes of the choice with this number survive.
         case only(Int)
     }
-    private enum Fate { case lost, whole, torn(at: Int) }
+    private enum WriteOutcome { case lost, whole, torn(at: Int) }
 
     private var rule: Rule
     /// The number of choices made so far, for the rules that count them.
@@ -134,7 +134,7 @@ struct PowerCutSurvival {
     mutating func bytes(of node: MemoryNode) -> [UInt8] {
         var bytes = node.durableBytes
         for change in node.changes {
-            switch (fate(of: change), change) {
+            switch (writeOutcome(of: change), change) {
             case (.lost, _): continue
             case (.torn(let end), .write(let new, let position)):
                 MemoryNode.apply(.write(Array(new[..<end]), at: position), to: &bytes)
@@ -144,23 +144,23 @@ struct PowerCutSurvival {
         return bytes
     }
 
-    private mutating func fate(of change: MemoryNode.FileChange) -> Fate {
-        let tears = Self.tears(in: change)
+    private mutating func writeOutcome(of change: MemoryNode.FileChange) -> WriteOutcome {
+        let tearPositions = Self.tearPositions(in: change)
         guard case .drawn = rule else {
-            let fate = choose(tears.count + 2)
-            if fate == 0 { return .lost }
-            return fate <= tears.count ? .torn(at: tears[fate - 1]) : .whole
+            let writeOutcome = choose(tearPositions.count + 2)
+            if writeOutcome == 0 { return .lost }
+            return writeOutcome <= tearPositions.count ? .torn(at: tearPositions[writeOutcome - 1]) : .whole
         }
         switch choose(4) {
         case 0: return .lost
         // The sector that the tear falls into keeps its old bytes.
-        case 1: return tears.isEmpty ? .lost : .torn(at: tears[choose(tears.count)])
+        case 1: return tearPositions.isEmpty ? .lost : .torn(at: tearPositions[choose(tearPositions.count)])
         default: return .whole
         }
     }
 
     /// Returns the possible lengths of a write that is torn at a sector boundary.
-    private static func tears(in change: MemoryNode.FileChange) -> [Int] {
+    private static func tearPositions(in change: MemoryNode.FileChange) -> [Int] {
         guard case .write(let new, let position) = change else { return [] }
         let first = 512 - position % 512
         return Array(stride(from: first, to: new.count, by: 512))

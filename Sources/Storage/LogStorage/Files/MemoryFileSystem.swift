@@ -103,22 +103,22 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
         _ node: MemoryNode, _ made: inout [ObjectIdentifier: MemoryNode]
     ) -> MemoryNode {
         if let known = made[ObjectIdentifier(node)] { return known }
-        let twin = MemoryNode(node.kind)
-        made[ObjectIdentifier(node)] = twin
-        twin.modified = node.modified
-        twin.bytes = node.bytes
-        twin.durableBytes = node.durableBytes
-        twin.changes = node.changes
+        let duplicate = MemoryNode(node.kind)
+        made[ObjectIdentifier(node)] = duplicate
+        duplicate.modified = node.modified
+        duplicate.bytes = node.bytes
+        duplicate.durableBytes = node.durableBytes
+        duplicate.changes = node.changes
         for (name, child) in node.names.sorted(by: { $0.key < $1.key }) {
-            twin.names[name] = copy(child, &made)
+            duplicate.names[name] = copy(child, &made)
         }
         for (name, child) in node.durableNames.sorted(by: { $0.key < $1.key }) {
-            twin.durableNames[name] = copy(child, &made)
+            duplicate.durableNames[name] = copy(child, &made)
         }
         for change in node.nameChanges {
-            twin.nameChanges.append(change.map { ($0.name, $0.node.map { copy($0, &made) }) })
+            duplicate.nameChanges.append(change.map { ($0.name, $0.node.map { copy($0, &made) }) })
         }
-        return twin
+        return duplicate
     }
 
     /// The number of changes that will succeed before the injected fault; `nil` once it has

@@ -10,7 +10,7 @@ import KafkaWire
 enum GapLimit {
     /// Uses the maximum offset, so that no deleted segment ever has this name.
     static let name = SegmentFileName(baseOffset: Offset(.max), kind: .log, state: .deleted)
-    private static let mostBytes = 64
+    private static let maxFileBytes = 64
 
     static func path(in directory: String) -> String { SmallFile.path(directory, name.text) }
 
@@ -19,8 +19,8 @@ enum GapLimit {
         in directory: String, _ fileSystem: any FileSystem
     ) throws(FileError) -> Offset? {
         if PlantedBug.unexplainedGap.isPlanted { return nil }
-        guard let status = try fileSystem.status(path(in: directory)), status.size <= mostBytes,
-            let bytes = try fileSystem.readFile(path(in: directory), limit: mostBytes)
+        guard let status = try fileSystem.status(path(in: directory)), status.size <= maxFileBytes,
+            let bytes = try fileSystem.readFile(path(in: directory), limit: maxFileBytes)
         else { return nil }
         if bytes.isEmpty { return .zero }
         let text = String(decoding: bytes, as: UTF8.self)

@@ -9,7 +9,7 @@ struct ProducerReplay {
     let expirationMs: Int64
     let now: Int64
 
-    init(loader: LogLoader) {
+    init(loader: SegmentLoader) {
         directory = loader.directory
         fileSystem = loader.fileSystem
         expirationMs = loader.config.producerIDExpirationMs

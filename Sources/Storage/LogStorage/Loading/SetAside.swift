@@ -16,7 +16,7 @@ public struct SetAside: Sendable, Equatable {
 }
 
 /// Moves log files into a set-aside directory, which is created on first use.
-struct AsideFiles {
+struct SetAsideFiles {
     /// The partition's directory.
     let directory: String
     let fileSystem: any FileSystem

@@ -116,11 +116,11 @@ public final class LogMove {
     public func next(_ source: PartitionLog) throws(LogMoveError) -> Action {
         precondition(stage == .copying || stage == .placed, "the move is not in its copying stage")
         copy.config = source.config
-        noteTruncation(source)
+        applyTruncation(source)
         if let cut { return .truncate(to: cut) }
         logStartOffset = source.logStartOffset
         let first = try firstOffset(source)
-        if copy.logEndOffset < first || copy.isBare && copy.logEndOffset != first {
+        if copy.logEndOffset < first || copy.hasNoBatches && copy.logEndOffset != first {
             return .restart(at: first)
         }
         let read = try read(source)
@@ -140,7 +140,7 @@ public final class LogMove {
     /// meantime is unreliable; the following `next` handles this.
     public func wasCut(_ source: PartitionLog) -> Bool { source.moving?.truncatedTo != nil }
 
-    private func noteTruncation(_ source: PartitionLog) {
+    private func applyTruncation(_ source: PartitionLog) {
         if let end = source.moving?.truncatedTo, end < cut ?? copy.logEndOffset { cut = end }
         if source.moving?.truncatedTo != nil { first = nil }
         source.moving?.truncatedTo = nil

@@ -57,7 +57,7 @@ extension PartitionLog {
     }
 
     /// Whether the log contains no batches.
-    var isBare: Bool { segments.count == 1 && active.size == 0 }
+    var hasNoBatches: Bool { segments.count == 1 && active.size == 0 }
 
     /// The state that a copy of the log cannot derive from its batches alone.
     struct Handover {

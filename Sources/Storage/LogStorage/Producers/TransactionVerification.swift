@@ -21,7 +21,7 @@ public enum TransactionCheck: Equatable, Sendable {
 struct VerificationEntry: Equatable {
     let current: VerificationGuard
     /// In milliseconds since the epoch.
-    let begunMs: Int64
+    let startedMs: Int64
     /// Whether the producer's epoch is bumped for every transaction.
     let raisesEpochs: Bool
     /// The lowest sequence awaiting verification. A higher sequence must not be appended first.
@@ -54,7 +54,7 @@ struct Verifications {
         } else {
             given += 1
             entries[id] = VerificationEntry(
-                current: VerificationGuard(number: given), begunMs: now,
+                current: VerificationGuard(number: given), startedMs: now,
                 raisesEpochs: raisesEpochs, lowestSequence: sequence, epoch: epoch)
         }
         return entries[id].map(\.current) ?? VerificationGuard(number: 0)
@@ -78,7 +78,7 @@ struct Verifications {
 
     mutating func expire(now: Int64, after expirationMs: Int64) {
         guard !entries.isEmpty else { return }
-        entries = entries.filter { now - $0.value.begunMs < expirationMs }
+        entries = entries.filter { now - $0.value.startedMs < expirationMs }
     }
 }
 

@@ -35,7 +35,7 @@ extension PartitionLog {
             var result = RetentionResult(reasons: plan.reasons)
             for segment in given {
                 result.bytes += segment.size
-                result.files += try giveUp(segment)
+                result.files += try renameForDeletion(segment)
             }
             segments.removeFirst(given.count)
             unsynced.segments.removeAll { segment in given.contains { $0 === segment } }
@@ -74,7 +74,7 @@ extension PartitionLog {
     }
 
     /// Renames the files of an obsolete segment to `.deleted`. Returns their new paths.
-    func giveUp(_ segment: LogSegment) throws(FileError) -> [String] {
+    func renameForDeletion(_ segment: LogSegment) throws(FileError) -> [String] {
         try segment.rename(to: .deleted)
         segment.closeFiles()
         var files: [String] = []

@@ -30,7 +30,7 @@ final class LogSegment {
     private var unwritten: [UInt8] = []
     /// The maximum size of `unwritten` in bytes. Copying more would cost more than the system calls
     /// it saves.
-    static let mostUnwritten = 16_384
+    static let maxUnwrittenBytes = 16_384
     private(set) var recent = RecentBatches()
     private var indexes: Indexes?
     /// Separate from the other indexes, because `read_committed` fetches need only this index from
@@ -169,7 +169,7 @@ final class LogSegment {
         defer { if !wasOpen { closeFiles() } }
         if access.hasSurveyed { throw notCached(try openFile(), position) }
         let found = try body()
-        access.noteSurvey()
+        access.markSurveyed()
         return found
     }
 
@@ -218,7 +218,7 @@ final class LogSegment {
         let offsets = try count(.offsetIndex, OffsetIndex.entrySize)
         let times = try count(.timeIndex, TimeIndex.entrySize)
         let found = emptyIndexes(offset: offsets ?? 0, time: times ?? 0)
-        let isUsable = offsets != nil && times != nil ? try isSane(found) : false
+        let isUsable = offsets != nil && times != nil ? try isPlausible(found) : false
         indexes = found
         guard isUsable else {
             try rebuildIndexes()
@@ -228,7 +228,7 @@ final class LogSegment {
     }
 
     /// Returns whether the last entries of the indexes are plausible for this segment.
-    private func isSane(_ found: Indexes) throws(FileError) -> Bool {
+    private func isPlausible(_ found: Indexes) throws(FileError) -> Bool {
         let last = found.offset.count - 1
         if last >= 0 {
             let position = try found.offset.position(last)
@@ -302,8 +302,8 @@ final class LogSegment {
         isChanged = false
         var files = [try indexes.offset.file.finish(), try indexes.time.file.finish()]
         let transactions = try transactionIndex().file
-        let isThere = try fileSystem.status(path(.transactionIndex)) != nil
-        if isThere || transactions.count > 0 { files.append(try transactions.finish()) }
+        let exists = try fileSystem.status(path(.transactionIndex)) != nil
+        if exists || transactions.count > 0 { files.append(try transactions.finish()) }
         return files
     }
 
@@ -352,7 +352,7 @@ final class LogSegment {
         // Once the batches are written, a file that cannot be opened would fail the log.
         try indexes.time.file.openForLastEntry()
         let start = size
-        if mayDefer, unwritten.count + bytes.byteCount <= Self.mostUnwritten {
+        if mayDefer, unwritten.count + bytes.byteCount <= Self.maxUnwrittenBytes {
             unsafe bytes.withUnsafeBytes { unsafe unwritten.append(contentsOf: $0) }
         } else {
             try write(bytes, isIntact: &isIntact)
@@ -456,8 +456,8 @@ final class LogSegment {
             let new = SegmentFileName(baseOffset: baseOffset, kind: kind, state: newState)
             let old = path(kind)
             // A missing `.log` file is an error; the other files are optional.
-            let isThere = try fileSystem.status(old) != nil
-            if isThere || kind == .log {
+            let exists = try fileSystem.status(old) != nil
+            if exists || kind == .log {
                 try fileSystem.rename(old, to: directory + "/" + new.text)
             }
         }

@@ -33,7 +33,7 @@ final class ReadAccess {
         try body()
     }
 
-    func noteSurvey() { hasSurveyed = !mayWait }
+    func markSurveyed() { hasSurveyed = !mayWait }
 
     /// Records a cache miss for `slice` of the file at `path`, and returns the error that ends the
     /// lookup.

@@ -122,31 +122,31 @@ extension LogSegment {
     /// Returns the first batch whose last offset is at least `offset`.
     func batch(holding offset: Offset) throws(FileError) -> Found? {
         guard size > 0 else { return nil }
-        let (found, isIndexRight) = try search(for: offset)
-        if isIndexRight { return found }
+        let (found, isIndexValid) = try search(for: offset)
+        if isIndexValid { return found }
         try rebuildIndexes()
         return try search(for: offset).found
     }
 
     /// Scans forward from the index entry for `offset`. The entry is verified, because a wrong one
     /// would hide records.
-    private func search(for offset: Offset) throws(FileError) -> (found: Found?, isIndexRight: Bool)
+    private func search(for offset: Offset) throws(FileError) -> (found: Found?, isIndexValid: Bool)
     {
         let index = try loadedIndexes().offset
         let entry = try index.entry(atOrBelow: offset)
         let start = entry < 0 ? 0 : try index.position(entry)
-        let promised = entry < 0 ? nil : try index.offset(entry)
-        var isIndexRight = promised == nil
+        let indexedOffset = entry < 0 ? nil : try index.offset(entry)
+        var isIndexValid = indexedOffset == nil
         var found: Found?
         try walk(from: start, to: size) { header, position in
-            if position == start, let promised {
-                isIndexRight = header.baseOffset >= baseOffset && header.baseOffset <= promised
+            if position == start, let indexedOffset {
+                isIndexValid = header.baseOffset >= baseOffset && header.baseOffset <= indexedOffset
             }
-            guard header.lastOffset >= offset else { return isIndexRight }
+            guard header.lastOffset >= offset else { return isIndexValid }
             found = Found(header: header, position: position)
             return false
         }
-        return (found, isIndexRight)
+        return (found, isIndexValid)
     }
 
     /// Like `batch(holding:)`, but returns only the batch's extent.

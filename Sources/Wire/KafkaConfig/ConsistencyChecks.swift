@@ -5,7 +5,7 @@ extension BrokerConfigs {
     /// at startup and before each change.
     ///
     /// - Throws: `ConfigError` with a message that names the keys.
-    public static func checkTogether(_ values: some ConfigValues) throws(ConfigError) {
+    public static func checkConsistency(_ values: some ConfigValues) throws(ConfigError) {
         try checkRolls(values)
         try checkCleaner(values)
         try checkConnections(values)

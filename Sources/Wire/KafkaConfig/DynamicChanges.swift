@@ -14,12 +14,12 @@ extension BrokerConfigs {
     public static func changeEffect(_ name: String) -> ConfigChangeEffect {
         guard scope(name) != nil else { return .atOnce }
         let key = listenerBaseName(name) ?? name
-        if changedAtOnce.contains(key) || isListenerStoreKey(name) { return .atOnce }
+        if appliedImmediately.contains(key) || isListenerStoreKey(name) { return .atOnce }
         return readAtStart.contains(key) || scope(name) == .readOnly ? .afterRestart : .none
     }
 
     /// The dynamic broker configs of Apache Kafka that Martlet applies immediately.
-    static let changedAtOnce: Set<String> = [
+    static let appliedImmediately: Set<String> = [
         "compression.gzip.level", "compression.lz4.level", "compression.type",
         "compression.zstd.level", "cordoned.log.dirs", "follower.replication.throttled.rate",
         "group.consumer.assignment.interval.ms", "leader.replication.throttled.rate",
@@ -70,8 +70,9 @@ extension BrokerConfigs {
                 name: name, value: String(value),
                 reason: "Value must be at least 1 on a running node, or no client could connect to it")
         }
-        try checkTogether(new)
-        try checkCordoned(new)
+        try checkConsistency(new)
+        // Checked only when it changes, so that a stored invalid entry blocks no other change.
+        if new.list("cordoned.log.dirs") != old.list("cordoned.log.dirs") { try checkCordoned(new) }
     }
 
     private static func checkThreads(
@@ -95,8 +96,10 @@ extension BrokerConfigs {
     }
 
     private static func checkCordoned(_ values: some ConfigValues) throws(ConfigError) {
-        // Without `log.dirs`, the directories are configured elsewhere and are not checked.
-        guard let directories = values.listIfSet("log.dirs") else { return }
+        let directories = values.listIfSet("log.dirs") ?? values.list("log.dir")
+        // With neither key set, the node may have been given its directories in another way.
+        guard values.value("log.dirs") != nil || directories != defaultValues["log.dir"]?.list
+        else { return }
         let cordoned = values.list("cordoned.log.dirs")
         for path in cordoned where path != "*" && !directories.contains(path) {
             throw .invalidValue(

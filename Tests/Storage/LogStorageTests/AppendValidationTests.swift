@@ -12,7 +12,7 @@ func patched(_ batch: [UInt8], at position: Int, with replacement: [UInt8]) -> [
     var span = bytes.mutableSpan
     // Bytes have no padding.
     var raw = unsafe span.mutableBytes
-    RecordBatchHeader.renewCRC(in: &raw, at: 0)
+    RecordBatchHeader.updateCRC(in: &raw, at: 0)
     return bytes
 }
 
@@ -28,7 +28,7 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
 }
 
 /// Tests that a rejected batch yields the right error and leaves the log unchanged.
-@Suite struct AppendRefusalTests {
+@Suite struct AppendValidationTests {
     private func refusal(of body: () throws -> Void) throws -> KafkaError? {
         do {
             try body()
@@ -81,7 +81,7 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
         }
     }
 
-    @Test(arguments: Flaw.allCases) func aClientsBatchIsRefused(_ flaw: Flaw) throws {
+    @Test(arguments: Flaw.allCases) func rejectsInvalidClientBatch(_ flaw: Flaw) throws {
         let log = try log()
         let batch = try flaw.batch()
         #expect(try refusal { try log.append(batch) } == flaw.error)
@@ -100,14 +100,14 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
         return bytes
     }
 
-    @Test func onlyTheLogGivesLogAppendTime() throws {
+    @Test func rejectsLogAppendTimeFromProducer() throws {
         let log = try log { $0.timestampType = .logAppendTime }
         let batch = try claiming(1000, type: .logAppendTime)
         #expect(try refusal { try log.append(batch) } == .invalidTimestamp)
         #expect(log.logEndOffset == .zero)
     }
 
-    @Test func theLargestTimestampIsThatOfTheRecordsWhereTheyAreLookedAt() throws {
+    @Test func maxTimestampComesFromValidatedRecords() throws {
         let log = try log { $0.compact = true }
         try log.append(try claiming(5000))
         let stored = try #require(try log.batches().first)
@@ -118,7 +118,7 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
 
     // MARK: Producers
 
-    @Test func aRepeatedBatchMustComeAlone() throws {
+    @Test func rejectsDuplicateBatchAmongNewOnes() throws {
         let log = try log()
         let first = try data(TestProducer(id: 7))
         let second = try data(TestProducer(id: 7, sequence: 1))
@@ -129,7 +129,7 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
         #expect(try log.append(second).baseOffset == Offset(1))
     }
 
-    @Test func anOpenTransactionTakesNoOtherRecords() throws {
+    @Test func rejectsNonTransactionalWriteDuringTransaction() throws {
         let log = try log()
         try log.append(try data(TestProducer(id: 7, isTransactional: true)))
         let outside = try data(TestProducer(id: 7, sequence: 1))
@@ -137,7 +137,7 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
         #expect(log.logEndOffset == Offset(1))
     }
 
-    @Test func aMarkerOfAnEarlierEpochChangesNothing() throws {
+    @Test func markerWithStaleEpochChangesNothing() throws {
         let log = try log()
         try log.append(try data(TestProducer(id: 7, epoch: 3, isTransactional: true)))
         let late = try testMarker(commit: true, of: TestProducer(id: 7, epoch: 2))
@@ -146,7 +146,7 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
         #expect(log.producer(ProducerID(7))?.currentTxnFirstOffset == .zero)
     }
 
-    @Test func aMarkerThatIsCutOffIsRefused() throws {
+    @Test func rejectsTruncatedMarker() throws {
         let log = try log()
         try log.append(try data(TestProducer(id: 7, isTransactional: true)))
         let marker = try controlBatch(key: ControlRecordType.commit.key, value: [0, 0])
@@ -157,7 +157,7 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
 
     // MARK: Limits
 
-    @Test func whatComesTogetherFitsIntoOneSegment() throws {
+    @Test func oneAppendMustFitInOneSegment() throws {
         let log = try log()
         let batch = try data(value: String(repeating: "v", count: 100))
         let most = TestLog.config.segmentBytes / batch.count
@@ -170,7 +170,7 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
 
     /// Otherwise a coordinator that could not write would fail permanently, and a follower would
     /// never catch up after the topic's segment size was reduced.
-    @Test func whatIsWrittenAlreadyMayBeLargerThanASegment() throws {
+    @Test func replicatedDataMayExceedSegmentSize() throws {
         let size = TestLog.config.segmentBytes
         let large = try data(value: String(repeating: "v", count: size))
         let files = try TestLog.fileSystem()
@@ -200,7 +200,7 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
         return try builder.finish()
     }
 
-    @Test func aSegmentSpansNoMoreOffsetsThanItsIndexCanHold() throws {
+    @Test func segmentOffsetSpanFitsItsIndex() throws {
         let last = LogSegment.maxOffsetSpan
         for (end, segments) in [(last, 1), (last + 1, 2)] {
             let log = try log()
@@ -210,7 +210,7 @@ func controlBatch(key: [UInt8], value: [UInt8], at offset: Int64 = 0) throws -> 
         }
     }
 
-    @Test func whatALeaderSendsIsCheckedToo() throws {
+    @Test func validatesReplicatedBatches() throws {
         let log = try log()
         var damaged = try batch(at: 0)
         damaged[damaged.count - 1] ^= 1

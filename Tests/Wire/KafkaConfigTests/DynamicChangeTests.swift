@@ -2,15 +2,15 @@ import Testing
 
 @testable import KafkaConfig
 
-@Suite struct ChangesWhileRunningTests {
+@Suite struct DynamicChangeTests {
     /// Checks how a change to each of Apache Kafka's dynamic broker configs takes effect in
     /// Martlet.
     @Test func everyDynamicKeyIsAccountedFor() {
         let dynamic = Set(KafkaKeys.dynamic)
-        let kafkas = BrokerConfigs.changedAtOnce.filter { !$0.hasPrefix("martlet.") }
+        let kafkas = BrokerConfigs.appliedImmediately.filter { !$0.hasPrefix("martlet.") }
         #expect(kafkas.isSubset(of: dynamic))
         #expect(BrokerConfigs.readAtStart.isSubset(of: dynamic))
-        #expect(BrokerConfigs.changedAtOnce.isDisjoint(with: BrokerConfigs.readAtStart))
+        #expect(BrokerConfigs.appliedImmediately.isDisjoint(with: BrokerConfigs.readAtStart))
         #expect(BrokerConfigs.changeEffect("node.id") == .afterRestart)
         #expect(BrokerConfigs.changeEffect("somebodys.plug.in") == .atOnce)
         #expect(BrokerConfigs.changeEffect("sasl.kerberos.service.name") == .none)
@@ -54,9 +54,17 @@ import Testing
         ["max.connections.per.ip.overrides": "a"], ["max.connections.per.ip.overrides": "a:b"],
         ["log.cleaner.min.compaction.lag.ms": "2", "log.cleaner.max.compaction.lag.ms": "1"],
         ["log.dirs": "/a,/b", "cordoned.log.dirs": "/c"],
+        ["log.dir": "/a", "cordoned.log.dirs": "/c"],
     ])
-    func valuesHaveToGoTogether(configs: ConfigSet) {
+    func rejectsConflictingValues(configs: ConfigSet) {
         #expect(failure(from: [:], to: configs) != nil)
+    }
+
+    @Test func storedInvalidCordonedDirectoryBlocksNoOtherChange() {
+        let stored: ConfigSet = ["log.dir": "/a", "cordoned.log.dirs": "/c"]
+        var changed = stored
+        changed["max.connections"] = "5"
+        #expect(failure(from: stored, to: changed) == nil)
     }
 
     @Test(arguments: [
@@ -64,8 +72,9 @@ import Testing
         ["max.connections.per.ip": "0", "max.connections.per.ip.overrides": "a: 1"],
         ["log.dirs": "/a,/b", "cordoned.log.dirs": "/b"],
         ["log.dirs": "/a,/b", "cordoned.log.dirs": "*"],
+        ["log.dir": "/a", "cordoned.log.dirs": "/a"],
     ])
-    func whatGoesTogetherIsTaken(configs: ConfigSet) {
+    func acceptsConsistentValues(configs: ConfigSet) {
         #expect(failure(from: [:], to: configs) == nil)
     }
 }

@@ -21,6 +21,9 @@ extension PartitionLog {
     /// the one that contains `recoveryPoint`, and their indexes and the producer state are rebuilt.
     /// The log is truncated at the first incomplete, invalid or discontiguous data; `setAside`
     /// describes the data beyond that point.
+    ///
+    /// At startup, `LogDirectoryLoader` first lists the logs to open. This method then runs
+    /// `SegmentLoader` for one of them, which runs `SegmentRecovery` after an unclean shutdown.
     /// - Parameters:
     ///   - topicID: written to `partition.metadata` if the file does not have an ID yet.
     ///   - recoveryPoint: the offset up to which the log is known to be durable.
@@ -48,7 +51,7 @@ extension PartitionLog {
             throw .corrupt(
                 "\(directory) belongs to topic ID \(found), but \(topicID) is expected")
         }
-        let loader = LogLoader(
+        let loader = SegmentLoader(
             directory: directory, config: config, fileSystem: fileSystem,
             recoveryPoint: recoveryPoint, logStartOffset: logStartOffset,
             cleanedOffset: cleanedOffset, gapLimit: gapLimit, cleanShutdown: cleanShutdown,
@@ -66,7 +69,7 @@ extension PartitionLog {
                 topicPartition: topicPartition, topicID: found, directory: directory,
                 config: config, fileSystem: fileSystem, loaded: loaded, now: now)
             log.gapLimit = gapLimit
-            if config.compact, gapLimit == nil, log.isBare {
+            if config.compact, gapLimit == nil, log.hasNoBatches {
                 _ = try fileSystem.open(GapLimit.path(in: directory), .create)
                 log.gapLimit = .zero
             }

@@ -1,7 +1,7 @@
 import KafkaWire
 
 /// Cleans up the files of one partition and loads its state from them.
-struct LogLoader {
+struct SegmentLoader {
     let directory: String
     let config: LogConfig
     let fileSystem: any FileSystem
@@ -34,7 +34,7 @@ struct LogLoader {
             if found.position < last.size { first = segments.count - 1 }
         }
         if let first {
-            var recovery = LogRecovery(loader: self, segments: segments, snapshots: snapshots)
+            var recovery = SegmentRecovery(loader: self, segments: segments, snapshots: snapshots)
             recovery.epochs = epochs
             try recovery.run(from: first)
             segments = recovery.segments

@@ -10,19 +10,19 @@ import KafkaWire
 /// the previous segment to hold the next batch, which only a replicated gap can cause.
 ///
 /// Data beyond the recovered log end may be more than crash debris, so it is set aside.
-struct LogRecovery {
-    let loader: LogLoader
+struct SegmentRecovery {
+    let loader: SegmentLoader
     var segments: [LogSegment]
     var snapshots: [Offset]
     var epochs = LeaderEpochCache()
     private(set) var producers: ProducerTable?
-    private(set) var aside: AsideFiles
+    private(set) var aside: SetAsideFiles
 
-    init(loader: LogLoader, segments: [LogSegment], snapshots: [Offset]) {
+    init(loader: SegmentLoader, segments: [LogSegment], snapshots: [Offset]) {
         self.loader = loader
         self.segments = segments
         self.snapshots = snapshots
-        aside = AsideFiles(directory: loader.directory, fileSystem: loader.fileSystem)
+        aside = SetAsideFiles(directory: loader.directory, fileSystem: loader.fileSystem)
     }
 
     /// Recovers the segments from index `first` until one is partly invalid or is not continued by
@@ -99,7 +99,7 @@ struct SegmentScan {
     private static let chunkBytes = 1 << 20
 
     /// Runs the scan. Returns whether the entire segment was valid.
-    func run(_ found: inout Found, _ aside: inout AsideFiles) throws(FileError) -> Bool {
+    func run(_ found: inout Found, _ aside: inout SetAsideFiles) throws(FileError) -> Bool {
         let size = segment.size
         segment.resetIndexes()
         segment.forgetAbortedTransactions()
