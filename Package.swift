@@ -260,7 +260,7 @@ let testTargets: [Target] = [
     support("TestSupport", []),
     support("ToolTestSupport", ["KafkaProtocol", "KafkaWire", "ToolSupport"]),
     tests("Base/KafkaText", ["KafkaText"], data: ["Golden"]),
-    tests("Base/KafkaWire", ["KafkaWire"]),
+    tests("Base/KafkaWire", ["KafkaText", "KafkaWire"]),
     tests("Base/ProcessSignals", ["ProcessSignals"]),
     tests("Wire/KafkaConfig", ["KafkaConfig", "KafkaText"]),
     tests("Wire/KafkaProtocol", ["KafkaProtocol", "KafkaWire"], data: ["Golden"]),

@@ -58,7 +58,8 @@ package struct ProtobufReader {
                 let count = try varint()
                 guard count <= UInt64(end - position) else {
                     throw error(
-                        "field \(number) declares \(count) bytes, but only \(end - position) " + "remain")
+                        "field \(number) declares \(count) bytes, but only \(end - position) "
+                            + "remain")
                 }
                 position += Int(count)
                 return (number, .range(position - Int(count)..<position))
@@ -96,10 +97,14 @@ package struct ProtobufReader {
                 guard count <= UInt64(end - position) else { throw error("a group is truncated") }
                 position += Int(count)
             case 3:
-                guard open.count < Self.maxGroupDepth else { throw error("groups are nested deeper than \(Self.maxGroupDepth) levels") }
+                guard open.count < Self.maxGroupDepth else {
+                    throw error("groups are nested deeper than \(Self.maxGroupDepth) levels")
+                }
                 open.append(Int(tag >> 3))
             case 4:
-                guard tag >> 3 == UInt64(group) else { throw error("an end-group tag does not match the open group") }
+                guard tag >> 3 == UInt64(group) else {
+                    throw error("an end-group tag does not match the open group")
+                }
                 open.removeLast()
             case 5: _ = try fixed32()
             default: throw error("unknown wire type \(tag & 7)")

@@ -110,7 +110,8 @@ public struct Splice: Equatable, Sendable {
     }
     /// Overwrites four bytes at `position`, which must have been written already.
     @inlinable public mutating func patch(_ value: Int32, at position: Int) {
-        precondition(position >= 0 && position + 4 <= used, "a patch must lie within the written bytes")
+        precondition(
+            position >= 0 && position + 4 <= used, "a patch must lie within the written bytes")
         unsafe base.storeBytes(of: value.bigEndian, toByteOffset: position, as: Int32.self)
     }
 

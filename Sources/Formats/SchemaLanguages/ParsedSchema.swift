@@ -88,7 +88,8 @@ package enum ParsedSchema: Sendable {
                 SchemaDifference(
                     rule: "SCHEMA_TYPE_CHANGED", location: "/",
                     reason:
-                        "the \(roles.reader) schema is of type \(language.rawValue), but the " + "\(roles.writer) schema is of type \(writer.language.rawValue)")
+                        "the \(roles.reader) schema is of type \(language.rawValue), but the "
+                        + "\(roles.writer) schema is of type \(writer.language.rawValue)")
             ]
         }
     }

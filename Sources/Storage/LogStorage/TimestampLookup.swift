@@ -72,7 +72,9 @@ extension PartitionLog {
                 unreliableBatch = header.isSilentOnTime ? batch : nil
                 return true
             }
-            if let unreliableBatch { found = try record(in: unreliableBatch, of: segment, notBefore: timestamp) }
+            if let unreliableBatch {
+                found = try record(in: unreliableBatch, of: segment, notBefore: timestamp)
+            }
             unreliableBatch = nil
             if found == nil { found = try record(in: batch, of: segment, notBefore: timestamp) }
             return found == nil

@@ -149,7 +149,8 @@ struct SchemaParser {
             fields.append(field)
             if line.opens {
                 guard let name = field.type.structName else {
-                    throw fail(line.number, "'\(field.name)' is not a struct, so it cannot have fields")
+                    throw fail(
+                        line.number, "'\(field.name)' is not a struct, so it cannot have fields")
                 }
                 try parseStruct(name, line, &message, field.versions, shared: false)
             }
@@ -206,7 +207,9 @@ struct SchemaParser {
             case "key": field.isKey = true
             case "nonflexible": field.isNonflexible = true
             case "default":
-                guard let text = words.popFirst() else { throw fail(field.line, "missing default value") }
+                guard let text = words.popFirst() else {
+                    throw fail(field.line, "missing default value")
+                }
                 field.defaultText = String(text)
             case "tag":
                 guard let text = words.popFirst(), let tag = Int(text), tag >= 0 else {
@@ -214,7 +217,9 @@ struct SchemaParser {
                 }
                 guard let flexible = message.flexible,
                     field.versions.intersection(flexible) == field.versions
-                else { throw fail(field.line, "a tagged field is allowed only in flexible versions") }
+                else {
+                    throw fail(field.line, "a tagged field is allowed only in flexible versions")
+                }
                 field.tag = tag
             case "nullable":
                 guard let text = words.popFirst(),

@@ -41,16 +41,19 @@ extension BrokerConfig {
         let lag = number("replica.lag.time.max.ms")
         try require(
             wait <= timeout,
-            "replica.fetch.wait.max.ms (\(wait)) must not exceed replica.socket.timeout.ms " + "(\(timeout)), or idle fetches would time out")
+            "replica.fetch.wait.max.ms (\(wait)) must not exceed replica.socket.timeout.ms "
+                + "(\(timeout)), or idle fetches would time out")
         try require(
             wait <= lag,
-            "replica.fetch.wait.max.ms (\(wait)) must not exceed replica.lag.time.max.ms " + "(\(lag)), or idle replicas would be removed from the ISR")
+            "replica.fetch.wait.max.ms (\(wait)) must not exceed replica.lag.time.max.ms "
+                + "(\(lag)), or idle replicas would be removed from the ISR")
     }
 
     private func checkQuorum() throws(ConfigError) {
         try require(
             !quorumVoters.isEmpty || !quorumBootstrapServers.isEmpty,
-            "When process.roles is set, either controller.quorum.bootstrap.servers or " + "controller.quorum.voters must list the controllers.")
+            "When process.roles is set, either controller.quorum.bootstrap.servers or "
+                + "controller.quorum.voters must list the controllers.")
         let isVoter = quorumVoters.contains { $0.id == nodeID }
         if isController {
             try require(
@@ -70,7 +73,8 @@ extension BrokerConfig {
                     + "be included in controller.quorum.voters")
             try require(
                 !flag("controller.quorum.auto.join.enable"),
-                "controller.quorum.auto.join.enable requires the 'controller' role in " + "process.roles.")
+                "controller.quorum.auto.join.enable requires the 'controller' role in "
+                    + "process.roles.")
             try require(
                 controllerListeners.isEmpty,
                 "controller.listener.names must not contain a value appearing in listeners when "
@@ -88,7 +92,8 @@ extension BrokerConfig {
             .contains { $0.host == "0.0.0.0" }
         try require(
             !unroutable,
-            "advertised.listeners cannot use the nonroutable meta-address 0.0.0.0; set it to an " + "address that clients can reach")
+            "advertised.listeners cannot use the nonroutable meta-address 0.0.0.0; set it to an "
+                + "address that clients can reach")
         guard isBroker else {
             try require(
                 brokerListeners.isEmpty,
@@ -119,7 +124,8 @@ extension BrokerConfig {
         let mechanism = text("sasl.mechanism.inter.broker.protocol") ?? ""
         try require(
             !interBrokerSecurityProtocol.usesSASL || mechanisms.contains(mechanism),
-            "sasl.mechanism.inter.broker.protocol (\(mechanism)) must be included in " + "sasl.enabled.mechanisms when the inter-broker listener uses SASL")
+            "sasl.mechanism.inter.broker.protocol (\(mechanism)) must be included in "
+                + "sasl.enabled.mechanisms when the inter-broker listener uses SASL")
     }
 }
 

@@ -71,7 +71,9 @@ struct ConfigProviders {
             default:
                 throw .invalidValue(
                     name: classKey, value: className,
-                    reason: "The supported providers are FileConfigProvider, DirectoryConfigProvider " + "and EnvVarConfigProvider in \(Self.package.dropLast())")
+                    reason:
+                        "The supported providers are FileConfigProvider, DirectoryConfigProvider "
+                        + "and EnvVarConfigProvider in \(Self.package.dropLast())")
             }
         }
     }
@@ -107,7 +109,9 @@ struct ConfigProviders {
             if let provider = providers[variable.provider] {
                 let value = try lookUp(variable, in: provider)
                 if value == nil {
-                    warnings.append("\(name): the config provider has no value for \(whole), so the variable " + "is left unresolved")
+                    warnings.append(
+                        "\(name): the config provider has no value for \(whole), so the variable "
+                            + "is left unresolved")
                 }
                 result += value ?? String(whole)
             } else {
@@ -123,7 +127,8 @@ struct ConfigProviders {
         let key = variable.key
         switch provider {
         case .file(let allowed):
-            guard !variable.path.isEmpty, let path = allowed.allowedPath(variable.path, files) else {
+            guard !variable.path.isEmpty, let path = allowed.allowedPath(variable.path, files)
+            else {
                 return nil
             }
             return try properties(of: path).last { $0.key == key }?.value
@@ -136,7 +141,8 @@ struct ConfigProviders {
             guard variable.path.isEmpty else {
                 throw .invalidValue(
                     name: Self.key, value: variable.path,
-                    reason: "An environment variable reference must not have a path; write " + "${provider:NAME}")
+                    reason: "An environment variable reference must not have a path; write "
+                        + "${provider:NAME}")
             }
             return allowed.contains(key) ? environment[key] : nil
         }

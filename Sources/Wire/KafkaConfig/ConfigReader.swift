@@ -44,13 +44,16 @@ struct ConfigReader: ConfigValues {
         let session = number("broker.session.timeout.ms")
         if heartbeat * 2 > session {
             warnings.append(
-                "broker.heartbeat.interval.ms (\(heartbeat)) should be at most half of " + "broker.session.timeout.ms (\(session)), or one late heartbeat may get the " + "broker fenced.")
+                "broker.heartbeat.interval.ms (\(heartbeat)) should be at most half of "
+                    + "broker.session.timeout.ms (\(session)), or one late heartbeat may get the "
+                    + "broker fenced.")
         }
         if list("process.roles") == ["broker"] {
             let names = list("controller.listener.names")
             if names.count > 1 {
                 warnings.append(
-                    "A node without the controller role uses only the first entry of " + "controller.listener.names: \(names[0])")
+                    "A node without the controller role uses only the first entry of "
+                        + "controller.listener.names: \(names[0])")
             }
             for key in ["create.topic.policy.class.name", "alter.config.policy.class.name"]
             where keys.known.contains(key) {

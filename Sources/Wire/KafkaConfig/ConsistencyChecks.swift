@@ -31,7 +31,8 @@ extension BrokerConfigs {
         let buffer = values.number("log.cleaner.dedupe.buffer.size")
         try require(
             threads > 0 && buffer / threads > 1_048_576,
-            "log.cleaner.threads (\(threads)) must be at least 1, and " + "log.cleaner.dedupe.buffer.size (\(buffer)) must be more than 1 MiB per thread")
+            "log.cleaner.threads (\(threads)) must be at least 1, and "
+                + "log.cleaner.dedupe.buffer.size (\(buffer)) must be more than 1 MiB per thread")
     }
 
     private static func checkConnections(_ values: some ConfigValues) throws(ConfigError) {

@@ -68,7 +68,8 @@ extension BrokerConfigs {
             guard value <= 0, old.number(name) != value else { continue }
             throw .invalidValue(
                 name: name, value: String(value),
-                reason: "Value must be at least 1 on a running node, or no client could connect to it")
+                reason:
+                    "Value must be at least 1 on a running node, or no client could connect to it")
         }
         try checkConsistency(new)
         // Checked only when it changes, so that a stored invalid entry blocks no other change.
@@ -105,7 +106,8 @@ extension BrokerConfigs {
             throw .invalidValue(
                 name: "cordoned.log.dirs", value: path,
                 reason:
-                    "Each entry must be one of the log directories: " + "\(directories.joined(separator: ","))"
+                    "Each entry must be one of the log directories: "
+                    + "\(directories.joined(separator: ","))"
             )
         }
     }

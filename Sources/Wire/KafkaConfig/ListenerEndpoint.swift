@@ -28,7 +28,8 @@ public struct ListenerEndpoint: Sendable, Equatable {
         for entry in entries {
             guard let parts = split(entry) else {
                 throw .invalidValue(
-                    name: key, value: entry, reason: "Expected NAME://host:port with a port from 0 to 65535")
+                    name: key, value: entry,
+                    reason: "Expected NAME://host:port with a port from 0 to 65535")
             }
             guard let securityProtocol = protocols[parts.name] else {
                 throw .invalidValue(

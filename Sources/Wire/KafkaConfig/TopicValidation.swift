@@ -45,7 +45,10 @@ extension TopicConfigs {
             try checkRemote(values)
         } else if wasRemote, !values.flag("remote.log.delete.on.disable") {
             throw .conflict(
-                "remote.storage.enable cannot be turned off while the topic's remote data is " + "retained. Keep the data readable with remote.storage.enable=true and " + "remote.log.copy.disable=true, or delete it with " + "remote.storage.enable=false and remote.log.delete.on.disable=true.")
+                "remote.storage.enable cannot be turned off while the topic's remote data is "
+                    + "retained. Keep the data readable with remote.storage.enable=true and "
+                    + "remote.log.copy.disable=true, or delete it with "
+                    + "remote.storage.enable=false and remote.log.delete.on.disable=true.")
         }
     }
 
@@ -53,7 +56,8 @@ extension TopicConfigs {
         let policies = values.list("cleanup.policy")
         guard policies.isEmpty || policies == ["delete"] else {
             throw .conflict(
-                "remote.storage.enable=true requires cleanup.policy to be delete or empty, not " + "\(policies.joined(separator: ",")).")
+                "remote.storage.enable=true requires cleanup.policy to be delete or empty, not "
+                    + "\(policies.joined(separator: ",")).")
         }
         for unit in ["bytes", "ms"] {
             let total = values.number("retention.\(unit)")
@@ -64,7 +68,8 @@ extension TopicConfigs {
                 local: local == -2 ? total : local)
             if values.flag("remote.log.copy.disable"), local != -2, local != total {
                 throw .conflict(
-                    "remote.log.copy.disable=true requires local.retention.\(unit) (\(local)) to " + "be -2 or equal to retention.\(unit) (\(total)).")
+                    "remote.log.copy.disable=true requires local.retention.\(unit) (\(local)) to "
+                        + "be -2 or equal to retention.\(unit) (\(total)).")
             }
         }
     }

@@ -23,10 +23,13 @@ extension BatchError: CustomStringConvertible {
         switch self {
         case .truncated(let needed, let remaining):
             "the record batch is truncated: it needs \(needed) bytes, but only \(remaining) remain"
-        case .badLength(let length): "the record batch's length \(length) is smaller than its header"
-        case .unsupportedMagic(let magic): "the record batch has the unsupported magic value \(magic)"
+        case .badLength(let length):
+            "the record batch's length \(length) is smaller than its header"
+        case .unsupportedMagic(let magic):
+            "the record batch has the unsupported magic value \(magic)"
         case .badChecksum(let stored, let computed):
-            "the record batch is corrupt: its stored CRC is \(stored), but the computed CRC is " + "\(computed)"
+            "the record batch is corrupt: its stored CRC is \(stored), but the computed CRC is "
+                + "\(computed)"
         case .unknownCompression(let id): "the record batch has the unknown compression type \(id)"
         case .compression(let error): "\(error)"
         case .invalid(let reason): reason

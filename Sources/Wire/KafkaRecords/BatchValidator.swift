@@ -32,7 +32,8 @@ extension RecordRejection: CustomStringConvertible {
         switch reason {
         case .missingKey: "a compacted topic cannot accept a record without a key"
         case .timestampOutOfRange(let timestamp, let bounds):
-            "timestamp \(timestamp) is outside the allowed range \(bounds.lowerBound) to " + "\(bounds.upperBound)"
+            "timestamp \(timestamp) is outside the allowed range \(bounds.lowerBound) to "
+                + "\(bounds.upperBound)"
         }
     }
 }
@@ -87,19 +88,22 @@ public struct BatchValidator: Sendable {
         guard header.magic == 2 else { throw .unreadable(.unsupportedMagic(header.magic)) }
         guard isFromClient else { return }
         guard header.lastOffsetDelta >= 0 else {
-            throw .invalidBatch("the batch's last offset delta \(header.lastOffsetDelta) is negative")
+            throw .invalidBatch(
+                "the batch's last offset delta \(header.lastOffsetDelta) is negative")
         }
         guard header.recordCount > 0,
             Int64(header.recordCount) == Int64(header.lastOffsetDelta) + 1
         else {
             throw .invalidBatch(
-                "the record count \(header.recordCount) does not match the batch's last offset " + "delta \(header.lastOffsetDelta)")
+                "the record count \(header.recordCount) does not match the batch's last offset "
+                    + "delta \(header.lastOffsetDelta)")
         }
         guard !header.isControl else {
             throw .invalidBatch("clients may not write control records")
         }
         guard !header.hasProducerID || header.baseSequence >= 0 else {
-            throw .invalidBatch("producer \(header.producerID) sent a batch without a sequence number")
+            throw .invalidBatch(
+                "producer \(header.producerID) sent a batch without a sequence number")
         }
         guard header.timestampType == .createTime else {
             throw .invalidTimestamp("a producer may not set the timestamp type to LogAppendTime")
@@ -110,7 +114,8 @@ public struct BatchValidator: Sendable {
                 || header.maxTimestamp <= bounds.upperBound
         else {
             throw .invalidTimestamp(
-                "the batch's maximum timestamp \(header.maxTimestamp) is later than the allowed " + "\(bounds.upperBound)")
+                "the batch's maximum timestamp \(header.maxTimestamp) is later than the allowed "
+                    + "\(bounds.upperBound)")
         }
     }
 
@@ -146,7 +151,8 @@ public struct BatchValidator: Sendable {
         while let fields = try cursor.next() {
             let index = summary.recordCount
             guard !isFromClient || Int(fields.offsetDelta) == index else {
-                throw .invalid("record \(index) has the non-consecutive offset delta \(fields.offsetDelta)")
+                throw .invalid(
+                    "record \(index) has the non-consecutive offset delta \(fields.offsetDelta)")
             }
             let timestamp = fields.timestamp(in: header)
             if let reason = rejection(of: fields, timestamp: timestamp, bounds: bounds),

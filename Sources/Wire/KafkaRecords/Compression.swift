@@ -60,7 +60,9 @@ public enum Compression {
         case .zstd:
             status = unsafe output.append(bytes) { unsafe mc_zstd_compress($0, $1, level, $2) }
         }
-        guard status == MC_OK else { throw .failed("\(type.name) could not compress \(bytes.byteCount) bytes") }
+        guard status == MC_OK else {
+            throw .failed("\(type.name) could not compress \(bytes.byteCount) bytes")
+        }
     }
 
     /// Appends the decompressed form of `bytes` to `output`, up to a total of `limit` bytes.

@@ -29,7 +29,9 @@ public enum ControlRecordType: Int16, CaseIterable, Sendable {
             throw .invalid("a control record's key has the invalid size of \(key.byteCount) bytes")
         }
         let version = key.load(Int16.self, at: 0)
-        guard version >= 0 else { throw .invalid("a control record's key has the invalid version \(version)") }
+        guard version >= 0 else {
+            throw .invalid("a control record's key has the invalid version \(version)")
+        }
         return ControlRecordType(rawValue: key.load(Int16.self, at: 2))
     }
 
@@ -69,12 +71,16 @@ public struct TransactionMarker: Equatable, Sendable {
         guard let type = try ControlRecordType.parse(record) else { return nil }
         guard type == .commit || type == .abort else { return nil }
         guard let value = record.value, value.count >= 6 else {
-            throw .invalid("a transaction marker's value has the invalid size of " + "\(record.value?.count ?? -1) bytes")
+            throw .invalid(
+                "a transaction marker's value has the invalid size of "
+                    + "\(record.value?.count ?? -1) bytes")
         }
         // Bytes have no padding.
         let bytes = unsafe value.span.bytes
         let version = bytes.load(Int16.self, at: 0)
-        guard version >= 0 else { throw .invalid("a transaction marker has the invalid version \(version)") }
+        guard version >= 0 else {
+            throw .invalid("a transaction marker has the invalid version \(version)")
+        }
         self.init(
             isCommit: type == .commit, coordinatorEpoch: bytes.load(Int32.self, at: 2))
     }

@@ -57,8 +57,12 @@ enum LegacyMessageSet {
                     in: bytes, offset: header.baseOffset, timestamp: header.maxTimestamp)
             ]
         }
-        guard header.compression != .zstd else { throw .invalid("message format v\(header.magic) does not support zstd") }
-        guard let value = wrapper.value else { throw .invalid("a compressed wrapper message has a null value") }
+        guard header.compression != .zstd else {
+            throw .invalid("message format v\(header.magic) does not support zstd")
+        }
+        guard let value = wrapper.value else {
+            throw .invalid("a compressed wrapper message has a null value")
+        }
         var inner = CodecBuffer()
         do throws(CompressionError) {
             try decompress(bytes.extracting(value), header, limit: limit, into: &inner)
@@ -98,14 +102,18 @@ enum LegacyMessageSet {
             guard message.header.compression == .none else {
                 throw .invalid("a compressed wrapper message contains another compressed message")
             }
-            let usesLogAppendTime = message.header.magic == 1 && wrapper.timestampType == .logAppendTime
+            let usesLogAppendTime =
+                message.header.magic == 1 && wrapper.timestampType == .logAppendTime
             records.append(
                 message.record(
                     in: bytes, offset: message.header.baseOffset,
-                    timestamp: usesLogAppendTime ? wrapper.maxTimestamp : message.header.maxTimestamp))
+                    timestamp: usesLogAppendTime
+                        ? wrapper.maxTimestamp : message.header.maxTimestamp))
             position += size
         }
-        guard let last = records.last else { throw .invalid("a compressed wrapper message contains no messages") }
+        guard let last = records.last else {
+            throw .invalid("a compressed wrapper message contains no messages")
+        }
         if wrapper.magic == 1 { try makeAbsolute(&records, last: last.offset, wrapper) }
         return records
     }
@@ -118,7 +126,8 @@ enum LegacyMessageSet {
         guard wrapper.baseOffset != .zero else { return }
         let base = wrapper.baseOffset.rawValue.subtractingReportingOverflow(last.rawValue)
         guard last <= wrapper.baseOffset, !base.overflow else {
-            throw .invalid("the inner message's offset \(last) is greater than that of its wrapper message")
+            throw .invalid(
+                "the inner message's offset \(last) is greater than that of its wrapper message")
         }
         for index in records.indices {
             let sum = records[index].offset.rawValue.addingReportingOverflow(base.partialValue)

@@ -20,7 +20,8 @@ enum Lz4FrameHeader {
     /// Returns the XXH32 hash, with seed 0, of fewer than 16 bytes. Such input does not need the
     /// main loop.
     static func shortXXH32(_ bytes: [UInt8]) -> UInt32 {
-        precondition(bytes.count < 16, "only the XXH32 variant for inputs under 16 bytes is implemented")
+        precondition(
+            bytes.count < 16, "only the XXH32 variant for inputs under 16 bytes is implemented")
         var hash: UInt32 = 374_761_393 &+ UInt32(bytes.count)
         var index = 0
         while index + 4 <= bytes.count {

@@ -146,7 +146,8 @@ public struct RecordBatchBuilder: ~Copyable {
         let end = last ?? lastOffset ?? options.baseOffset
         let delta = Int32(exactly: end - options.baseOffset)
         guard let delta, delta >= 0, end >= lastOffset ?? options.baseOffset else {
-            preconditionFailure("a batch with base offset \(options.baseOffset) cannot end at offset \(end)")
+            preconditionFailure(
+                "a batch with base offset \(options.baseOffset) cannot end at offset \(end)")
         }
         guard options.compression != .none, count > 0 else {
             return try batch(of: payload.bytes, delta, hasCRC)
@@ -203,9 +204,12 @@ public struct RecordBatchBuilder: ~Copyable {
         offset: Offset?, timestamp: Int64
     ) -> (offset: Int32, timestamp: Int64) {
         let offset = offset ?? nextOffset
-        precondition(offset >= nextOffset, "offset \(offset) is not greater than that of the previous record")
+        precondition(
+            offset >= nextOffset, "offset \(offset) is not greater than that of the previous record"
+        )
         guard let delta = Int32(exactly: offset - options.baseOffset) else {
-            preconditionFailure("offset \(offset) is too far from the batch's base offset \(options.baseOffset)")
+            preconditionFailure(
+                "offset \(offset) is too far from the batch's base offset \(options.baseOffset)")
         }
         if count == 0, options.deleteHorizonMs == nil { baseTimestamp = timestamp }
         if timestamp > maxTimestamp { maxTimestamp = timestamp }

@@ -46,7 +46,9 @@ public struct RecordCursor: ~Escapable {
         let count = Int(header.recordCount)
         // The smallest record has a byte for each of its seven parts.
         guard count >= 0, count <= payload.byteCount / 7 else {
-            throw .invalid("the batch's record count \(count) is impossible for \(payload.byteCount) bytes " + "of records")
+            throw .invalid(
+                "the batch's record count \(count) is impossible for \(payload.byteCount) bytes "
+                    + "of records")
         }
         self.payload = payload
         self.reader = WireReader(payload)
@@ -63,7 +65,8 @@ public struct RecordCursor: ~Escapable {
         do throws(WireError) {
             fields = try readRecord()
         } catch {
-            throw .invalid("record \(remainingCount) from the end of the batch is malformed: \(error)")
+            throw .invalid(
+                "record \(remainingCount) from the end of the batch is malformed: \(error)")
         }
         remainingCount -= 1
         guard remainingCount > 0 || reader.remaining == 0 else {

@@ -22,7 +22,9 @@ enum SnappyFraming {
             }
             position = end
         }
-        guard status == MC_OK else { throw .failed("snappy could not compress \(bytes.byteCount) bytes") }
+        guard status == MC_OK else {
+            throw .failed("snappy could not compress \(bytes.byteCount) bytes")
+        }
     }
 
     /// Decompresses a framed stream if the magic is present, otherwise one raw block.
@@ -34,7 +36,9 @@ enum SnappyFraming {
         }
         var position = headerByteCount
         while position < bytes.byteCount {
-            guard bytes.byteCount - position >= 4 else { throw .corrupt("the snappy data is truncated") }
+            guard bytes.byteCount - position >= 4 else {
+                throw .corrupt("the snappy data is truncated")
+            }
             // Concatenated streams repeat the header.
             if isFramed(bytes, at: position) {
                 position += headerByteCount
@@ -42,8 +46,12 @@ enum SnappyFraming {
             }
             let length = Int(bytes.load(Int32.self, at: position))
             position += 4
-            guard length >= 0 else { throw .corrupt("a snappy block has the invalid length \(length)") }
-            guard length <= bytes.byteCount - position else { throw .corrupt("the snappy data is truncated") }
+            guard length >= 0 else {
+                throw .corrupt("a snappy block has the invalid length \(length)")
+            }
+            guard length <= bytes.byteCount - position else {
+                throw .corrupt("the snappy data is truncated")
+            }
             let block = bytes.extracting(position..<position + length)
             try decompressBlock(block, limit: limit, into: &output)
             position += length

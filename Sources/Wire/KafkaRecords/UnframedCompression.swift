@@ -9,7 +9,9 @@ extension Compression {
         var output = CodecBuffer()
         // The pointers refer to one span and one buffer, both valid during the call.
         let status = unsafe output.append(bytes) { unsafe mc_snappy_compress($0, $1, $2) }
-        guard status == MC_OK else { throw .failed("snappy could not compress \(bytes.byteCount) bytes") }
+        guard status == MC_OK else {
+            throw .failed("snappy could not compress \(bytes.byteCount) bytes")
+        }
         // Strip the block's length prefix.
         return output.bytes.extracting(4..<output.bytes.byteCount).toArray()
     }

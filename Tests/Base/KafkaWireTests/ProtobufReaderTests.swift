@@ -22,7 +22,8 @@ import Testing
         #expect(throws: DataError.self) { try reader.message(fields[0].value) }
     }
 
-    @Test(arguments: [[0x08], [0x00, 0], [0x0a, 2, 0], [0x0d, 0], [0x0f], [0x0b, 0x14]] as [[UInt8]])
+    @Test(
+        arguments: [[0x08], [0x00, 0], [0x0a, 2, 0], [0x0d, 0], [0x0f], [0x0b, 0x14]] as [[UInt8]])
     func rejectsMalformedFields(bytes: [UInt8]) {
         var reader = ProtobufReader(bytes)
         #expect(throws: DataError.self) { try reader.next() }

@@ -44,7 +44,7 @@ import Testing
             [{"type":"int8","field":"b"}]}]},"payload":{"a":{"b":true}}}
             """
         let error = #expect(throws: DataError.self) { try read(text) }
-        #expect(error?.description.hasPrefix("field a: field b: JSON, byte") ?? false)
+        #expect(error?.description.hasPrefix("field a: field b: invalid JSON") ?? false)
         let plain = #expect(throws: DataError.self) { try read("{\"a\":1}") }
         #expect(plain?.description.contains("schemas.enable=false") ?? false)
     }

@@ -73,14 +73,17 @@ import Testing
             """#, "READER_FIELD_MISSING_DEFAULT_VALUE", mentions: "field v"),
     ]
 
-    @Test(arguments: pairs) func checksCompatibilityOfNewVersions(_ pair: SchemaPair) throws { try pair.check(.avro) }
+    @Test(arguments: pairs) func checksCompatibilityOfNewVersions(_ pair: SchemaPair) throws {
+        try pair.check(.avro)
+    }
 
     @Test(arguments: [
         BadSchema("{", "invalid JSON at byte 1"),
         BadSchema(#""strin""#, "unknown type \"strin\""),
         BadSchema(field(#""Nest""#), "at /fields/0/type: unknown type \"Nest\""),
         BadSchema(#"{"type":"record","fields":[]}"#, "must have a \"name\""),
-        BadSchema(#"{"type":"record","name":"a b","fields":[]}"#, "\"a b\" is not a valid Avro name"),
+        BadSchema(
+            #"{"type":"record","name":"a b","fields":[]}"#, "\"a b\" is not a valid Avro name"),
         BadSchema(#"{"type":"record","name":"R"}"#, "must have a \"fields\""),
         BadSchema(
             record(#"{"name":"x","type":"int"},{"name":"x","type":"int"}"#), "two fields named x"),

@@ -57,7 +57,8 @@ import Testing
         arguments: [
             (#""string""#, [0x06, 0x66], "cannot read 3 bytes"),
             (#""int""#, [0x80], "is truncated"),
-            (#""int""#, [0, 0], "1 unexpected bytes follow"), (#"["null"]"#, [0x02], "no branch with index 1"),
+            (#""int""#, [0, 0], "1 unexpected bytes follow"),
+            (#"["null"]"#, [0x02], "no branch with index 1"),
             (
                 #"{"type":"array","items":"null"}"#, [0xfe, 0xff, 0xff, 0xff, 0x0f],
                 "limit of 1000000"
@@ -106,8 +107,10 @@ import Testing
 
     @Test(
         arguments: [
-            (#"{"type":"integer"}"#, "1.0", nil), (#"{"type":"integer"}"#, "1.5", "expected integer"),
-            (#"{"enum":[1,"a"]}"#, "1.0", nil), (#"{"enum":[1,"a"]}"#, "2", "allowed values: 1, \"a\""),
+            (#"{"type":"integer"}"#, "1.0", nil),
+            (#"{"type":"integer"}"#, "1.5", "expected integer"),
+            (#"{"enum":[1,"a"]}"#, "1.0", nil),
+            (#"{"enum":[1,"a"]}"#, "2", "allowed values: 1, \"a\""),
             (
                 #"{"properties":{"a":{"type":"string"}}}"#, #"{"a":1}"#,
                 "at #/a: expected string, got a number"
@@ -119,7 +122,8 @@ import Testing
             (#"{"oneOf":[{"minimum":1},{"minimum":2}]}"#, "3", "matches 2 of 2"),
             (#"{"not":{"type":"null"}}"#, "null", "must not match"),
             (#"{"pattern":"^a+$"}"#, #""b""#, "does not match"),
-            (#"{"multipleOf":0.1}"#, "0.3", nil), (#"{"multipleOf":0.1}"#, "0.35", "not a multiple"),
+            (#"{"multipleOf":0.1}"#, "0.3", nil),
+            (#"{"multipleOf":0.1}"#, "0.35", "not a multiple"),
             (#"{"if":{"minimum":5},"then":{"maximum":6}}"#, "7", "maximum of 6"),
             (#"{"uniqueItems":true}"#, "[1,1]", "duplicate items"),
             (

@@ -97,7 +97,9 @@ import Testing
             #"{\#(modern),"prefixItems":[{"type":"string"},{"type":"null"}],"items":false}"#),
     ]
 
-    @Test(arguments: pairs) func checksCompatibilityOfNewVersions(_ pair: SchemaPair) throws { try pair.check(.json) }
+    @Test(arguments: pairs) func checksCompatibilityOfNewVersions(_ pair: SchemaPair) throws {
+        try pair.check(.json)
+    }
 
     @Test(arguments: [
         BadSchema("{", "invalid JSON at byte 1"),

@@ -197,7 +197,9 @@ import Testing
             try files.open(TestLog.path(0, .timeIndex), .readWrite).truncate(to: 0)
             log = try TestLog.open(files, config, clean: true, now: Self.now)
         }
-        for (preferred, offset) in [(0, 0), (5, 1), (6, 2), (191, 39), (195, 39)] as [(Int64, Int64)] {
+        for (preferred, offset) in [(0, 0), (5, 1), (6, 2), (191, 39), (195, 39)]
+            as [(Int64, Int64)]
+        {
             let found = try log.offset(forTimestamp: Self.now + preferred, upTo: log.logEndOffset)
             #expect(found?.offset == Offset(offset), "\(preferred)")
         }

@@ -163,7 +163,9 @@ struct CrashChecks {
 
         func differences(from other: Contents) -> [String] {
             var found: [String] = []
-            func compare<T: Equatable>(_ name: String, _ a: T, _ b: T, _ presentedGuard: Bool = true) {
+            func compare<T: Equatable>(
+                _ name: String, _ a: T, _ b: T, _ presentedGuard: Bool = true
+            ) {
                 if a != b { found.append(presentedGuard ? "\(name): \(a), was \(b)" : name) }
             }
             compare("start", start, other.start)

@@ -113,7 +113,8 @@ import Testing
         var directories = try LogDirectories.open(["/a", "/b"], in: files)
         directories.adopt(found)
         #expect(directories.online.map(\.path) == ["/a"])
-        #expect(directories.offline.first?.reason.contains("version must be 0 or 1, got '9'") == true)
+        #expect(
+            directories.offline.first?.reason.contains("version must be 0 or 1, got '9'") == true)
         #expect(throws: LogDirectoryError.self) {
             try ensemble(["/a", "/b"], metadata: "/b").verify()
         }

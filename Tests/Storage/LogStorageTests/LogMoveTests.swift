@@ -216,7 +216,9 @@ import Testing
         try log.truncate(to: .zero)
         try log.append(two)
         #expect(move.wasCut(log))
-        #expect(throws: LogMoveError.damaged("the source log was truncated while it was being copied")) {
+        #expect(
+            throws: LogMoveError.damaged("the source log was truncated while it was being copied")
+        ) {
             try move.perform(action, now: 1000)
         }
         try finish(move, log, files)

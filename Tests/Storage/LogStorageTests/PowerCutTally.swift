@@ -6,7 +6,8 @@ import LogStorage
 /// `POWER_CUTS=256 swift test --filter Crash` tries every legal subset of unsynced changes where
 /// there are at most 256, and prints the totals.
 struct PowerCutTally {
-    private static let preferred = ProcessInfo.processInfo.environment["POWER_CUTS"].flatMap(Int.init)
+    private static let preferred = ProcessInfo.processInfo.environment["POWER_CUTS"].flatMap(
+        Int.init)
     static let isThorough = preferred != nil
     static let limit = preferred ?? 4
 

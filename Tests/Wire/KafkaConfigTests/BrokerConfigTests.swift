@@ -251,7 +251,7 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
         #expect(
             config.warnings == [
                 "A node without the controller role uses only the first entry of "
- + "controller.listener.names: CONTROLLER"
+                    + "controller.listener.names: CONTROLLER"
             ])
         let one = try load(broker, overrides: ["controller.listener.names=CONTROLLER"])
         #expect(one.warnings == [])

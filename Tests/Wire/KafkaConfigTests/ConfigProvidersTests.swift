@@ -78,7 +78,8 @@ private struct Files: ConfigFiles {
         #expect(config.text("broker.rack") == variable)
         #expect(
             config.warnings == [
-                "broker.rack: the config provider has no value for \(variable), so the " + "variable is left unresolved"
+                "broker.rack: the config provider has no value for \(variable), so the "
+                    + "variable is left unresolved"
             ])
     }
 

@@ -243,7 +243,8 @@ struct LegacyMessageTests {
         #expect(try records(inner).map(\.value) == [[7]])
         let outer = message(try compress(inner, as: .gzip), attributes: 1)
         #expect(
-            throws: BatchError.invalid("a compressed wrapper message contains another compressed message")
+            throws: BatchError.invalid(
+                "a compressed wrapper message contains another compressed message")
         ) { try records(outer) }
     }
 

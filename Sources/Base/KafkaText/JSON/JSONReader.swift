@@ -26,7 +26,9 @@ package struct JSONReader: ~Escapable {
     }
 
     @usableFromInline func unexpected(_ expected: String) -> DataError {
-        guard position < bytes.count else { return failure("expected \(expected), found the end of the input") }
+        guard position < bytes.count else {
+            return failure("expected \(expected), found the end of the input")
+        }
         let found = Unicode.Scalar(bytes[position]).escaped(asASCII: true)
         return failure("expected \(expected), found '\(found)'")
     }
@@ -60,7 +62,9 @@ package struct JSONReader: ~Escapable {
     @inlinable package mutating func open(_ bracket: UInt8) throws(DataError) {
         try expect(bracket)
         depth += 1
-        if depth > Self.maxDepth { throw failure("arrays and objects are nested deeper than \(Self.maxDepth) levels") }
+        if depth > Self.maxDepth {
+            throw failure("arrays and objects are nested deeper than \(Self.maxDepth) levels")
+        }
     }
 
     /// Returns whether another element or member follows. Consumes the comma before it, or the
@@ -194,7 +198,9 @@ extension JSONReader {
         case UInt8(ascii: "f"): content.append(0x0c)
         case UInt8(ascii: "r"): content.append(0x0d)
         case UInt8(ascii: "u"): content += Character(try scalar()).utf8
-        default: throw failure("unknown escape sequence '\\\(Unicode.Scalar(byte).escaped(asASCII: true))'")
+        default:
+            throw failure(
+                "unknown escape sequence '\\\(Unicode.Scalar(byte).escaped(asASCII: true))'")
         }
     }
 
@@ -221,7 +227,9 @@ extension JSONReader {
         var value: UInt32 = 0
         for _ in 0..<4 {
             let digit = position < bytes.count ? Hex.value(of: bytes[position]) : nil
-            guard let digit else { throw failure("'\\u' must be followed by four hexadecimal digits") }
+            guard let digit else {
+                throw failure("'\\u' must be followed by four hexadecimal digits")
+            }
             value = value << 4 | UInt32(digit)
             position += 1
         }

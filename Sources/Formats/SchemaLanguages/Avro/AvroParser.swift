@@ -53,7 +53,9 @@ struct AvroParser {
                 return try self.type(type, in: namespace, at: location + "/type", depth: depth + 1)
             }
             return try self.type(name, object, in: namespace, at: location, depth: depth)
-        default: throw error(location, "expected a type name, a type object or a union, got \(json.kind)")
+        default:
+            throw error(
+                location, "expected a type name, a type object or a union, got \(json.kind)")
         }
     }
 
@@ -67,13 +69,15 @@ struct AvroParser {
             guard let items = object["items"] else {
                 throw error(location, "an array type must have an \"items\" attribute")
             }
-            let type = try self.type(items, in: namespace, at: location + "/items", depth: depth + 1)
+            let type = try self.type(
+                items, in: namespace, at: location + "/items", depth: depth + 1)
             return .array(type, rest(of: object, without: Self.ofSchemas))
         case "map":
             guard let values = object["values"] else {
                 throw error(location, "a map type must have a \"values\" attribute")
             }
-            let type = try self.type(values, in: namespace, at: location + "/values", depth: depth + 1)
+            let type = try self.type(
+                values, in: namespace, at: location + "/values", depth: depth + 1)
             return .map(type, rest(of: object, without: Self.ofSchemas))
         default: return try named(name, object, in: namespace, at: location)
         }
@@ -90,7 +94,8 @@ struct AvroParser {
         where definitions[candidate] != nil { return .named(candidate) }
         throw error(
             location,
-            "unknown type \"\(name)\": it is not a primitive type, and is defined neither earlier " + "in this schema nor in a referenced schema")
+            "unknown type \"\(name)\": it is not a primitive type, and is defined neither earlier "
+                + "in this schema nor in a referenced schema")
     }
 
     private mutating func union(
@@ -101,7 +106,9 @@ struct AvroParser {
         for (index, branch) in branches.enumerated() {
             let location = "\(location)/\(index)"
             let type = try self.type(branch, in: namespace, at: location, depth: depth + 1)
-            if case .union = type { throw error(location, "a union cannot directly contain another union") }
+            if case .union = type {
+                throw error(location, "a union cannot directly contain another union")
+            }
             guard names.insert(type.name).inserted else {
                 throw error(location, "the union contains \(type.name) twice")
             }
@@ -116,14 +123,18 @@ struct AvroParser {
         _ kind: String, _ object: JSONObject, in namespace: String, at location: String, depth: Int
     ) throws(DataError) -> AvroType {
         guard let given = object["name"]?.string, !given.isEmpty else {
-            throw error(location, "\(kind == "enum" ? "an" : "a") \(kind) type must have a \"name\" attribute")
+            throw error(
+                location,
+                "\(kind == "enum" ? "an" : "a") \(kind) type must have a \"name\" attribute")
         }
         let name = AvroName(given, in: object["namespace"]?.string ?? namespace)
         try allocate(name.name, in: name.namespace)
         try check(name.name, at: location)
         // An inherited namespace has been checked with the enclosing type.
         if !name.namespace.hasSameBytes(as: namespace) {
-            for part in name.namespace.split(separator: ".") { try check(String(part), at: location) }
+            for part in name.namespace.split(separator: ".") {
+                try check(String(part), at: location)
+            }
         }
         let aliases = try texts(object["aliases"], "aliases", at: location)
         for alias in aliases { try allocate(alias, in: name.namespace) }
@@ -144,7 +155,9 @@ struct AvroParser {
             definition.indexes = UTF8Dictionary(zip(symbols, symbols.indices))
         case "fixed":
             guard let size = object["size"]?.integer, size >= 0 else {
-                throw error(location, "a fixed type must have a \"size\" attribute with its number of bytes")
+                throw error(
+                    location, "a fixed type must have a \"size\" attribute with its number of bytes"
+                )
             }
             definition.kind = .fixed(size: size)
         default:
@@ -173,7 +186,8 @@ struct AvroParser {
         if let defaultSymbol, !symbols.containsBytes(of: defaultSymbol),
             checks == .all || !symbols.contains(defaultSymbol)
         {
-            throw error(location, "the default \"\(defaultSymbol)\" is not one of the enum's symbols")
+            throw error(
+                location, "the default \"\(defaultSymbol)\" is not one of the enum's symbols")
         }
         return (symbols, defaultSymbol)
     }
@@ -191,7 +205,9 @@ struct AvroParser {
             guard let member = json.object, let name = member["name"]?.string else {
                 throw error(location, "a field must be an object with a \"name\" attribute")
             }
-            guard let type = member["type"] else { throw error(location, "field \(name) has no type") }
+            guard let type = member["type"] else {
+                throw error(location, "field \(name) has no type")
+            }
             try check(name, at: location)
             guard names.insert(name).inserted else {
                 throw error(location, "the record has two fields named \(name)")
@@ -253,7 +269,8 @@ struct AvroParser {
         guard isValid, !name.isEmpty else {
             throw error(
                 location,
-                "\"\(name)\" is not a valid Avro name: use only letters, digits and _, and do not " + "start with a digit")
+                "\"\(name)\" is not a valid Avro name: use only letters, digits and _, and do not "
+                    + "start with a digit")
         }
     }
 

@@ -69,12 +69,14 @@ private struct AvroComparison {
             return try compare(read, written, at: Self.join(location, "values"))
         case (.primitive(let read, _), .primitive(let written, _)) where read.reads(written):
             return []
-        case (.named(let read), .named(let written)): return try compare(read, written, at: location)
+        case (.named(let read), .named(let written)):
+            return try compare(read, written, at: location)
         default:
             return [
                 try budget.difference(
                     "TYPE_MISMATCH", location,
-                    "type \(read.name) in the \(roles.reader) schema cannot read type " + "\(written.name) of the \(roles.writer) schema")
+                    "type \(read.name) in the \(roles.reader) schema cannot read type "
+                        + "\(written.name) of the \(roles.writer) schema")
             ]
         }
     }
@@ -89,7 +91,8 @@ private struct AvroComparison {
         return [
             try budget.difference(
                 "MISSING_UNION_BRANCH", location,
-                "the union in the \(roles.reader) schema has no branch that can read type " + "\(written.name) of the \(roles.writer) schema")
+                "the union in the \(roles.reader) schema has no branch that can read type "
+                    + "\(written.name) of the \(roles.writer) schema")
         ]
     }
 
@@ -132,7 +135,9 @@ private struct AvroComparison {
             found.append(
                 try budget.difference(
                     "NAME_MISMATCH", Self.join(location, "name"),
-                    "\(written.name.full) of the \(roles.writer) schema is named " + "\(read.name.full) in the \(roles.reader) schema; add the alias " + "\(written.name.full) to it"))
+                    "\(written.name.full) of the \(roles.writer) schema is named "
+                        + "\(read.name.full) in the \(roles.reader) schema; add the alias "
+                        + "\(written.name.full) to it"))
         }
         found += try compare(read, written, at: location)
         found = Array(found.prefix(SchemaLimits.differences))
@@ -153,20 +158,24 @@ private struct AvroComparison {
             return [
                 try budget.difference(
                     "MISSING_ENUM_SYMBOLS", Self.join(location, "symbols"),
-                    "enum \(read.name.full) of the \(roles.reader) schema lacks the symbols " + "\(missing.joined(separator: ", ")) of the \(roles.writer) schema, and " + "has no default symbol")
+                    "enum \(read.name.full) of the \(roles.reader) schema lacks the symbols "
+                        + "\(missing.joined(separator: ", ")) of the \(roles.writer) schema, and "
+                        + "has no default symbol")
             ]
         case (.fixed(let readSize), .fixed(let size)):
             guard readSize != size else { return [] }
             return [
                 try budget.difference(
                     "FIXED_SIZE_MISMATCH", Self.join(location, "size"),
-                    "fixed \(read.name.full) has \(readSize) bytes in the \(roles.reader) schema " + "but \(size) in the \(roles.writer) schema")
+                    "fixed \(read.name.full) has \(readSize) bytes in the \(roles.reader) schema "
+                        + "but \(size) in the \(roles.writer) schema")
             ]
         default:
             return [
                 try budget.difference(
                     "TYPE_MISMATCH", location,
-                    "\(read.name.full) is of type \(read.kind.name) in the \(roles.reader) schema " + "but \(written.kind.name) in the \(roles.writer) schema")
+                    "\(read.name.full) is of type \(read.kind.name) in the \(roles.reader) schema "
+                        + "but \(written.kind.name) in the \(roles.writer) schema")
             ]
         }
     }
@@ -186,7 +195,8 @@ private struct AvroComparison {
                 found.append(
                     try budget.difference(
                         "READER_FIELD_MISSING_DEFAULT_VALUE", location,
-                        "field \(field.name) of \(record.name.full) is in the \(roles.reader) " + "schema but not in the \(roles.writer) schema, and has no default"))
+                        "field \(field.name) of \(record.name.full) is in the \(roles.reader) "
+                            + "schema but not in the \(roles.writer) schema, and has no default"))
             }
         }
         return found

@@ -71,7 +71,9 @@ private struct AvroEncoder {
             try write(value, branches[index], to: &bytes)
         case .named(let name):
             try budget.spend(name.utf8.count / 64)
-            guard let definition = schema.definitions[name] else { throw Self.typeMismatch(value, type) }
+            guard let definition = schema.definitions[name] else {
+                throw Self.typeMismatch(value, type)
+            }
             try write(value, definition, to: &bytes)
         }
     }
@@ -90,7 +92,9 @@ private struct AvroEncoder {
         for (index, branch) in branches.enumerated() where try matcher.accepts(value, as: branch) {
             return (index, value)
         }
-        throw DataError("\(value) matches no branch of the union: " + "\(branches.map(\.name).joined(separator: ", "))")
+        throw DataError(
+            "\(value) matches no branch of the union: "
+                + "\(branches.map(\.name).joined(separator: ", "))")
     }
 
     private func write(
@@ -100,18 +104,22 @@ private struct AvroEncoder {
         case .enumeration(let symbols, _):
             try budget.spend(on: value)
             guard let index = value.string.flatMap({ definition.indexes[$0] }) else {
-                throw DataError("\(value) is not one of the enum's symbols: \(symbols.joined(separator: ", "))")
+                throw DataError(
+                    "\(value) is not one of the enum's symbols: \(symbols.joined(separator: ", "))")
             }
             bytes.append(zigZag: Int64(index))
         case .fixed(let size):
             try budget.allocate(value.size)
             guard let data = value.latin1, data.count == size else {
-                throw DataError("fixed \(definition.name.full) requires a string of \(size) characters, one " + "for each byte")
+                throw DataError(
+                    "fixed \(definition.name.full) requires a string of \(size) characters, one "
+                        + "for each byte")
             }
             bytes += data
         case .record(let fields, _):
             guard let object = value.object else {
-                throw DataError("record \(definition.name.full) requires an object, got \(value.kind)")
+                throw DataError(
+                    "record \(definition.name.full) requires an object, got \(value.kind)")
             }
             if let member = object.members.first(where: { definition.indexes[$0.name] == nil }) {
                 throw DataError("record \(definition.name.full) has no field \(member.name)")
@@ -120,7 +128,8 @@ private struct AvroEncoder {
                 try budget.spend(field.name.utf8.count / 32)
                 guard let value = object[field.name] ?? field.defaultValue else {
                     throw DataError(
-                        "field \(field.name) of \(definition.name.full) is missing and has no " + "default")
+                        "field \(field.name) of \(definition.name.full) is missing and has no "
+                            + "default")
                 }
                 do throws(DataError) { try write(value, field.type, to: &bytes) } catch {
                     throw budget.locating(error, at: "field \(field.name.abbreviated)")

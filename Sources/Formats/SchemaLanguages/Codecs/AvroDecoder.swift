@@ -91,7 +91,8 @@ struct AvroDecoder {
             count = count == .min ? .max : -count
         }
         guard count <= SchemaLimits.elements - elements else {
-            throw reader.error("the value has more than the limit of \(SchemaLimits.elements) elements")
+            throw reader.error(
+                "the value has more than the limit of \(SchemaLimits.elements) elements")
         }
         elements += count
         // An element may take no bytes of data at all.
@@ -129,7 +130,9 @@ extension ZigZagReader {
     }
 
     fileprivate mutating func data(_ count: Int) throws(DataError) -> ArraySlice<UInt8> {
-        guard let data = take(count) else { throw error("cannot read \(count) bytes from the remaining data") }
+        guard let data = take(count) else {
+            throw error("cannot read \(count) bytes from the remaining data")
+        }
         return data
     }
 

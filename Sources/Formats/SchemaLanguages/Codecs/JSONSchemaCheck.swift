@@ -89,8 +89,10 @@ private struct JSONSchemaChecker {
         var target: Target = (.boolean(true), document)
         try budget.spend(reference.utf8.count / 8)
         if !reference.contains("json-schema.org/") {
-            guard let location = try documents.location(of: reference, in: document, budget: budget),
-                let schema = try documents[location.document].part(at: location.fragment, budget: budget)
+            guard
+                let location = try documents.location(of: reference, in: document, budget: budget),
+                let schema = try documents[location.document].part(
+                    at: location.fragment, budget: budget)
             else {
                 isInvalid = true
                 throw violation("cannot resolve \"$ref\": \(reference)")
@@ -141,7 +143,8 @@ private struct JSONSchemaChecker {
         }
         if let allowed = rules["enum"]?.array, try !contains(value, allowed) {
             throw violation(
-                "\(value) is not one of the allowed values: " + "\(allowed.map(\.description).joined(separator: ", "))")
+                "\(value) is not one of the allowed values: "
+                    + "\(allowed.map(\.description).joined(separator: ", "))")
         }
         if let only = rules["const"], try !contains(value, [only]) {
             throw violation("expected the constant \(only), got \(value)")
@@ -172,7 +175,8 @@ private struct JSONSchemaChecker {
                 if keyword == "anyOf" { break }
             }
             guard count == 1 else {
-                throw violation("\(keyword): the value matches \(count) of \(schemas.count) subschemas")
+                throw violation(
+                    "\(keyword): the value matches \(count) of \(schemas.count) subschemas")
             }
         }
         if let schema = rules["not"], try fits(value, schema, in: document) {
@@ -254,7 +258,9 @@ private struct JSONSchemaChecker {
         try checkCount(elements.count, rules, "minItems", "maxItems")
         if rules["uniqueItems"]?.boolean == true {
             for element in elements { try budget.spend(on: element) }
-            if Set(elements).count < elements.count { throw violation("the array has duplicate items, but uniqueItems is true") }
+            if Set(elements).count < elements.count {
+                throw violation("the array has duplicate items, but uniqueItems is true")
+            }
         }
         let prefix = rules["prefixItems"]?.array ?? rules["items"]?.array ?? []
         let isOld = rules["items"]?.array != nil
@@ -310,7 +316,8 @@ private struct JSONSchemaChecker {
                     continue
                 }
                 for name in names where object[name] == nil {
-                    throw violation("the property \(name) is required when \(member.name) is present")
+                    throw violation(
+                        "the property \(name) is required when \(member.name) is present")
                 }
             }
         }

@@ -149,7 +149,9 @@ package struct ProtobufCodec: Sendable {
             try budget.spend(inner.bytes.count / 1024)
             writer.message(field, inner)
         case .scalar(.string):
-            guard let text = value.string else { throw DataError("expected a string, got \(value.kind)") }
+            guard let text = value.string else {
+                throw DataError("expected a string, got \(value.kind)")
+            }
             writer.string(field, text)
         case .scalar(.bytes): writer.data(field, try ProtobufNumber.data(value))
         default: try number(value, kind).write(field, to: &writer)
@@ -167,7 +169,8 @@ package struct ProtobufCodec: Sendable {
             }
             guard let number = value.integer.flatMap({ Int32(exactly: $0) }) else {
                 throw DataError(
-                    "\(value) is not one of the enum's values: " + "\(numbers.keys.sortedByBytes().joined(separator: ", "))")
+                    "\(value) is not one of the enum's values: "
+                        + "\(numbers.keys.sortedByBytes().joined(separator: ", "))")
             }
             return .varint(UInt64(bitPattern: Int64(number)))
         default: throw DataError("\(value) is not a number")
@@ -220,7 +223,9 @@ package struct ProtobufCodec: Sendable {
         _ bytes: [UInt8], into object: inout JSONObject, _ budget: SchemaBudget
     ) throws(DataError) {
         if case .map(let key, let kind) = field.kind {
-            guard case .range(let range) = value else { throw DataError("a map entry must be length-delimited") }
+            guard case .range(let range) = value else {
+                throw DataError("a map entry must be length-delimited")
+            }
             var reader = ProtobufReader(bytes, range)
             var entry: (key: JSONValue, value: JSONValue?) = (Self.defaultValue(of: key), nil)
             while let (number, part) = try reader.next() {

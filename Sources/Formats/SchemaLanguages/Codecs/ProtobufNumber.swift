@@ -154,7 +154,9 @@ package enum ProtobufNumber {
 
     /// Decodes base64 in either the standard or the URL-safe alphabet.
     static func data(_ value: JSONValue) throws(DataError) -> [UInt8] {
-        guard let text = value.string else { throw DataError("expected a base64 string, got \(value.kind)") }
+        guard let text = value.string else {
+            throw DataError("expected a base64 string, got \(value.kind)")
+        }
         guard let data = Base64.decodeAnyVariant(text) else {
             throw DataError("the string is not valid base64")
         }

@@ -28,7 +28,8 @@ struct ProtobufTime {
     /// Parses a timestamp such as `2026-08-01T12:30:00.5Z`, or one with an offset such as `+02:00`.
     init(timestamp text: String) throws(DataError) {
         guard let instant = ISOInstant(text, .rfc3339) else {
-            throw DataError("\"\(text)\" is not a valid timestamp, such as \"2026-08-01T12:30:00.5Z\"")
+            throw DataError(
+                "\"\(text)\" is not a valid timestamp, such as \"2026-08-01T12:30:00.5Z\"")
         }
         self.init(seconds: instant.seconds, nanoseconds: instant.nanoseconds)
     }
@@ -48,7 +49,8 @@ struct ProtobufTime {
         get throws(DataError) {
             // The valid range is the years 1 to 9999.
             guard (-62_135_596_800...253_402_300_799).contains(seconds) else {
-                throw DataError("a timestamp of \(seconds) seconds since 1970 is outside the years 1 to 9999")
+                throw DataError(
+                    "a timestamp of \(seconds) seconds since 1970 is outside the years 1 to 9999")
             }
             // The fraction is written separately because a producer may have sent any number.
             let fraction = ISOInstant.Fraction.groupsOfThree.text(nanoseconds: nanoseconds)

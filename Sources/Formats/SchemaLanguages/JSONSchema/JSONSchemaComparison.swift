@@ -62,7 +62,8 @@ struct JSONSchemaComparison {
         self.refuted = refuted
     }
 
-    func incompatibility(_ rule: String, _ location: String = "", _ reason: String) throws(DataError)
+    func incompatibility(_ rule: String, _ location: String = "", _ reason: String)
+        throws(DataError)
         -> [SchemaDifference]
     {
         [try budget.difference(rule, location.isEmpty ? "" : "/\(location)", reason)]
@@ -91,7 +92,8 @@ struct JSONSchemaComparison {
         guard !location.isEmpty else { return found }
         return try found.map { difference throws(DataError) in
             try budget.difference(
-                difference.rule, "/\(location.abbreviated)\(difference.location)", difference.reason)
+                difference.rule, "/\(location.abbreviated)\(difference.location)", difference.reason
+            )
         }
     }
 
@@ -122,7 +124,8 @@ struct JSONSchemaComparison {
             return try compare(oldIndex, newIndex, at: location)
         case (nil, _?):
             return try incompatibility(
-                "SCHEMA_ADDED", location, "the \(roles.reader) schema adds a subschema that restricts this value")
+                "SCHEMA_ADDED", location,
+                "the \(roles.reader) schema adds a subschema that restricts this value")
         default: return []
         }
     }
@@ -146,7 +149,8 @@ struct JSONSchemaComparison {
         case (.constant(let old), .constant(let new)):
             try budget.spend(on: old)
             guard old != new else { return [] }
-            return try incompatibility("ENUM_ARRAY_CHANGED", "const", "the constant changed from \(old) to \(new)")
+            return try incompatibility(
+                "ENUM_ARRAY_CHANGED", "const", "the constant changed from \(old) to \(new)")
         case (.enumeration(let old), .enumeration(let new)):
             for value in old + new { try budget.spend(on: value) }
             let allowed = Set(new)
@@ -156,19 +160,22 @@ struct JSONSchemaComparison {
             let values = missing.map(\.description).joined(separator: ", ")
             return try incompatibility(
                 rule, "enum",
-                "the \(roles.reader) schema does not allow the enum values \(values) of the " + "\(roles.writer) schema")
+                "the \(roles.reader) schema does not allow the enum values \(values) of the "
+                    + "\(roles.writer) schema")
         case (.negation(let old), .negation(let new)):
             // The new schema may only exclude values that the old one excluded.
             guard try !isExcluded(new, by: old) else { return [] }
             return try incompatibility(
-                "NOT_TYPE_EXTENDED", "not", "\"not\" excludes more values in the \(roles.reader) schema")
+                "NOT_TYPE_EXTENDED", "not",
+                "\"not\" excludes more values in the \(roles.reader) schema")
         case (.combined(let criterion, let parts), .combined(let newCriterion, let newParts)):
             return try compare(criterion, parts, newCriterion, newParts)
         default:
             if old.isConnectBytes, new.isConnectBytes { return [] }
             return try incompatibility(
                 "TYPE_CHANGED", "",
-                "the type is \(old.shape.name) in the \(roles.writer) schema but " + "\(new.shape.name) in the \(roles.reader) schema")
+                "the type is \(old.shape.name) in the \(roles.writer) schema but "
+                    + "\(new.shape.name) in the \(roles.reader) schema")
         }
     }
 

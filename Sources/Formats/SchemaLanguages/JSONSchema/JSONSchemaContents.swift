@@ -16,7 +16,8 @@ extension JSONSchemaComparison {
             else { continue }
             found += try incompatibility(
                 "REQUIRED_ATTRIBUTE_ADDED", "required/\(name)",
-                "property \(name) is required only by the \(roles.reader) schema, and has no " + "default")
+                "property \(name) is required only by the \(roles.reader) schema, and has no "
+                    + "default")
         }
         for (name, node) in old.properties {
             if let other = new.property(name) {
@@ -54,7 +55,8 @@ extension JSONSchemaComparison {
         guard isUpper ? new < old : new > old else { return [] }
         return try incompatibility(
             "\(rule)_\(isUpper ? "DECREASED" : "INCREASED")", keyword,
-            "\(keyword) is \(new) in the \(roles.reader) schema but \(old) in the \(roles.writer) " + "schema")
+            "\(keyword) is \(new) in the \(roles.reader) schema but \(old) in the \(roles.writer) "
+                + "schema")
     }
 
     // MARK: Properties in only one schema
@@ -70,13 +72,15 @@ extension JSONSchemaComparison {
             guard try !compare(node, cover).isEmpty else { return [] }
             return try incompatibility(
                 "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", location,
-                "property \(name) is not in the \(roles.reader) schema, whose rules for " + "additional properties reject its values")
+                "property \(name) is not in the \(roles.reader) schema, whose rules for "
+                    + "additional properties reject its values")
         }
         if isLenient { return [] }
         if case .nothing = oldNode(node).shape { return [] }
         return try incompatibility(
             "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", location,
-            "property \(name) is not in the \(roles.reader) schema, which allows no additional " + "properties")
+            "property \(name) is not in the \(roles.reader) schema, which allows no additional "
+                + "properties")
     }
 
     /// Checks a property that only the new schema declares. Old data may have any value for it that
@@ -97,7 +101,9 @@ extension JSONSchemaComparison {
                 : isMissing ? "REQUIRED_PROPERTY_ADDED" : "REQUIRED_PROPERTY_WITH_DEFAULT_ADDED"
             return try incompatibility(
                 "\(rule)_TO_OPEN_CONTENT_MODEL", location,
-                "property \(name) is only in the \(roles.reader) schema; the \(roles.writer) " + "schema has an open content model, so its data may have any value for it. " + "To be able to add properties, set \"additionalProperties\": false")
+                "property \(name) is only in the \(roles.reader) schema; the \(roles.writer) "
+                    + "schema has an open content model, so its data may have any value for it. "
+                    + "To be able to add properties, set \"additionalProperties\": false")
         }
         var found: [SchemaDifference] = []
         if !isLenient, let cover = try cover(of: name, old, oldNode),
@@ -105,12 +111,14 @@ extension JSONSchemaComparison {
         {
             found += try incompatibility(
                 "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", location,
-                "property \(name) is only in the \(roles.reader) schema, and rejects values that " + "the \(roles.writer) schema allows for it")
+                "property \(name) is only in the \(roles.reader) schema, and rejects values that "
+                    + "the \(roles.writer) schema allows for it")
         }
         if isMissing {
             found += try incompatibility(
                 "REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL", location,
-                "property \(name) is only in the \(roles.reader) schema, is required, and has no " + "default")
+                "property \(name) is only in the \(roles.reader) schema, is required, and has no "
+                    + "default")
         }
         return found
     }
@@ -176,7 +184,8 @@ extension JSONSchemaComparison {
             } else {
                 found += try incompatibility(
                     "DEPENDENCY_SCHEMA_ADDED", "dependencies/\(name)",
-                    "the \(roles.reader) schema adds a subschema that applies when \(name) is " + "present")
+                    "the \(roles.reader) schema adds a subschema that applies when \(name) is "
+                        + "present")
             }
         }
         return found
@@ -275,12 +284,14 @@ extension JSONSchemaComparison {
             return try found
                 + incompatibility(
                     "ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", location,
-                    "this array item is not in the \(roles.reader) schema, whose rules for " + "additional items reject its values")
+                    "this array item is not in the \(roles.reader) schema, whose rules for "
+                        + "additional items reject its values")
         }
         if case .nothing = oldNode(node).shape { return [] }
         return try incompatibility(
             "ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL", location,
-            "this array item is not in the \(roles.reader) schema, which allows no additional " + "items")
+            "this array item is not in the \(roles.reader) schema, which allows no additional "
+                + "items")
     }
 
     private mutating func addedItem(
@@ -290,7 +301,8 @@ extension JSONSchemaComparison {
             if case .anything = newNode(node).shape { return [] }
             return try incompatibility(
                 "ITEM_ADDED_TO_OPEN_CONTENT_MODEL", location,
-                "this array item is only in the \(roles.reader) schema; data of the " + "\(roles.writer) schema may have any value at its position")
+                "this array item is only in the \(roles.reader) schema; data of the "
+                    + "\(roles.writer) schema may have any value at its position")
         }
         guard let cover = cover(old.additional, old.unevaluated, oldNode) else { return [] }
         let found = try compare(cover, node, at: location)
@@ -298,6 +310,7 @@ extension JSONSchemaComparison {
         return try found
             + incompatibility(
                 "ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", location,
-                "this array item is only in the \(roles.reader) schema, and rejects values that " + "the \(roles.writer) schema allows at its position")
+                "this array item is only in the \(roles.reader) schema, and rejects values that "
+                    + "the \(roles.writer) schema allows at its position")
     }
 }

@@ -37,9 +37,13 @@ struct JSONSchemaLoader {
     mutating func load() throws(DataError) {
         _ = node(at: JSONSchemaLocation(document: 0, fragment: ""))
         while let location = waiting.popLast(), let index = locations[location] {
-            guard let json = try documents[location.document].part(at: location.fragment, budget: budget)
+            guard
+                let json = try documents[location.document].part(
+                    at: location.fragment, budget: budget)
             else {
-                throw DataError("the reference \"#\(location.fragment)\" does not exist in the referenced schema")
+                throw DataError(
+                    "the reference \"#\(location.fragment)\" does not exist in the referenced schema"
+                )
             }
             let loaded = try load(
                 json, Position(location: "#\(location.fragment.abbreviated)", location.document, 0))
@@ -123,9 +127,11 @@ struct JSONSchemaLoader {
         guard let location = try documents.location(of: text, in: position.document, budget: budget)
         else {
             throw position.error(
-                "\"\(text)\" is not among the schema's references; register that schema and list " + "it in \"references\"")
+                "\"\(text)\" is not among the schema's references; register that schema and list "
+                    + "it in \"references\"")
         }
-        guard try documents[location.document].part(at: location.fragment, budget: budget) != nil else {
+        guard try documents[location.document].part(at: location.fragment, budget: budget) != nil
+        else {
             throw position.error("cannot resolve \"$ref\": \(text)")
         }
         return add(.reference(node(at: location)), json)
@@ -169,7 +175,9 @@ struct JSONSchemaLoader {
         switch object["type"] {
         case .string(let name)?: return [try load(type: name, object, json, position)]
         case .array(let names)?:
-            guard !names.isEmpty else { throw position.error("\"type\" must not be an empty array") }
+            guard !names.isEmpty else {
+                throw position.error("\"type\" must not be an empty array")
+            }
             var types: [Int] = []
             for name in names {
                 guard let name = name.string else {
@@ -233,7 +241,8 @@ struct JSONSchemaLoader {
         case "array": return add(.array(try arrayRules(object, keywords, position)), json)
         default:
             throw position.error(
-                "unknown type \"\(type)\"; use string, number, integer, boolean, null, object or " + "array")
+                "unknown type \"\(type)\"; use string, number, integer, boolean, null, object or "
+                    + "array")
         }
     }
 

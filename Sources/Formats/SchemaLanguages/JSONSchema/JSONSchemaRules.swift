@@ -15,7 +15,8 @@ extension JSONSchemaComparison {
         guard isUpper ? new < old : new > old else { return [] }
         return try incompatibility(
             "\(rule)_\(isUpper ? "DECREASED" : "INCREASED")", keyword,
-            "\(keyword) is \(new) in the \(roles.reader) schema but \(old) in the \(roles.writer) " + "schema")
+            "\(keyword) is \(new) in the \(roles.reader) schema but \(old) in the \(roles.writer) "
+                + "schema")
     }
 
     func compare(
@@ -28,7 +29,8 @@ extension JSONSchemaComparison {
         if let pattern = new.pattern, old.pattern?.hasSameBytes(as: pattern) != true {
             found += try incompatibility(
                 old.pattern == nil ? "PATTERN_ADDED" : "PATTERN_CHANGED", "pattern",
-                "the pattern of the \(roles.reader) schema differs from that of the " + "\(roles.writer) schema")
+                "the pattern of the \(roles.reader) schema differs from that of the "
+                    + "\(roles.writer) schema")
         }
         return found
     }
@@ -50,7 +52,8 @@ extension JSONSchemaComparison {
         if new.isInteger, !old.isInteger {
             found += try incompatibility(
                 "TYPE_NARROWED", "",
-                "the type is number in the \(roles.writer) schema but integer in the " + "\(roles.reader) schema")
+                "the type is number in the \(roles.writer) schema but integer in the "
+                    + "\(roles.reader) schema")
         }
         return found
     }
@@ -69,7 +72,8 @@ extension JSONSchemaComparison {
         return try incompatibility(
             after.isMultiple(of: before) ? "MULTIPLE_OF_EXPANDED" : "MULTIPLE_OF_CHANGED",
             "multipleOf",
-            "multipleOf \(old) in the \(roles.writer) schema allows values that are not multiples " + "of \(new)")
+            "multipleOf \(old) in the \(roles.writer) schema allows values that are not multiples "
+                + "of \(new)")
     }
 
     // MARK: allOf, anyOf, oneOf
@@ -86,7 +90,8 @@ extension JSONSchemaComparison {
         guard isExtended else {
             return try incompatibility(
                 "COMBINED_TYPE_CHANGED", "",
-                "\(oldCriterion.rawValue) in the \(roles.writer) schema is " + "\(newCriterion.rawValue) in the \(roles.reader) schema")
+                "\(oldCriterion.rawValue) in the \(roles.writer) schema is "
+                    + "\(newCriterion.rawValue) in the \(roles.reader) schema")
         }
         let old = try distinct(oldParts, in: old)
         let new = try distinct(newParts, in: new)
@@ -94,16 +99,19 @@ extension JSONSchemaComparison {
         if old.count < new.count, newCriterion == .all {
             found += try incompatibility(
                 "PRODUCT_TYPE_EXTENDED", "",
-                "allOf has \(new.count) subschemas in the \(roles.reader) schema but \(old.count) " + "in the \(roles.writer) schema")
+                "allOf has \(new.count) subschemas in the \(roles.reader) schema but \(old.count) "
+                    + "in the \(roles.writer) schema")
         } else if old.count > new.count, oldCriterion != .all {
             found += try incompatibility(
                 "SUM_TYPE_NARROWED", "",
-                "\(oldCriterion.rawValue) has \(old.count) subschemas in the \(roles.writer) " + "schema but \(new.count) in the \(roles.reader) schema")
+                "\(oldCriterion.rawValue) has \(old.count) subschemas in the \(roles.writer) "
+                    + "schema but \(new.count) in the \(roles.reader) schema")
         }
         if try matches(old, new) < min(old.count, new.count) {
             found += try incompatibility(
                 "COMBINED_TYPE_SUBSCHEMAS_CHANGED", oldCriterion.rawValue,
-                "a subschema of the \(roles.writer) schema has no compatible subschema in the " + "\(roles.reader) schema")
+                "a subschema of the \(roles.writer) schema has no compatible subschema in the "
+                    + "\(roles.reader) schema")
         }
         return found
     }

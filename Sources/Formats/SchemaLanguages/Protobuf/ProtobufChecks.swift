@@ -67,13 +67,15 @@ struct ProtobufChecks {
             !(19_000...19_999).contains(field.number)
         else {
             throw DataError(
-                "field \(field.name) of \(name) has the invalid number \(field.number); use 1 to " + "\(ProtobufParser.maxNumber), except 19000 to 19999")
+                "field \(field.name) of \(name) has the invalid number \(field.number); use 1 to "
+                    + "\(ProtobufParser.maxNumber), except 19000 to 19999")
         }
         for reservation in message.reserved {
             guard !reservation.holds(field.number), !reservation.holds(field.name)
             else {
                 throw DataError(
-                    "field \(field.name) = \(field.number) of \(name) uses a reserved name or " + "number")
+                    "field \(field.name) = \(field.number) of \(name) uses a reserved name or "
+                        + "number")
             }
         }
         if file.isProto3, field.label == .required {

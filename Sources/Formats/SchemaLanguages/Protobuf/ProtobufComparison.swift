@@ -32,7 +32,8 @@ private struct ProtobufComparison {
         self.roles = roles
     }
 
-    private func incompatibility(_ rule: String, _ location: String, _ reason: String) throws(DataError)
+    private func incompatibility(_ rule: String, _ location: String, _ reason: String)
+        throws(DataError)
         -> [SchemaDifference]
     {
         [try budget.difference(rule, "#/\(location)", reason)]
@@ -44,7 +45,8 @@ private struct ProtobufComparison {
         if package.old != package.new {
             found += try incompatibility(
                 "PACKAGE_CHANGED", "",
-                "the package is '\(package.new)' in the \(roles.reader) schema but " + "'\(package.old)' in the \(roles.writer) schema")
+                "the package is '\(package.new)' in the \(roles.reader) schema but "
+                    + "'\(package.old)' in the \(roles.writer) schema")
         }
         found += try compare(
             old.file.messages, new.file.messages, scopes: (package.old, package.new), at: "")
@@ -57,7 +59,8 @@ private struct ProtobufComparison {
     ) throws(DataError) -> [SchemaDifference] {
         for message in old + new {
             try budget.spend(
-                1 + message.options.count / 8 + (location.utf8.count + message.name.utf8.count) / 64)
+                1 + message.options.count / 8 + (location.utf8.count + message.name.utf8.count) / 64
+            )
         }
         let byName = UTF8Dictionary(new.reversed().map { ($0.name, $0) })
         var found: [SchemaDifference] = []
@@ -144,7 +147,8 @@ private struct ProtobufComparison {
     ) throws(DataError) -> [SchemaDifference] {
         let kinds = try (kind(old, in: scopes.old, self.old), kind(new, in: scopes.new, self.new))
         let change =
-            "field \(new.name) = \(new.number) of \(message.name) is \(new.type) in the " + "\(roles.reader) schema but \(old.type) in the \(roles.writer) schema"
+            "field \(new.name) = \(new.number) of \(message.name) is \(new.type) in the "
+            + "\(roles.reader) schema but \(old.type) in the \(roles.writer) schema"
         try budget.spend(on: change)
         if case .scalar(let kind) = kinds.0, kinds.0 == kinds.1 {
             guard let before = old.label, let after = new.label, before != after,
@@ -152,7 +156,9 @@ private struct ProtobufComparison {
             else { return [] }
             return try incompatibility(
                 "FIELD_NUMERIC_LABEL_CHANGED", location,
-                "field \(new.name) = \(new.number) of \(message.name) is \(after.rawValue) in the " + "\(roles.reader) schema but \(before.rawValue) in the \(roles.writer) " + "schema")
+                "field \(new.name) = \(new.number) of \(message.name) is \(after.rawValue) in the "
+                    + "\(roles.reader) schema but \(before.rawValue) in the \(roles.writer) "
+                    + "schema")
         }
         return try compare(kinds.0, kinds.1, scopes, change, at: location)
     }
@@ -163,7 +169,8 @@ private struct ProtobufComparison {
     ) throws(DataError) -> [SchemaDifference] {
         switch (old, new) {
         case (.scalar(let old), .scalar(let new)):
-            return try old == new ? [] : incompatibility("FIELD_SCALAR_KIND_CHANGED", location, change)
+            return try old == new
+                ? [] : incompatibility("FIELD_SCALAR_KIND_CHANGED", location, change)
         case (.map(let oldKey, let oldValue), .map(let newKey, let newValue)):
             var found: [SchemaDifference] = []
             for (before, after) in [(oldKey, newKey), (oldValue, newValue)] {
@@ -184,7 +191,8 @@ private struct ProtobufComparison {
         guard let old = old.types[oldName], let new = new.types[newName],
             case .message(let oldMessage) = old.kind, case .message(let newMessage) = new.kind
         else {
-            return try oldName == newName ? [] : incompatibility("FIELD_NAMED_TYPE_CHANGED", location, change)
+            return try oldName == newName
+                ? [] : incompatibility("FIELD_NAMED_TYPE_CHANGED", location, change)
         }
         guard old.localName(oldName) == new.localName(newName) else {
             return try incompatibility("FIELD_NAMED_TYPE_CHANGED", location, change)
@@ -192,7 +200,8 @@ private struct ProtobufComparison {
         // Messages in the same file are also reached at their definition, but compared only once.
         let scopes = (old: Self.scope(of: oldName), new: Self.scope(of: newName))
         let found = try compare(oldMessage, newMessage, in: scopes, at: old.localName(oldName))
-        return try found.isEmpty ? [] : found + incompatibility("FIELD_NAMED_TYPE_CHANGED", location, change)
+        return try found.isEmpty
+            ? [] : found + incompatibility("FIELD_NAMED_TYPE_CHANGED", location, change)
     }
 
     private static func scope(of name: String) -> String {

@@ -52,7 +52,9 @@ struct ProtobufCosts {
         }
     }
 
-    private func charge(for message: ProtobufMessage, in scope: String, depth: Int) throws(DataError) {
+    private func charge(for message: ProtobufMessage, in scope: String, depth: Int)
+        throws(DataError)
+    {
         let scope = scope.isEmpty ? message.name : "\(scope).\(message.name)"
         try chargeForLine(message.name, depth: depth)
         try charge(for: message.options, depth: depth)
@@ -65,7 +67,8 @@ struct ProtobufCosts {
         for field in message.allFields + message.groups.flatMap(\.fields) {
             try charge(for: field, in: scope, depth: depth)
         }
-        try charge(for: message.messages, message.enums, message.extensions, in: scope, depth: depth)
+        try charge(
+            for: message.messages, message.enums, message.extensions, in: scope, depth: depth)
     }
 
     private func charge(for field: ProtobufField, in scope: String, depth: Int) throws(DataError) {
@@ -125,7 +128,8 @@ struct ProtobufCosts {
             try chargeForText(bytes: text.utf8.count, depth: depth + nesting)
         case .message(let fields):
             for field in fields {
-                count += try charge(for: field.value, field.name, depth: depth, nesting: nesting + 1)
+                count += try charge(
+                    for: field.value, field.name, depth: depth, nesting: nesting + 1)
             }
         case .list(let elements):
             for element in elements {

@@ -38,7 +38,8 @@ struct ProtobufFieldComparison {
         ) { first, _ in first }
     }
 
-    private func incompatibility(_ rule: String, _ location: String, _ reason: String) throws(DataError)
+    private func incompatibility(_ rule: String, _ location: String, _ reason: String)
+        throws(DataError)
         -> [SchemaDifference]
     {
         [try budget.difference(rule, "#/\(location)", reason)]
@@ -64,14 +65,17 @@ struct ProtobufFieldComparison {
                 moved.count > 1
                     ? "MULTIPLE_FIELDS_MOVED_TO_ONEOF" : "FIELD_MOVED_TO_EXISTING_ONEOF",
                 "\(location)/\(oneof.name)",
-                "oneof \(oneof.name) of \(new.name) in the \(roles.reader) schema has fields that " + "the \(roles.writer) schema allows to be set together: "
+                "oneof \(oneof.name) of \(new.name) in the \(roles.reader) schema has fields that "
+                    + "the \(roles.writer) schema allows to be set together: "
                     + oneof.fields.map(\.name).joined(separator: ", "))
         }
         return found
     }
 
     /// Checks an old field that the new message lacks.
-    func removed(_ field: ProtobufField, at location: String) throws(DataError) -> [SchemaDifference] {
+    func removed(_ field: ProtobufField, at location: String) throws(DataError)
+        -> [SchemaDifference]
+    {
         if let oneof = oldOneofs[field.number] {
             // Removing a oneof with all its fields is compatible.
             try budget.spend(on: oneof)
@@ -95,7 +99,8 @@ struct ProtobufFieldComparison {
         where field.label == .required && !oldNumbers.contains(field.number) {
             found += try incompatibility(
                 "REQUIRED_FIELD_ADDED", "\(location)/\(field.number)",
-                "field \(field.name) = \(field.number) of \(new.name) is required, but is not in " + "the \(roles.writer) schema")
+                "field \(field.name) = \(field.number) of \(new.name) is required, but is not in "
+                    + "the \(roles.writer) schema")
         }
         return found
     }

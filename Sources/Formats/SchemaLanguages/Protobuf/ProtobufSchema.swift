@@ -168,7 +168,8 @@ private struct ProtobufSymbols {
             guard let text else {
                 guard checks == .all else { continue }
                 throw DataError(
-                    "import \"\(name)\" is not among the schema's references; register that file " + "and list it in \"references\"")
+                    "import \"\(name)\" is not among the schema's references; register that file "
+                        + "and list it in \"references\"")
             }
             do throws(DataError) {
                 let other = try ProtobufSchema.parse(text, budget: budget)

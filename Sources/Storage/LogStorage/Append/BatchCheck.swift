@@ -33,7 +33,8 @@ enum BatchCheck {
         guard origin != .client || header.sizeInBytes <= config.maxMessageBytes else {
             throw .kafka(
                 .messageTooLarge,
-                "the record batch of \(header.sizeInBytes) bytes is larger than max.message.bytes " + "(\(config.maxMessageBytes))")
+                "the record batch of \(header.sizeInBytes) bytes is larger than max.message.bytes "
+                    + "(\(config.maxMessageBytes))")
         }
         do throws(BatchError) {
             try RecordBatchHeader.verifyCRC(bytes, at: position, header: header)
@@ -45,7 +46,8 @@ enum BatchCheck {
         else {
             throw .kafka(
                 .invalidRecord,
-                "the record count \(header.recordCount) does not match the batch's last offset " + "delta \(header.lastOffsetDelta)")
+                "the record count \(header.recordCount) does not match the batch's last offset "
+                    + "delta \(header.lastOffsetDelta)")
         }
         if origin == .client { try checkClient(header, config) }
     }
@@ -55,7 +57,8 @@ enum BatchCheck {
     ) throws(AppendError) {
         guard header.baseOffset == .zero else {
             throw .kafka(
-                .invalidRecord, "the base offset of a produced batch must be 0, got \(header.baseOffset)")
+                .invalidRecord,
+                "the base offset of a produced batch must be 0, got \(header.baseOffset)")
         }
         guard !header.isControl else {
             throw .kafka(.invalidRecord, "clients may not write control batches")
@@ -63,10 +66,12 @@ enum BatchCheck {
         guard !header.hasProducerID || header.baseSequence >= 0 else {
             throw .kafka(
                 .invalidRecord,
-                "producer \(header.producerID) sent a batch with the invalid sequence number " + "\(header.baseSequence)")
+                "producer \(header.producerID) sent a batch with the invalid sequence number "
+                    + "\(header.baseSequence)")
         }
         guard config.timestampType == .createTime || header.timestampType == .createTime else {
-            throw .kafka(.invalidTimestamp, "a producer may not set the timestamp type to LogAppendTime")
+            throw .kafka(
+                .invalidTimestamp, "a producer may not set the timestamp type to LogAppendTime")
         }
     }
 

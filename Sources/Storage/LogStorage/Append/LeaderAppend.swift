@@ -88,7 +88,8 @@ extension PartitionLog {
         guard rules.origin != .client || batches.byteCount <= config.segmentBytes else {
             throw .kafka(
                 .recordListTooLarge,
-                "the record batches of \(batches.byteCount) bytes are larger than segment.bytes " + "(\(config.segmentBytes))")
+                "the record batches of \(batches.byteCount) bytes are larger than segment.bytes "
+                    + "(\(config.segmentBytes))")
         }
         var info = AppendInfo(
             baseOffset: baseOffset, lastOffset: staged.nextOffset + -1,
@@ -124,7 +125,8 @@ extension PartitionLog {
                 guard position == 0 else {
                     throw .kafka(
                         .duplicateSequenceNumber,
-                        "producer \(header.producerID) sent a duplicate batch together with new " + "batches")
+                        "producer \(header.producerID) sent a duplicate batch together with new "
+                            + "batches")
                 }
                 sometimes(.duplicateBatch)
                 staged.duplicate = duplicate
@@ -152,7 +154,8 @@ extension PartitionLog {
         do throws(WireError) {
             marker = try TransactionEnd(bytes, at: position, header)
         } catch {
-            throw .kafka(.corruptMessage, "cannot read the transaction marker of a control batch: \(error)")
+            throw .kafka(
+                .corruptMessage, "cannot read the transaction marker of a control batch: \(error)")
         }
         guard let marker else { return }
         try staged.producers.add(
@@ -204,7 +207,8 @@ extension PartitionLog {
             guard header.baseOffset >= staged.nextOffset, header.lastOffsetDelta >= 0 else {
                 throw .kafka(
                     .unknownServerError,
-                    "cannot append a batch at offset \(header.baseOffset) to \(topicPartition): " + "the next offset is \(staged.nextOffset)")
+                    "cannot append a batch at offset \(header.baseOffset) to \(topicPartition): "
+                        + "the next offset is \(staged.nextOffset)")
             }
             if first == nil {
                 first = header.baseOffset
@@ -224,7 +228,9 @@ extension PartitionLog {
             staged.maxTimestamp = max(staged.maxTimestamp, header.latestKnownTimestamp)
             position += header.sizeInBytes
         }
-        guard let first else { throw .kafka(.corruptMessage, "the records contain no complete batch") }
+        guard let first else {
+            throw .kafka(.corruptMessage, "the records contain no complete batch")
+        }
         let whole = batches.extracting(0..<position)
         let rolled = try write(whole, from: first, staged, max(now, staged.maxTimestamp))
         for entry in newEpochs where epochs.assign(entry.epoch, at: entry.startOffset) {

@@ -54,7 +54,8 @@ struct ProducerStaging {
             if state.currentTxnFirstOffset != nil, !header.isTransactional {
                 throw .kafka(
                     .invalidTxnState,
-                    "producer \(header.producerID) sent a non-transactional batch while it has an " + "open transaction")
+                    "producer \(header.producerID) sent a non-transactional batch while it has an "
+                        + "open transaction")
             }
         }
         state.add(
@@ -143,7 +144,8 @@ struct ProducerStaging {
             sometimes(.producerFenced)
             throw .kafka(
                 .invalidProducerEpoch,
-                "producer \(id) sent epoch \(epoch), which is older than its current epoch " + "\(state.producerEpoch)")
+                "producer \(id) sent epoch \(epoch), which is older than its current epoch "
+                    + "\(state.producerEpoch)")
         }
     }
 
@@ -153,14 +155,16 @@ struct ProducerStaging {
         _ header: RecordBatchHeader, _ state: ProducerState, _ check: TransactionCheck,
         _ table: ProducerTable
     ) throws(AppendError) {
-        guard case .needs(let presentedGuard) = check, !state.isInTransaction(epoch: header.producerEpoch),
+        guard case .needs(let presentedGuard) = check,
+            !state.isInTransaction(epoch: header.producerEpoch),
             !PlantedBug.zombieWrites.isPlanted
         else { return }
         let current = table.verifications[header.producerID]?.current
         guard let presentedGuard, presentedGuard == current else {
             throw .kafka(
                 .invalidTxnState,
-                "producer \(header.producerID) has no open transaction that includes this " + "partition")
+                "producer \(header.producerID) has no open transaction that includes this "
+                    + "partition")
         }
     }
 
@@ -169,11 +173,14 @@ struct ProducerStaging {
     ) throws(AppendError) {
         if let verification {
             // With one epoch per transaction, a missing sequence cannot be explained by expiration.
-            let mustStartAtZero = verification.raisesEpochs && state.isEmpty && header.baseSequence != 0
+            let mustStartAtZero =
+                verification.raisesEpochs && state.isEmpty && header.baseSequence != 0
             guard !mustStartAtZero, header.baseSequence <= verification.lowestSequence else {
                 throw .kafka(
                     .outOfOrderSequenceNumber,
-                    "out-of-order sequence number for producer \(header.producerID): its first " + "batch has \(header.baseSequence), expected " + "\(mustStartAtZero ? 0 : verification.lowestSequence)")
+                    "out-of-order sequence number for producer \(header.producerID): its first "
+                        + "batch has \(header.baseSequence), expected "
+                        + "\(mustStartAtZero ? 0 : verification.lowestSequence)")
             }
         }
         // Any sequence is accepted from an unknown producer (new, expired, or with its records
@@ -190,7 +197,8 @@ struct ProducerStaging {
             sometimes(.sequenceGap)
             throw .kafka(
                 .outOfOrderSequenceNumber,
-                "out-of-order sequence number for producer \(header.producerID) with epoch " + "\(header.producerEpoch): got \(header.baseSequence), expected \(expected)")
+                "out-of-order sequence number for producer \(header.producerID) with epoch "
+                    + "\(header.producerEpoch): got \(header.baseSequence), expected \(expected)")
         }
     }
 
@@ -211,12 +219,15 @@ struct ProducerStaging {
         guard isValid else {
             throw .kafka(
                 .invalidProducerEpoch,
-                "the transaction marker for producer \(header.producerID) has the stale epoch " + "\(epoch); the current epoch is \(state.producerEpoch)")
+                "the transaction marker for producer \(header.producerID) has the stale epoch "
+                    + "\(epoch); the current epoch is \(state.producerEpoch)")
         }
         guard marker.coordinatorEpoch >= state.coordinatorEpoch else {
             throw .kafka(
                 .transactionCoordinatorFenced,
-                "the transaction marker for producer \(header.producerID) has the stale " + "coordinator epoch \(marker.coordinatorEpoch); the current one is " + "\(state.coordinatorEpoch)")
+                "the transaction marker for producer \(header.producerID) has the stale "
+                    + "coordinator epoch \(marker.coordinatorEpoch); the current one is "
+                    + "\(state.coordinatorEpoch)")
         }
     }
 }

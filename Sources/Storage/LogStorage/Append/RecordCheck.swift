@@ -99,7 +99,8 @@ extension AppendError {
         case .unreadable(.invalid(let reason)): self = .kafka(.invalidRecord, reason)
         case .unreadable(.compression(.tooLarge(let limit))):
             self = .kafka(
-                .messageTooLarge, "the batch's records decompress to more than the limit of \(limit) bytes")
+                .messageTooLarge,
+                "the batch's records decompress to more than the limit of \(limit) bytes")
         case .unreadable(let error): self = .kafka(.corruptMessage, "\(error)")
         case .invalidRecords(let records):
             let isForTime = records.contains {

@@ -37,7 +37,8 @@ extension PartitionLog {
     /// Rolls a new segment at `baseOffset`. Syncing is left to the next flush.
     func rollSegment(at baseOffset: Offset, now: Int64) throws(FileError) {
         precondition(
-            baseOffset > active.baseOffset || active.size > 0, "a segment with this base offset already exists")
+            baseOffset > active.baseOffset || active.size > 0,
+            "a segment with this base offset already exists")
         if active.size > 0 {
             try active.writeDeferred()
             try active.finishIndexes()

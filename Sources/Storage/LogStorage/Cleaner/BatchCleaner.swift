@@ -79,12 +79,15 @@ struct BatchCleaner {
     private mutating func classify(
         _ bytes: RawSpan, _ header: RecordBatchHeader
     ) throws(BatchError) -> Class {
-        guard header.isControl else { return Class(dropsAllRecords: transactions.isAborted(header)) }
+        guard header.isControl else {
+            return Class(dropsAllRecords: transactions.isAborted(header))
+        }
         let marker = transactions.end(header, type: try Self.controlType(bytes, header))
         if let listed = marker.listed { self.listed.append(listed) }
         let isPastHorizon = header.deleteHorizonMs.map { $0 <= rules.now } ?? false
         if PlantedBug.droppedMarker.isPlanted { return Class(dropsAllRecords: true) }
-        return Class(dropsAllRecords: marker.isEmpty && isPastHorizon, isEmptyMarker: marker.isEmpty)
+        return Class(
+            dropsAllRecords: marker.isEmpty && isPastHorizon, isEmptyMarker: marker.isEmpty)
     }
 
     /// Returns the marker type of a control batch, or `nil` for an emptied batch or an unknown

@@ -87,7 +87,9 @@ public struct CleanableRange: Sendable, Equatable {
         if config.minCompactionLagMs > 0 {
             let horizon = now.saturatingDifference(config.minCompactionLagMs)
             let from = segmentIndex(log.segments, of: firstDirty)
-            let firstRecent = log.segments[from...].dropLast().first { $0.largestTimestamp > horizon }
+            let firstRecent = log.segments[from...].dropLast().first {
+                $0.largestTimestamp > horizon
+            }
             if let firstRecent { bound = min(bound, firstRecent.baseOffset) }
         }
         return bound

@@ -353,7 +353,9 @@ public final class CleanerWork {
     // MARK: Swapping
 
     private func seal(_ group: Int) throws(CleanerError) -> Step {
-        guard let writer else { preconditionFailure("cannot seal a segment group that has no writer") }
+        guard let writer else {
+            preconditionFailure("cannot seal a segment group that has no writer")
+        }
         if !isChanged, groups[group].count == 1 {
             // Nothing was removed, so keep the original segment.
             try Self.io { () throws(FileError) in try writer.discard() }

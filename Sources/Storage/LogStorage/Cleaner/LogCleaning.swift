@@ -84,7 +84,8 @@ extension PartitionLog {
         } catch {
             switch error {
             case .io(let failure), .failed(let failure): throw .io(failure)
-            case .offsetOutOfRange, .corrupt: preconditionFailure("a segment swap cannot fail with a read error")
+            case .offsetOutOfRange, .corrupt:
+                preconditionFailure("a segment swap cannot fail with a read error")
             }
         }
     }

@@ -119,7 +119,8 @@ public struct LogDirectories: Sendable {
     public mutating func countPartitions(_ change: Int, in path: String) {
         guard let index = all.firstIndex(where: { $0.path == path }) else { return }
         all[index].partitionCount += change
-        precondition(all[index].partitionCount >= 0, "the replica count of \(path) must not be negative")
+        precondition(
+            all[index].partitionCount >= 0, "the replica count of \(path) must not be negative")
     }
 
     /// Returns the candidate directories for a new replica, best first: the requested one if it is

@@ -21,7 +21,9 @@ extension LogDirectoryError: CustomStringConvertible {
         case .corrupt(let path, let reason):
             return "\(path) is corrupt: \(reason)"
         case .locked(let directory):
-            return "the log directory \(directory) is in use by another node; stop that node, or set " + "log.dirs to a different directory"
+            return
+                "the log directory \(directory) is in use by another node; stop that node, or set "
+                + "log.dirs to a different directory"
         case .inconsistent(let reason):
             return reason
         }

@@ -50,7 +50,8 @@ public struct MetaProperties: Equatable, Sendable {
         }
         if let text = values["directory.id"] {
             guard let id = KafkaUUID(String(text.trimmingBlanks)) else {
-                throw .corrupt(path: path, reason: "directory.id must be a base64 UUID, got '\(text)'")
+                throw .corrupt(
+                    path: path, reason: "directory.id must be a base64 UUID, got '\(text)'")
             }
             directoryID = id
         }

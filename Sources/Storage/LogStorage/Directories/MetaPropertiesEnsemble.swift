@@ -120,7 +120,8 @@ public struct MetaPropertiesEnsemble: Sendable {
         if let found = properties.nodeID {
             if let node, node != found {
                 throw .inconsistent(
-                    "\(path): node.id is \(found), but \(node) is expected; set node.id=\(found) " + "to use this data, or choose an empty directory for a new node")
+                    "\(path): node.id is \(found), but \(node) is expected; set node.id=\(found) "
+                        + "to use this data, or choose an empty directory for a new node")
             }
             node = found
         }

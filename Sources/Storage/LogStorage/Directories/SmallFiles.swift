@@ -29,7 +29,8 @@ enum SmallFile {
         } catch {
             throw .io(error)
         }
-        throw .corrupt(path: path, reason: "the file is larger than the limit of \(byteLimit) bytes")
+        throw .corrupt(
+            path: path, reason: "the file is larger than the limit of \(byteLimit) bytes")
     }
 
     /// Replaces the file atomically: a power failure leaves either the old or the new contents.

@@ -149,12 +149,15 @@ struct PowerCutSurvival {
         guard case .drawn = rule else {
             let writeOutcome = choose(tearPositions.count + 2)
             if writeOutcome == 0 { return .lost }
-            return writeOutcome <= tearPositions.count ? .torn(at: tearPositions[writeOutcome - 1]) : .whole
+            return writeOutcome <= tearPositions.count
+                ? .torn(at: tearPositions[writeOutcome - 1]) : .whole
         }
         switch choose(4) {
         case 0: return .lost
         // The sector that the tear falls into keeps its old bytes.
-        case 1: return tearPositions.isEmpty ? .lost : .torn(at: tearPositions[choose(tearPositions.count)])
+        case 1:
+            return tearPositions.isEmpty
+                ? .lost : .torn(at: tearPositions[choose(tearPositions.count)])
         default: return .whole
         }
     }

@@ -184,7 +184,9 @@ public final class LogMove {
 
     /// Turns the placed copy back into a future replica. Flushes of the original take effect again.
     public func retreat(to directory: String, from source: PartitionLog) throws(LogMoveError) {
-        precondition(stage == .placed || stage == .closed, "only a copy that was renamed into place can be renamed back")
+        precondition(
+            stage == .placed || stage == .closed,
+            "only a copy that was renamed into place can be renamed back")
         let truncatedTo = source.moving?.truncatedTo
         source.endMoving()
         source.moving = MovingState(truncatedTo: truncatedTo)
@@ -290,7 +292,8 @@ public final class LogMove {
             switch error {
             case .io(let cause): throw .copy(.io(cause))
             case .kafka(_, let reason): throw .damaged(reason)
-            case .invalidRecords: preconditionFailure("copied batches must not be validated record by record")
+            case .invalidRecords:
+                preconditionFailure("copied batches must not be validated record by record")
             }
         }
     }

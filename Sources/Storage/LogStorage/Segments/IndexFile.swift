@@ -79,7 +79,8 @@ final class IndexFile {
     }
 
     func truncate(toCount count: Int) throws(FileError) {
-        precondition(count >= 0 && count <= self.count, "an index cannot be truncated to a larger size")
+        precondition(
+            count >= 0 && count <= self.count, "an index cannot be truncated to a larger size")
         if count >= written {
             tail.removeLast((self.count - count) * entrySize)
             return
@@ -136,7 +137,8 @@ final class IndexFile {
         }
         guard count == bytes.count else {
             throw FileError(
-                operation: "read", path: path, code: 5, message: "the index file was truncated unexpectedly")
+                operation: "read", path: path, code: 5,
+                message: "the index file was truncated unexpectedly")
         }
         return bytes
     }

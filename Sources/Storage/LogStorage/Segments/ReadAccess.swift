@@ -40,7 +40,8 @@ final class ReadAccess {
     func miss(_ slice: FileSlice, of path: String) -> FileError {
         missed = slice
         // EAGAIN
-        return FileError(operation: "read", path: path, code: 11, message: "the data is not in the page cache")
+        return FileError(
+            operation: "read", path: path, code: 11, message: "the data is not in the page cache")
     }
 }
 

@@ -14,7 +14,8 @@ extension BrokerConfigs {
             "Number of threads that compute assignments and resolve regular expressions."),
         define(
             "group.coordinator.append.linger.ms", .int, "-1", .atLeast(-1), .medium, .readOnly,
-            "Milliseconds that the group coordinator accumulates writes before appending them; -1 " + "adapts to the load."
+            "Milliseconds that the group coordinator accumulates writes before appending them; -1 "
+                + "adapts to the load."
         ),
         define(
             "offsets.commit.timeout.ms", .int, "5000", .atLeast(1), .high, .readOnly,
@@ -55,7 +56,8 @@ extension BrokerConfigs {
             "Maximum session timeout that a classic group member may request, in milliseconds."),
         define(
             "group.initial.rebalance.delay.ms", .int, "3000", .any, .medium, .readOnly,
-            "Milliseconds that a new classic group waits for more members before its first " + "rebalance."),
+            "Milliseconds that a new classic group waits for more members before its first "
+                + "rebalance."),
         define(
             "group.max.size", .int, "2147483647", .atLeast(1), .medium, .readOnly,
             "Maximum number of members in a classic group."),
@@ -90,7 +92,8 @@ extension BrokerConfigs {
             "group.consumer.migration.policy", .string, "bidirectional",
             .oneOfIgnoringCase(["BIDIRECTIONAL", "UPGRADE", "DOWNGRADE", "DISABLED"]), .medium,
             .readOnly,
-            "Directions in which a running group may be converted between the classic and " + "consumer protocols."),
+            "Directions in which a running group may be converted between the classic and "
+                + "consumer protocols."),
         define(
             "group.consumer.assignment.interval.ms", .int, "1000", .atLeast(0), .medium,
             .clusterWide,
@@ -190,7 +193,8 @@ extension BrokerConfigs {
         define(
             "group.streams.initial.rebalance.delay.ms", .int, "3000", .atLeast(0), .medium,
             .readOnly,
-            "Milliseconds that a new streams group waits for more members before its first " + "rebalance."),
+            "Milliseconds that a new streams group waits for more members before its first "
+                + "rebalance."),
         define(
             "group.streams.assignment.interval.ms", .int, "1000", .atLeast(0), .medium,
             .clusterWide,
@@ -229,7 +233,8 @@ extension BrokerConfigs {
         define(
             "group.streams.topology.description.plugin.class", .class, nil, .any, .medium,
             .readOnly,
-            "Plugin class that stores topology descriptions (KIP-1331). If it is not set, none " + "are stored."),
+            "Plugin class that stores topology descriptions (KIP-1331). If it is not set, none "
+                + "are stored."),
         hidden(
             "group.streams.acceptable.recovery.lag", .long, "10000", .atLeast(0), .medium,
             .readOnly,

@@ -25,13 +25,15 @@ extension BrokerConfigs {
             "Default age at which segments roll, in hours."),
         define(
             "log.roll.jitter.ms", .long, nil, .any, .high, .clusterWide,
-            "Default of `segment.jitter.ms` for topics. Takes precedence over " + "`log.roll.jitter.hours`."),
+            "Default of `segment.jitter.ms` for topics. Takes precedence over "
+                + "`log.roll.jitter.hours`."),
         define(
             "log.roll.jitter.hours", .int, "0", .atLeast(0), .high, .readOnly,
             "Default maximum random jitter subtracted from the segment roll time, in hours."),
         define(
             "log.retention.ms", .long, nil, .any, .high, .clusterWide,
-            "Default of `retention.ms` for topics. Takes precedence over `log.retention.minutes` " + "and `log.retention.hours`."),
+            "Default of `retention.ms` for topics. Takes precedence over `log.retention.minutes` "
+                + "and `log.retention.hours`."),
         define(
             "log.retention.minutes", .int, nil, .any, .high, .readOnly,
             "Default retention time in minutes. Takes precedence over `log.retention.hours`."),
@@ -66,7 +68,8 @@ extension BrokerConfigs {
             "Milliseconds between checks for logs that need a flush."),
         define(
             "log.flush.interval.ms", .long, nil, .any, .high, .clusterWide,
-            "Default of `flush.ms` for topics. If it is not set, " + "`log.flush.scheduler.interval.ms` is used."),
+            "Default of `flush.ms` for topics. If it is not set, "
+                + "`log.flush.scheduler.interval.ms` is used."),
         define(
             "log.flush.offset.checkpoint.interval.ms", .int, "60000", .atLeast(0), .high, .readOnly,
             "Milliseconds between updates of the recovery point checkpoint."),
@@ -79,7 +82,8 @@ extension BrokerConfigs {
             "Default of `preallocate` for topics."),
         define(
             "num.recovery.threads.per.data.dir", .int, "2", .atLeast(1), .high, .clusterWide,
-            "Number of threads per log directory that recover logs at startup and close them at " + "shutdown."),
+            "Number of threads per log directory that recover logs at startup and close them at "
+                + "shutdown."),
         define(
             "auto.create.topics.enable", .boolean, "true", .any, .high, .readOnly,
             "Creates a topic automatically when a client first requests its metadata."),
@@ -106,7 +110,8 @@ extension BrokerConfigs {
             "Policy class that validates config changes (controller only)."),
         define(
             "log.dir.failure.timeout.ms", .long, "30000", .atLeast(1), .low, .readOnly,
-            "Milliseconds that a broker tries to report a failed log directory to the controller " + "before it shuts down."),
+            "Milliseconds that a broker tries to report a failed log directory to the controller "
+                + "before it shuts down."),
         hidden(
             "log.initial.task.delay.ms", .long, "30000", .atLeast(0), .low, .readOnly,
             "Milliseconds after startup before background log tasks first run."),

@@ -33,7 +33,8 @@ extension BrokerConfigs {
             "Per-host overrides of `max.connections.per.ip`, as host:count."),
         define(
             "max.connections", .int, "2147483647", .atLeast(0), .medium, .clusterWide,
-            "Maximum number of connections to the broker or, with a listener prefix, to that " + "listener."),
+            "Maximum number of connections to the broker or, with a listener prefix, to that "
+                + "listener."),
         define(
             "max.connection.creation.rate", .int, "2147483647", .atLeast(0), .medium, .clusterWide,
             "Maximum number of new connections per second."),
@@ -48,7 +49,8 @@ extension BrokerConfigs {
             "Maximum number of queued requests before the broker stops reading from connections."),
         define(
             "queued.max.request.bytes", .long, "-1", .any, .medium, .readOnly,
-            "Maximum bytes of queued requests before the broker stops reading from connections; " + "-1 for no limit."),
+            "Maximum bytes of queued requests before the broker stops reading from connections; "
+                + "-1 for no limit."),
         define(
             "num.network.threads", .int, nil, .atLeast(1), .high, .clusterWide,
             "Number of network event loops. The default is one per core (Apache Kafka: 3)."),

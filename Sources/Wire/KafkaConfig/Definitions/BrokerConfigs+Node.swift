@@ -10,7 +10,8 @@ extension BrokerConfigs {
             "ID of this node, unique in the cluster."),
         define(
             "initial.broker.registration.timeout.ms", .int, "60000", .any, .medium, .readOnly,
-            "Milliseconds that a starting broker tries to register with the controller before it " + "exits."),
+            "Milliseconds that a starting broker tries to register with the controller before it "
+                + "exits."),
         define(
             "broker.heartbeat.interval.ms", .int, "2000", .any, .medium, .readOnly,
             "Milliseconds between heartbeats of a broker."),
@@ -44,7 +45,8 @@ extension BrokerConfigs {
             "Number of threads for request processing that may block, such as disk I/O."),
         define(
             "num.replica.alter.log.dirs.threads", .int, nil, .any, .high, .readOnly,
-            "Number of threads that move replicas between log directories. The default is one per " + "directory."
+            "Number of threads that move replicas between log directories. The default is one per "
+                + "directory."
         ),
         define(
             "background.threads", .int, "10", .atLeast(1), .high, .clusterWide,
@@ -69,7 +71,8 @@ extension BrokerConfigs {
             "Listeners that open before the authorizer has loaded its ACLs."),
         define(
             "broker.rack", .string, nil, .any, .medium, .readOnly,
-            "Rack of this broker, used for replica placement and for fetching from the closest " + "replica."),
+            "Rack of this broker, used for replica placement and for fetching from the closest "
+                + "replica."),
         define(
             "controlled.shutdown.enable", .boolean, "true", .any, .medium, .readOnly,
             "Moves partition leadership to other brokers before this broker shuts down."),
@@ -99,7 +102,8 @@ extension BrokerConfigs {
         define(
             "metadata.log.max.snapshot.interval.ms", .long, "3600000", .atLeast(0), .high,
             .readOnly,
-            "Milliseconds after which new metadata records trigger a snapshot; 0 disables " + "time-based snapshots."),
+            "Milliseconds after which new metadata records trigger a snapshot; 0 disables "
+                + "time-based snapshots."),
         define(
             "metadata.log.dir", .string, nil, .any, .high, .readOnly,
             "Directory of the metadata log. The default is the first log directory."),
@@ -111,13 +115,15 @@ extension BrokerConfigs {
             "Milliseconds after which a segment of the metadata log rolls."),
         define(
             "metadata.max.retention.bytes", .long, "104857600", .any, .high, .readOnly,
-            "Maximum total bytes of the metadata log and its snapshots before old ones are " + "deleted."),
+            "Maximum total bytes of the metadata log and its snapshots before old ones are "
+                + "deleted."),
         define(
             "metadata.max.retention.ms", .long, "604800000", .any, .high, .readOnly,
             "Milliseconds that metadata log segments and snapshots are retained."),
         define(
             "metadata.max.idle.interval.ms", .int, "500", .atLeast(0), .low, .readOnly,
-            "Milliseconds between the no-op records that an idle controller writes; 0 disables " + "them."),
+            "Milliseconds between the no-op records that an idle controller writes; 0 disables "
+                + "them."),
         hidden(
             "internal.metadata.log.segment.bytes", .int, nil, .any, .low, .readOnly,
             "Segment size of the metadata log for tests."),
@@ -138,7 +144,8 @@ extension BrokerConfigs {
             "Milliseconds without a leader after which a voter starts an election."),
         define(
             "controller.quorum.fetch.timeout.ms", .int, "2000", .atLeast(0), .high, .readOnly,
-            "Milliseconds without a successful fetch from the leader after which a voter starts " + "an election."),
+            "Milliseconds without a successful fetch from the leader after which a voter starts "
+                + "an election."),
         define(
             "controller.quorum.election.backoff.max.ms", .int, "1000", .atLeast(0), .high,
             .readOnly,
@@ -161,6 +168,7 @@ extension BrokerConfigs {
             "Maximum bytes in one FetchSnapshot response."),
         define(
             "controller.quorum.fetch.max.bytes", .int, "1048576", .atLeast(1), .low, .readOnly,
-            "Maximum bytes in one fetch of the metadata log. The first batch is returned even if " + "it is larger."),
+            "Maximum bytes in one fetch of the metadata log. The first batch is returned even if "
+                + "it is larger."),
     ]
 }

@@ -32,15 +32,18 @@ extension BrokerConfigs {
         define(
             "leader.replication.throttled.rate", .long, "9223372036854775807", .atLeast(0), .medium,
             .clusterWide,
-            "Maximum bytes per second that a leader sends for throttled replicas. It can only be " + "set dynamically."),
+            "Maximum bytes per second that a leader sends for throttled replicas. It can only be "
+                + "set dynamically."),
         define(
             "follower.replication.throttled.rate", .long, "9223372036854775807", .atLeast(0),
             .medium, .clusterWide,
-            "Maximum bytes per second that a follower fetches for throttled replicas. It can only " + "be set dynamically."),
+            "Maximum bytes per second that a follower fetches for throttled replicas. It can only "
+                + "be set dynamically."),
         define(
             "replica.alter.log.dirs.io.max.bytes.per.second", .long, "9223372036854775807",
             .atLeast(0), .medium, .clusterWide,
-            "Maximum bytes per second for moving replicas between log directories. It can only be " + "set dynamically."),
+            "Maximum bytes per second for moving replicas between log directories. It can only be "
+                + "set dynamically."),
         define(
             "metrics.num.samples", .int, "2", .atLeast(1), .low, .readOnly,
             "Number of samples over which metrics are computed."),
@@ -62,6 +65,7 @@ extension BrokerConfigs {
             "Seconds between polls by the reporters in `kafka.metrics.reporters`."),
         define(
             "telemetry.max.bytes", .int, "1048576", .atLeast(1), .low, .readOnly,
-            "Maximum size in bytes, after compression, of the metrics that a client pushes " + "(KIP-714)."),
+            "Maximum size in bytes, after compression, of the metrics that a client pushes "
+                + "(KIP-714)."),
     ]
 }

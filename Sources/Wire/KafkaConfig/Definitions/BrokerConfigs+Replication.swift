@@ -9,7 +9,8 @@ extension BrokerConfigs {
             "Default replication factor of a new topic."),
         define(
             "replica.lag.time.max.ms", .long, "30000", .any, .high, .readOnly,
-            "Milliseconds that a follower may lag behind the leader before it is removed from the " + "ISR."),
+            "Milliseconds that a follower may lag behind the leader before it is removed from the "
+                + "ISR."),
         define(
             "replica.socket.timeout.ms", .int, "30000", .any, .high, .readOnly,
             "Milliseconds that a follower waits for a fetch response."),
@@ -57,19 +58,23 @@ extension BrokerConfigs {
             "Milliseconds between checks for partitions that need an unclean leader election."),
         define(
             "unclean.leader.election.enable", .boolean, "false", .any, .high, .clusterWide,
-            "Allows a replica outside the ISR to become leader as a last resort, which may lose " + "records."
+            "Allows a replica outside the ISR to become leader as a last resort, which may lose "
+                + "records."
         ),
         define(
             "security.inter.broker.protocol", .string, "PLAINTEXT", .oneOf(SecurityProtocol.names),
             .medium, .readOnly,
-            "Security protocol between brokers. It cannot be set together with " + "`inter.broker.listener.name`."),
+            "Security protocol between brokers. It cannot be set together with "
+                + "`inter.broker.listener.name`."),
         define(
             "inter.broker.listener.name", .string, nil, .any, .medium, .readOnly,
-            "Listener for traffic between brokers. It cannot be set together with " + "`security.inter.broker.protocol`."
+            "Listener for traffic between brokers. It cannot be set together with "
+                + "`security.inter.broker.protocol`."
         ),
         define(
             "replica.selector.class", .string, nil, .any, .medium, .readOnly,
-            "Class that selects the replica that a consumer fetches from. The default is the " + "leader."),
+            "Class that selects the replica that a consumer fetches from. The default is the "
+                + "leader."),
         define(
             "follower.fetch.last.tiered.offset.enable", .boolean, "false", .any, .medium,
             .clusterWide,

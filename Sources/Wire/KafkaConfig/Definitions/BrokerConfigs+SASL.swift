@@ -3,7 +3,8 @@ extension BrokerConfigs {
     static let sasl: [ConfigDefinition] = [
         define(
             "connections.max.reauth.ms", .long, "0", .any, .medium, .readOnly,
-            "Milliseconds after which a SASL client must re-authenticate; 0 disables " + "re-authentication."),
+            "Milliseconds after which a SASL client must re-authenticate; 0 disables "
+                + "re-authentication."),
         define(
             "sasl.server.max.receive.size", .int, "524288", .any, .medium, .readOnly,
             "Maximum size in bytes of a message received before SASL authentication completes."),
@@ -16,7 +17,8 @@ extension BrokerConfigs {
             "SASL mechanisms that are enabled."),
         define(
             "sasl.server.callback.handler.class", .class, nil, .any, .medium, .readOnly,
-            "Callback handler class that verifies SASL credentials. The key needs a listener and " + "mechanism prefix."),
+            "Callback handler class that verifies SASL credentials. The key needs a listener and "
+                + "mechanism prefix."),
         define(
             "sasl.kerberos.principal.to.local.rules", .list, "DEFAULT",
             .list(of: [], allowsEmpty: true), .medium, .perBroker,
@@ -44,7 +46,8 @@ extension BrokerConfigs {
             "Fraction of a Kerberos ticket's lifetime after which it is renewed."),
         define(
             "sasl.kerberos.ticket.renew.jitter", .double, "0.05", .any, .medium, .perBroker,
-            "Random jitter added to the ticket renewal time, as a fraction of the ticket's " + "lifetime."),
+            "Random jitter added to the ticket renewal time, as a fraction of the ticket's "
+                + "lifetime."),
         define(
             "sasl.kerberos.min.time.before.relogin", .long, "60000", .any, .medium, .perBroker,
             "Minimum milliseconds between attempts to renew a Kerberos ticket."),
@@ -53,7 +56,8 @@ extension BrokerConfigs {
             "Fraction of a token's lifetime after which it is refreshed."),
         define(
             "sasl.login.refresh.window.jitter", .double, "0.05", .any, .medium, .perBroker,
-            "Maximum random jitter added to the refresh time, as a fraction of the token's " + "lifetime."),
+            "Maximum random jitter added to the refresh time, as a fraction of the token's "
+                + "lifetime."),
         define(
             "sasl.login.refresh.min.period.seconds", .short, "60", .any, .medium, .perBroker,
             "Minimum seconds between token refreshes."),

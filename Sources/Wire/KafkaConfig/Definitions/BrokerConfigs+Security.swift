@@ -70,7 +70,8 @@ extension BrokerConfigs {
             "Java trust manager algorithm. Only the JDK's built-in algorithms are accepted."),
         define(
             "ssl.endpoint.identification.algorithm", .string, "https", .any, .low, .perBroker,
-            "Algorithm that verifies a server's host name against its certificate; empty disables " + "the check."),
+            "Algorithm that verifies a server's host name against its certificate; empty disables "
+                + "the check."),
         define(
             "ssl.secure.random.implementation", .string, nil, .any, .low, .perBroker,
             "Java SecureRandom implementation. It has no effect in Martlet."),
@@ -85,7 +86,8 @@ extension BrokerConfigs {
             "Secret key that signs delegation tokens. It must be the same on every node."),
         define(
             "delegation.token.max.lifetime.ms", .long, "604800000", .atLeast(1), .medium, .readOnly,
-            "Maximum lifetime of a delegation token in milliseconds, after which it cannot be " + "renewed."),
+            "Maximum lifetime of a delegation token in milliseconds, after which it cannot be "
+                + "renewed."),
         define(
             "delegation.token.expiry.time.ms", .long, "86400000", .atLeast(1), .medium, .readOnly,
             "Milliseconds that a delegation token stays valid unless it is renewed."),

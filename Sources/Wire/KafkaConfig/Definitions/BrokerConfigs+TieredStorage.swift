@@ -24,7 +24,8 @@ extension BrokerConfigs {
             "org.apache.kafka.server.log.remote.metadata.storage."
                 + "TopicBasedRemoteLogMetadataManager",
             .nonEmptyString, .medium, .readOnly,
-            "Class name of the remote log metadata manager. The default stores the metadata in a " + "topic."),
+            "Class name of the remote log metadata manager. The default stores the metadata in a "
+                + "topic."),
         define(
             "remote.log.metadata.manager.class.path", .string, nil, .any, .medium, .readOnly,
             "Class path of the remote log metadata manager."),
@@ -45,7 +46,8 @@ extension BrokerConfigs {
             "Milliseconds an unused cached index is kept; -1 for no limit."),
         define(
             "remote.log.manager.thread.pool.size", .int, "2", .atLeast(1), .medium, .readOnly,
-            "Number of threads that track remote offsets. Superseded by the copier, expiration " + "and follower thread pools."),
+            "Number of threads that track remote offsets. Superseded by the copier, expiration "
+                + "and follower thread pools."),
         define(
             "remote.log.manager.copier.thread.pool.size", .int, "10", .atLeast(1), .medium,
             .clusterWide,

@@ -19,7 +19,8 @@ extension BrokerConfigs {
             "Segment size of `__transaction_state`, in bytes."),
         define(
             "transaction.partition.verification.enable", .boolean, "true", .any, .low, .clusterWide,
-            "Verifies that a partition was added to the transaction before accepting " + "transactional records for it."),
+            "Verifies that a partition was added to the transaction before accepting "
+                + "transactional records for it."),
         define(
             "producer.id.expiration.ms", .int, "86400000", .atLeast(1), .low, .clusterWide,
             "Milliseconds of inactivity after which a producer ID expires."),

@@ -31,7 +31,8 @@ public enum GroupConfigs {
             "Maximum number of record locks per share partition."),
         define(
             "share.auto.offset.reset", .string, "latest", .shareOffsetReset, .medium, .resource,
-            "Initial offset of a share partition: `earliest`, `latest`, or `by_duration:` " + "followed by an ISO 8601 duration."
+            "Initial offset of a share partition: `earliest`, `latest`, or `by_duration:` "
+                + "followed by an ISO 8601 duration."
         ),
         define(
             "share.isolation.level", .string, "read_uncommitted",

@@ -10,21 +10,24 @@ public enum TopicConfigs {
             "Milliseconds after which the active segment is rolled even if it is not full."),
         define(
             "segment.jitter.ms", .long, "0", .atLeast(0), .medium, .resource,
-            "Maximum random milliseconds subtracted from `segment.ms`, so that segments do not " + "all roll at once."
+            "Maximum random milliseconds subtracted from `segment.ms`, so that segments do not "
+                + "all roll at once."
         ),
         define(
             "segment.index.bytes", .int, "10485760", .atLeast(4), .medium, .resource,
             "Maximum size in bytes of each offset index and time index file."),
         define(
             "flush.messages", .long, "9223372036854775807", .atLeast(1), .medium, .resource,
-            "Number of records after which the log is synced to disk. With " + "`martlet.durability=flushed`, every acknowledged batch is synced regardless."
+            "Number of records after which the log is synced to disk. With "
+                + "`martlet.durability=flushed`, every acknowledged batch is synced regardless."
         ),
         define(
             "flush.ms", .long, "9223372036854775807", .atLeast(0), .medium, .resource,
             "Maximum milliseconds before a record is synced to disk."),
         define(
             "retention.bytes", .long, "-1", .any, .medium, .resource,
-            "Maximum size in bytes of a partition before its oldest segments are deleted; -1 for " + "no limit."),
+            "Maximum size in bytes of a partition before its oldest segments are deleted; -1 for "
+                + "no limit."),
         define(
             "retention.ms", .long, "604800000", .atLeast(-1), .medium, .resource,
             "Age in milliseconds at which segments are deleted; -1 for no limit."),
@@ -55,7 +58,8 @@ public enum TopicConfigs {
             "Cleanup policy for old segments: `delete`, `compact`, both, or empty for neither."),
         define(
             "unclean.leader.election.enable", .boolean, "false", .any, .medium, .resource,
-            "Allows a replica outside the ISR to become leader as a last resort, which may lose " + "records."
+            "Allows a replica outside the ISR to become leader as a last resort, which may lose "
+                + "records."
         ),
         define(
             "min.insync.replicas", .int, "1", .atLeast(1), .medium, .resource,
@@ -80,11 +84,13 @@ public enum TopicConfigs {
         define(
             "message.timestamp.type", .string, "CreateTime",
             .oneOf(["CreateTime", "LogAppendTime"]), .medium, .resource,
-            "Whether a record's timestamp is set by the producer (`CreateTime`) or by the broker " + "(`LogAppendTime`)."),
+            "Whether a record's timestamp is set by the producer (`CreateTime`) or by the broker "
+                + "(`LogAppendTime`)."),
         define(
             "message.timestamp.before.max.ms", .long, "9223372036854775807", .atLeast(0), .medium,
             .resource,
-            "Maximum milliseconds that a record's timestamp may be earlier than the broker's " + "clock."),
+            "Maximum milliseconds that a record's timestamp may be earlier than the broker's "
+                + "clock."),
         define(
             "message.timestamp.after.max.ms", .long, "3600000", .atLeast(0), .medium, .resource,
             "Maximum milliseconds that a record's timestamp may be later than the broker's clock."),
@@ -101,21 +107,25 @@ public enum TopicConfigs {
             "Enables tiered storage for the topic. Not supported: `true` is rejected."),
         define(
             "local.retention.ms", .long, "-2", .atLeast(-2), .medium, .resource,
-            "Age in milliseconds at which uploaded segments are deleted from local disk; -2 uses " + "`retention.ms`."
+            "Age in milliseconds at which uploaded segments are deleted from local disk; -2 uses "
+                + "`retention.ms`."
         ),
         define(
             "local.retention.bytes", .long, "-2", .atLeast(-2), .medium, .resource,
-            "Maximum bytes kept on local disk before uploaded segments are deleted from it; -2 " + "uses `retention.bytes`."),
+            "Maximum bytes kept on local disk before uploaded segments are deleted from it; -2 "
+                + "uses `retention.bytes`."),
         define(
             "remote.log.copy.disable", .boolean, "false", .any, .medium, .resource,
             "Stops uploads to remote storage and keeps the remote data readable."),
         define(
             "remote.copy.lag.ms", .long, "0", .atLeast(-1), .medium, .resource,
-            "Milliseconds after its last record at which a rolled segment may be uploaded; 0 for " + "immediately, -1 to use the local retention (KIP-1241)."
+            "Milliseconds after its last record at which a rolled segment may be uploaded; 0 for "
+                + "immediately, -1 to use the local retention (KIP-1241)."
         ),
         define(
             "remote.copy.lag.bytes", .long, "-1", .atLeast(-1), .medium, .resource,
-            "Bytes of newer log data after which a rolled segment may be uploaded; 0 for " + "immediately, -1 to use the local retention (KIP-1241)."
+            "Bytes of newer log data after which a rolled segment may be uploaded; 0 for "
+                + "immediately, -1 to use the local retention (KIP-1241)."
         ),
         define(
             "remote.log.delete.on.disable", .boolean, "false", .any, .medium, .resource,

@@ -47,7 +47,8 @@ package struct JavaPattern: Sendable {
         let count = search.input.scalars.count
         guard count <= Self.maxReplacedLength else {
             throw DataError(
-                "cannot apply the regex to a name of \(count) characters; the limit is " + "\(Self.maxReplacedLength)")
+                "cannot apply the regex to a name of \(count) characters; the limit is "
+                    + "\(Self.maxReplacedLength)")
         }
         guard search.find(whole: true) != nil, let match = search.find(whole: false) else {
             return text

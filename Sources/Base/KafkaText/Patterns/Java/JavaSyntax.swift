@@ -68,7 +68,8 @@ extension PatternParser {
             set = set ?? Self.javaClasses[name]
         }
         guard let set else {
-            throw PatternSyntaxError("the character class \\p{\(name)} is not supported; list its characters instead")
+            throw PatternSyntaxError(
+                "the character class \\p{\(name)} is not supported; list its characters instead")
         }
         return letter.properties.isUppercase ? set.inverted : set
     }
