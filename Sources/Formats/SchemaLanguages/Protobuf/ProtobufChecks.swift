@@ -31,8 +31,8 @@ struct ProtobufChecks {
     ) throws(DataError) {
         guard types.resolve(type, in: scope) == nil else { return }
         throw DataError(
-            "\(user()) has the type \(type), which is neither defined in this file nor in one that it "
-                + "imports")
+            "\(user()) has the type \(type), which is neither defined in this file nor "
+                + "in one that it imports")
     }
 
     private func check(

@@ -152,7 +152,7 @@ extension BrokerConfigs {
             "Maximum backoff in milliseconds between elections."),
         define(
             "controller.quorum.append.linger.ms", .int, "25", .atLeast(0), .medium, .readOnly,
-            "Milliseconds that the leader accumulates metadata writes before syncing them to disk."),
+            "Milliseconds that the leader accumulates metadata writes before syncing them."),
         define(
             "controller.quorum.request.timeout.ms", .int, "2000", .atLeast(0), .medium, .readOnly,
             "Milliseconds that a quorum request waits for its response."),
