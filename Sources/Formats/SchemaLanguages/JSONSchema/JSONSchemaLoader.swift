@@ -42,7 +42,8 @@ struct JSONSchemaLoader {
                     at: location.fragment, budget: budget)
             else {
                 throw DataError(
-                    "the reference \"#\(location.fragment)\" does not exist in the " + "referenced schema"
+                    "the reference \"#\(location.fragment)\" does not exist in the "
+                        + "referenced schema"
                 )
             }
             let loaded = try load(

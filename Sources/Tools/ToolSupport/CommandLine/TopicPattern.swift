@@ -1,7 +1,9 @@
+import KafkaText
+
 /// A regular expression that matches whole topic names, as in Kafka's tools: a comma means "or",
 /// and spaces and surrounding quotes are ignored.
 package struct TopicPattern {
-    private let regex: Regex<AnyRegexOutput>
+    private let regex: JavaBacktrackingPattern
 
     /// Throws `Failure` if `text` is not a valid regular expression.
     package init(_ text: String) throws(Failure) {
@@ -9,13 +11,13 @@ package struct TopicPattern {
         pattern = String(pattern.map { $0 == "," ? "|" : $0 })
         while let first = pattern.first, first == "\"" || first == "'" { pattern.removeFirst() }
         while let last = pattern.last, last == "\"" || last == "'" { pattern.removeLast() }
-        do { regex = try Regex("(?:\(pattern))") } catch {
+        do { regex = try JavaBacktrackingPattern(pattern) } catch {
             throw Failure("'\(text)' is an invalid regular expression: \(error).")
         }
     }
 
-    /// Whether the whole name matches.
-    package func matches(_ name: String) -> Bool { (try? regex.wholeMatch(in: name)) != nil }
+    /// Whether the whole name matches within the step limit.
+    package func matches(_ name: String) -> Bool { regex.matches(name) == true }
 }
 
 /// Kafka's internal topics.
