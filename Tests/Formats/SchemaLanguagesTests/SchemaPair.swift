@@ -51,7 +51,7 @@ struct BadSchema: CustomTestStringConvertible, Sendable {
     func check(_ language: SchemaLanguage) {
         do throws(DataError) {
             _ = try ParsedSchema(language, text)
-            Issue.record("it was taken for a schema")
+            Issue.record("the invalid schema was accepted")
         } catch { #expect(error.description.contains(reason), "\(error)") }
     }
 }

@@ -68,7 +68,7 @@ import Testing
         var runs = 0
         while checkpoint < end {
             let result = try run(try work(on: log, from: checkpoint, settings), on: log)
-            try #require(result.endOffset > checkpoint, "every cleaning gets on")
+            try #require(result.endOffset > checkpoint, "every cleaning pass makes progress")
             checkpoint = result.endOffset
             runs += 1
         }

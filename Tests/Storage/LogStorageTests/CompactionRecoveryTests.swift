@@ -68,7 +68,7 @@ import Testing
         let gaps = try zip(log.segments, log.segments.dropFirst()).filter {
             try $0.nextOffset() < $1.baseOffset
         }
-        #expect(!gaps.isEmpty, "nothing is tried")
+        #expect(!gaps.isEmpty, "no crash point was tested")
         let found = try TestLog.open(files.afterKill(), Self.config)
         #expect(found.logEndOffset == log.logEndOffset)
         #expect(found.setAside == nil)
@@ -90,7 +90,7 @@ import Testing
             }
             if isDone { return }
         }
-        Issue.record("the cleaning does not end")
+        Issue.record("the cleaning does not finish")
     }
 
     /// Reproduces the released bug that the simulator must find.

@@ -45,7 +45,7 @@ struct CrashChecks {
         let kept = try Contents(durable)
         // An empty log at offset 0 is not synced, so its earlier contents may reappear.
         if found.end > .zero {
-            #expect(kept.differences(from: found) == [], "power cut after, \(place)")
+            #expect(kept.differences(from: found) == [], "after a further power cut, \(place)")
         }
         try checkCaches(files.afterKill(), found)
 
@@ -63,7 +63,7 @@ struct CrashChecks {
             "the log starts at \(log.logStartOffset), \(place)")
         var next = log.logStartOffset
         for batch in try log.batches() {
-            #expect(batch.header.nextOffset > next, "offsets go back, \(place)")
+            #expect(batch.header.nextOffset > next, "offsets decrease, \(place)")
             if !expected.isCompacted {
                 #expect(batch.header.baseOffset <= next, "a hole at \(next), \(place)")
             }
@@ -71,7 +71,9 @@ struct CrashChecks {
             try check(batch.header, batch.bytes)
         }
         #expect(next <= log.logEndOffset, "records above the log end, \(place)")
-        if !expected.isCompacted { #expect(next == log.logEndOffset, "a short log, \(place)") }
+        if !expected.isCompacted {
+            #expect(next == log.logEndOffset, "the log is too short, \(place)")
+        }
         if expected.isCompacted { try checkCompacted(log) }
         try checkLookups(log)
     }
@@ -86,9 +88,9 @@ struct CrashChecks {
                 $0.record == TestRecord(record) && $0.epoch == header.partitionLeaderEpoch.rawValue
                     && $0.producer == header.producerID.rawValue
             }
-            #expect(isKnown, "a record that nobody wrote at \(record.offset), \(place)")
+            #expect(isKnown, "a record that was never written at \(record.offset), \(place)")
             if record.offset < expected.flushedEnd {
-                #expect(entries.last?.record == TestRecord(record), "another record, \(place)")
+                #expect(entries.last?.record == TestRecord(record), "the record differs, \(place)")
             }
         }
     }

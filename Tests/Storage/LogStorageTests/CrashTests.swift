@@ -26,7 +26,7 @@ import Testing
                 tally.add(cuts)
             })
         {}
-        #expect(tally.calls > 40, "the script does something")
+        #expect(tally.calls > 40, "the workload makes file system calls")
         tally.report("\(script)")
     }
 
@@ -73,7 +73,7 @@ import Testing
                 try inner.recover(attempt.afterPowerCut(seed: UInt64(count)), "some lost")
             }
         }
-        Issue.record("no recovery ends, \(checks.place)")
+        Issue.record("recovery never completes, \(checks.place)")
     }
 
     /// Runs the script up to file system call number `count`. Returns false if it makes fewer

@@ -168,7 +168,7 @@ import Testing
         let move = LogMove(of: log, to: copy)
         files.fail(nil)
         guard case .truncate(to: .zero) = try move.next(log) else {
-            Issue.record("the copy is gone on with")
+            Issue.record("the move resumes the existing copy")
             return
         }
         try finish(move, log, files)

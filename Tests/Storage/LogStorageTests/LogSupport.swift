@@ -143,7 +143,7 @@ extension PartitionLog {
             while let batch = try batches.next() {
                 found.append((batch.header, Array(bytes[batch.range])))
             }
-            try #require(read.nextOffset > next, "a read that gives bytes gets on")
+            try #require(read.nextOffset > next, "a non-empty read advances the offset")
             next = read.nextOffset
         }
         return found

@@ -49,7 +49,7 @@ private let node = """
             try BrokerConfig(file: file, environment: [variable: text]),
         ] {
             #expect(config.value(name) == spelling.value)
-            #expect(config.staticConfigs[name] == text, "what was written is shown")
+            #expect(config.staticConfigs[name] == text, "the original text is kept")
         }
         #expect(ConfigSet([name: text]).value(name) == spelling.value)
     }

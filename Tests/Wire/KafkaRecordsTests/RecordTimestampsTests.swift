@@ -36,7 +36,7 @@ import Testing
 
     @Test func acceptsAnyTimestamp() throws {
         #expect(try walk(try batch([-1, -1])) == -1)
-        #expect(try walk(try batch([-5])) == -1, "what lies before 1970 is no largest timestamp")
+        #expect(try walk(try batch([-5])) == -1, "a negative timestamp is never the maximum")
         #expect(try walk(try batch([0, .max])) == .max)
         // Timestamp deltas wrap around, as in Kafka's clients.
         #expect(try walk(try batch([.min, 5])) == 5)

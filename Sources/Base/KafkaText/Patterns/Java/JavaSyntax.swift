@@ -83,7 +83,7 @@ extension PatternParser {
             Self.javaProperties[name] ?? (name.hasPrefix("Is") ? String(name.dropFirst(2)) : name))
     }
 
-    /// Returns the set with the other case of its letters, if the flags ask for that.
+    /// Returns the set with the other case of its letters, if case is ignored.
     func cased(_ set: PatternClass) -> PatternClass {
         guard flags.ignoresCase else { return set }
         guard flags.hasUnicodeCase || flags.hasUnicodeClasses else { return set.foldingASCIICase }
