@@ -37,6 +37,7 @@ package struct KafkaVariables {
     /// Sorted by name.
     private let variables: [Variable]
 
+    /// Selects the variables of `environment` that set configs.
     package init(_ environment: [String: String]) {
         let isBitnami = environment.keys.contains { $0.hasPrefix(Self.bitnamiPrefix) }
         self.isBitnami = isBitnami

@@ -53,7 +53,9 @@ package struct RecordSchema: Sendable {
         var jsonName: String { RecordSchema.kafkaName(name) }
     }
 
+    /// Whether the type is a record or plain data.
     package var kind: Kind
+    /// The type's name in `Schemas/`.
     package var name: String
     var versions: Versions
     var flexible: Versions?

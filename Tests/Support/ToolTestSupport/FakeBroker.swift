@@ -16,9 +16,11 @@ package final class FakeBroker: @unchecked Sendable {
         /// The request's fields.
         package var body: [UInt8]
 
+        /// Decodes the body as a request of the given type.
         package func decoded<R: KafkaRequest>(_: R.Type) throws -> R {
             try R(decoding: body, version: version)
         }
+        /// Encodes the response to this request, with its header.
         package func respond<R: KafkaResponse>(_ response: R, version: Int16? = nil) throws
             -> [UInt8]
         {
@@ -36,6 +38,7 @@ package final class FakeBroker: @unchecked Sendable {
     private let listener: Int32
     private let isStopped = Mutex(false)
     private let handler: Handler
+    /// The broker's `host:port`.
     package var address: String { "127.0.0.1:\(port)" }
 
     /// Starts listening.

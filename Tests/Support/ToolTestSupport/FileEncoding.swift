@@ -4,6 +4,7 @@ import Foundation
 package enum FileEncoding: String, CaseIterable, Sendable {
     case asWritten, windowsLines, oldMacLines, byteOrderMark, utf16, utf16BigEndian, latin1
 
+    /// Returns `text` as it would be saved in this encoding.
     package func bytes(_ text: String) -> [UInt8] {
         let units = text.utf16.map { ($0 >> 8, $0 & 0xFF) }
         return switch self {

@@ -84,16 +84,17 @@ import Testing
 
     @Test func textListsKnownAndUnknownFacts() {
         let text = TraceReport(trace: trace).text
-        for line in [
+        let lines: [String] = [
             "orders-3 at offset 7: present",
             "  appended    1970-01-01T00:00:01Z by the producer's clock (CreateTime); the append "
                 + "time is not recorded",
             "  synced      yes, on all in-sync replicas (martlet.durability=flushed)",
             "  replicated  broker 1, leader: has the record",
             "              broker 2, out of sync: does not have the record yet",
-            "  read by     group done: committed at 1970-01-01T00:00:02Z, app-1 reads the partition",
+            "  read by     group done: committed at 1970-01-01T00:00:02Z, app-1 reads the " + "partition",
             "              group late: not yet, its committed offset is 7",
-        ] {
+        ]
+        for line in lines {
             #expect(text.split(separator: "\n").contains { $0 == line }, "\(line)")
         }
         #expect(text.contains("no node was sampling") && text.contains("  unknown     "))

@@ -67,7 +67,7 @@ enum CSVLine {
         [",", ";", "\t"].first(where: line.unicodeScalars.contains) ?? ","
     }
 
-    /// Splits a line into cells, dropping trailing empty ones. `location` is used in error messages.
+    /// Splits a line into cells, dropping trailing empty ones. `location` is for error messages.
     static func cells(
         _ line: String, _ location: String, separator: Unicode.Scalar = ","
     ) throws(Failure) -> [String] {

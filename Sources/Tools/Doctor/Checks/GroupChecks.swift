@@ -156,8 +156,8 @@ extension ClusterSnapshot {
                 subject: "partition \(found.partition)",
                 cause: "the transaction of producer \(found.producerID) has been open since "
                     + "offset \(found.start), for "
-                    + "\(Formatting.duration(now.time - found.lastTimestamp)), and no coordinator is "
-                    + "tracking it",
+                    + "\(Formatting.duration(now.time - found.lastTimestamp)), and no coordinator "
+                    + "is tracking it",
                 effect: "consumers with isolation.level=read_committed and compaction cannot "
                     + "advance past that offset",
                 remedy: "abort the transaction",

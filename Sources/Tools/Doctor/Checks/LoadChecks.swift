@@ -84,20 +84,21 @@ extension ClusterSnapshot {
                 }
                 let total = counts.reduce(0) { $0 + $1.records }
                 guard total >= Self.fewRecords,
-                    let most = counts.max(by: { ($0.records, $1.id) < ($1.records, $0.id) }),
-                    most.records > total / 2,
-                    most.records * Int64(partitions.count) >= 2 * total
+                    let hottest = counts.max(by: { ($0.records, $1.id) < ($1.records, $0.id) }),
+                    hottest.records > total / 2,
+                    hottest.records * Int64(partitions.count) >= 2 * total
                 else { return nil }
                 return Finding(
                     subject: "topic \(name)",
-                    cause: "\(Formatting.percent(most.records, of: total)) of its records are in "
-                        + "partition \(most.id.partition) of \(partitions.count)",
+                    cause:
+                        "\(Formatting.percent(hottest.records, of: total)) of its records "
+                        + "are in partition \(hottest.id.partition) of \(partitions.count)",
                     effect: "one broker and one consumer handle most of the topic's load",
                     remedy: "check the record keys: more distinct keys, or null keys, spread "
                         + "the records evenly",
                     command:
                         "martlet console-consumer --topic \(Formatting.quoted(name)) --partition "
-                        + "\(most.id.partition) --offset \(max(0, most.records - 20)) "
+                        + "\(hottest.id.partition) --offset \(max(0, hottest.records - 20)) "
                         + "--max-messages 20 --formatter-property print.key=true \(connection)")
             }
     }

@@ -67,12 +67,12 @@ extension ClusterSnapshot {
 
     func scarceFileDescriptors() -> [Finding] {
         reachableBrokers.compactMap { broker in
-            guard let open = broker.metrics?.openFiles, let most = broker.metrics?.maxFiles,
-                open > most * 7 / 10
+            guard let open = broker.metrics?.openFiles, let limit = broker.metrics?.maxFiles,
+                open > limit * 7 / 10
             else { return nil }
             return Finding(
                 subject: "broker \(broker.id)",
-                cause: "\(open) of \(most) file descriptors are in use",
+                cause: "\(open) of \(limit) file descriptors are in use",
                 effect: "near the limit, the broker rejects connections and keeps reopening log "
                     + "files",
                 remedy: "raise the limit to 100000 and restart the broker: LimitNOFILE= in its "
@@ -95,8 +95,8 @@ extension ClusterSnapshot {
             Finding(
                 subject: Formatting.brokers([last.id, first.id].sorted()),
                 cause:
-                    "the clock of broker \(first.id) is \(Formatting.duration(apart)) ahead of that "
-                    + "of broker \(last.id)",
+                    "the clock of broker \(first.id) is \(Formatting.duration(apart)) ahead of "
+                    + "that of broker \(last.id)",
                 effect: "time-based retention, LogAppendTime and time lag metrics are off by "
                     + "the same amount",
                 remedy: "synchronize the clocks with NTP by running this on each machine:",
@@ -120,8 +120,8 @@ extension ClusterSnapshot {
                 return Finding(
                     subject: subject,
                     cause:
-                        "the log cleaner has marked \(Formatting.count(logs, "log")) as uncleanable "
-                        + "after a read error",
+                        "the log cleaner has marked \(Formatting.count(logs, "log")) as "
+                        + "uncleanable after a read error",
                     effect: effect,
                     remedy: "find the file in the broker's log output, stop the broker and "
                         + "delete that replica's directory; the broker then copies it from the "

@@ -49,8 +49,8 @@ extension ClusterSnapshot {
             return Finding(
                 subject: "topic \(name)",
                 cause:
-                    "\(Formatting.count(single.count, "partition")) of \(partitions.count) with one "
-                    + "replica",
+                    "\(Formatting.count(single.count, "partition")) of \(partitions.count) with "
+                    + "one replica",
                 effect: Self.lossEffect(name),
                 remedy: "increase the replication factor",
                 command: moreReplicas(name, single))

@@ -7,8 +7,8 @@ struct ShellCommands {
         var name: String
         var arguments: String
         var summary: String
-        var least = 0
-        var most = Int.max
+        var minArguments = 0
+        var maxArguments = Int.max
         /// Whether the command is available only in an interactive session, which has a working
         /// directory.
         var isInteractive = false
@@ -17,33 +17,34 @@ struct ShellCommands {
     private static let all: [Command] = [
         Command(
             name: "cat", arguments: "targets [targets ...]",
-            summary: "Show the contents of metadata files.", least: 1),
+            summary: "Show the contents of metadata files.", minArguments: 1),
         Command(
             name: "cd", arguments: "[target]", summary: "Set the current working directory.",
-            most: 1, isInteractive: true),
+            maxArguments: 1, isInteractive: true),
         Command(
-            name: "exit", arguments: "", summary: "Exit the metadata shell.", most: 0,
+            name: "exit", arguments: "", summary: "Exit the metadata shell.", maxArguments: 0,
             isInteractive: true),
         Command(
             name: "find", arguments: "[paths [paths ...]]",
             summary: "Search for nodes in the directory hierarchy."),
         Command(
-            name: "help", arguments: "", summary: "Display this help message.", most: 0,
+            name: "help", arguments: "", summary: "Display this help message.", maxArguments: 0,
             isInteractive: true),
         Command(
             name: "history", arguments: "[numEntriesToShow]", summary: "Print command history.",
-            most: 1, isInteractive: true),
+            maxArguments: 1, isInteractive: true),
         Command(
             name: "ls", arguments: "[targets [targets ...]]", summary: "List metadata nodes."),
         Command(
             name: "man", arguments: "cmd", summary: "Show the help text for a specific command.",
-            least: 1, most: 1, isInteractive: true),
+            minArguments: 1, maxArguments: 1, isInteractive: true),
         Command(
-            name: "pwd", arguments: "", summary: "Print the current working directory.", most: 0,
+            name: "pwd", arguments: "", summary: "Print the current working directory.",
+            maxArguments: 0,
             isInteractive: true),
         Command(
             name: "tree", arguments: "targets [targets ...]",
-            summary: "Show the contents of metadata nodes in a tree structure.", least: 1),
+            summary: "Show the contents of metadata nodes in a tree structure.", minArguments: 1),
     ]
 
     private let root: ShellNode
@@ -80,9 +81,11 @@ struct ShellCommands {
             return reportError("invalid choice: '\(name)' (choose from \(names))")
         }
         let arguments = words.dropFirst().filter { !$0.isEmpty }
-        guard arguments.count >= command.least else { return reportError("too few arguments") }
-        guard arguments.count <= command.most else {
-            let rest = arguments.dropFirst(command.most).joined(separator: " ")
+        guard arguments.count >= command.minArguments else {
+            return reportError("too few arguments")
+        }
+        guard arguments.count <= command.maxArguments else {
+            let rest = arguments.dropFirst(command.maxArguments).joined(separator: " ")
             return reportError("unrecognized arguments: '\(rest)'")
         }
         return run(name, Array(arguments))

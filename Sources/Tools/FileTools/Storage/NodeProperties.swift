@@ -21,6 +21,7 @@ package struct NodeProperties: Equatable {
     /// `unstable.feature.versions.enable`
     var allowsUnstable: Bool
 
+    /// Whether `process.roles` includes `controller`.
     package var isController: Bool { roles.contains("controller") }
 
     package static func == (a: NodeProperties, b: NodeProperties) -> Bool {

@@ -32,8 +32,8 @@ struct ConsumptionPlan {
         partition = try options.integer("--partition", 0...Int32.max)
         reset = try Self.reset(options, properties)
         start = try Self.start(options) ?? reset
-        let most: Int? = try options.integer("--max-messages", -1...Int(Int32.max))
-        maxMessages = most == -1 ? nil : most
+        let limit: Int? = try options.integer("--max-messages", -1...Int(Int32.max))
+        maxMessages = limit == -1 ? nil : limit
         let timeout: Int64? = try options.integer("--timeout-ms")
         self.timeout = timeout.flatMap { $0 >= 0 ? $0 : nil }
         readCommitted = try Self.readCommitted(options, properties)

@@ -2,7 +2,9 @@ import MartletClient
 
 /// A transaction that is open in a partition's log, but that no coordinator will end there.
 package struct HangingTransaction {
+    /// The partition in which the transaction is open.
     package var partition: TopicPartition
+    /// The producer's state in that partition.
     package var producer: ActiveProducer
 }
 

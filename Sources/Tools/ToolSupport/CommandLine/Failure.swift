@@ -7,6 +7,7 @@ package struct Failure: Error, Equatable, CustomStringConvertible {
     /// Whether to print the tool's usage after the message.
     var showsUsage = false
 
+    /// Creates a failure that is printed without the usage.
     package init(_ message: String, remedy: String? = nil) {
         self.message = message
         self.remedy = remedy

@@ -12,6 +12,7 @@ package struct OptionSpec: Sendable {
 
     /// All spellings, the main one first: `--topic`, `-t`.
     package let names: [String]
+    /// Whether the option takes a value.
     package let value: Value
     /// The help text, in one or two sentences.
     package let help: String

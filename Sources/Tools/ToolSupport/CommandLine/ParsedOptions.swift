@@ -10,6 +10,7 @@ package struct ParsedOptions {
     package struct Occurrence: Equatable {
         /// Main spelling.
         package let name: String
+        /// The value; `nil` for a flag, or if an optional value was omitted.
         package let value: String?
     }
 

@@ -27,8 +27,11 @@ package protocol Tool: SendableMetatype {
 
 /// A verb of a tool, with its own options.
 package struct Verb: Sendable {
+    /// The word that selects the verb.
     package let name: String
+    /// A one-sentence description for the help.
     package let summary: String
+    /// The options that only this verb accepts.
     package let options: [OptionSpec]
 
     /// Creates a verb whose `options` are accepted in addition to the tool's.
@@ -43,6 +46,7 @@ package struct Verb: Sendable {
 package struct Invocation {
     /// The verb, for tools that have verbs; empty for others.
     package var verb = ""
+    /// The options of both the tool and the verb.
     package var options: ParsedOptions
     /// The whole command line, for messages.
     package var arguments: [String]

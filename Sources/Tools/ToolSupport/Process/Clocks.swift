@@ -30,6 +30,7 @@ package struct Deadline {
     /// Creates a deadline `milliseconds` from now.
     package init(milliseconds: Int) { at = Clocks.monotonic + Int64(milliseconds) }
 
+    /// Whether the deadline has been reached.
     package var hasPassed: Bool { Clocks.monotonic >= at }
 }
 
