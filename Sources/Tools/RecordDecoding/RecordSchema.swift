@@ -53,7 +53,7 @@ package struct RecordSchema: Sendable {
         var jsonName: String { RecordSchema.kafkaName(name) }
     }
 
-    /// Whether the type is a record or plain data.
+    /// How the type is declared, with its type ID.
     package var kind: Kind
     /// The type's name in `Schemas/`.
     package var name: String

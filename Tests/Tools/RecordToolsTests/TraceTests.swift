@@ -91,7 +91,8 @@ import Testing
             "  synced      yes, on all in-sync replicas (martlet.durability=flushed)",
             "  replicated  broker 1, leader: has the record",
             "              broker 2, out of sync: does not have the record yet",
-            "  read by     group done: committed at 1970-01-01T00:00:02Z, app-1 reads the " + "partition",
+            "  read by     group done: committed at 1970-01-01T00:00:02Z, app-1 reads the "
+                + "partition",
             "              group late: not yet, its committed offset is 7",
         ]
         for line in lines {

@@ -162,7 +162,8 @@ struct Reassignment {
         guard let current = state.current else {
             return (
                 "Partition \(replicaID.partition) is not found in any live log dir on broker "
-                    + "\(replicaID.broker). There is likely an offline log directory on the " + "broker.",
+                    + "\(replicaID.broker). There is likely an offline log directory on the "
+                    + "broker.",
                 false
             )
         }

@@ -35,7 +35,8 @@ extension ClusterSnapshot {
             return Finding(
                 subject: "controller \(voter.id)",
                 cause: voter.silentMs.map {
-                    "the voter has not fetched from the quorum leader for " + Formatting.duration($0)
+                    "the voter has not fetched from the quorum leader for "
+                        + Formatting.duration($0)
                 } ?? "the voter has not fetched from the current quorum leader",
                 effect: left > 0
                     ? "the quorum tolerates \(Formatting.count(left, "more failure"))"

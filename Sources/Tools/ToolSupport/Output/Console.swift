@@ -16,7 +16,8 @@ package final class Console {
     /// File descriptor of standard input.
     package let input: Int32
     private var buffer: [UInt8] = []
-    private var capturedOutput: [UInt8] = []
+    /// The standard output that has been flushed so far, if it is captured.
+    package private(set) var capturedOutput: [UInt8] = []
     /// The standard error captured so far.
     package private(set) var capturedErrors = ""
     /// False once standard output is closed at its other end (`| head`).
