@@ -62,7 +62,7 @@ import Testing
                 partitions: [.init(partition: 0, fetchOffset: 0, partitionMaxBytes: 50_000_000)])
         ])
 
-    @Test(arguments: Event.allCases) func aClientThatReadsSlowlyIsServedOrLetGo(
+    @Test(arguments: Event.allCases) func slowClientIsServedOrDisconnectedAfterTruncation(
         _ event: Event
     ) throws {
         let running = try RunningServer()
@@ -88,7 +88,7 @@ import Testing
     }
 
     /// Without `sendfile` the bytes are copied, and a short read must not be sent as a response.
-    @Test func aSliceIsReadWholeOrNotAtAll() throws {
+    @Test func sliceIsReadCompletelyOrNotAtAll() throws {
         let files = MemoryFileSystem()
         let file = try files.open("/log", .create)
         try file.write([UInt8](repeating: 7, count: 100).span.bytes, at: 0)

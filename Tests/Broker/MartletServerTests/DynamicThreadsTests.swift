@@ -8,7 +8,7 @@ import Testing
 
 /// Thread pools and rates that change while the node runs.
 @Suite struct DynamicThreadsTests {
-    @Test func nothingIsLostWhenTheNumberOfThreadsChanges() throws {
+    @Test func resizingLosesNoWork() throws {
         let threads = IOThreads(count: 1)
         let done = Atomic(0)
         let active = Atomic(0)
@@ -26,7 +26,7 @@ import Testing
     }
 
     /// Each piece of work waits for all the others: with fewer threads it would never end.
-    @Test func soManyRunAtOnce() throws {
+    @Test func limitsConcurrencyToThreadCount() throws {
         let threads = IOThreads(count: 1)
         threads.resize(to: 3)
         let arrived = Atomic(0)
@@ -42,7 +42,7 @@ import Testing
         try threads.stop()
     }
 
-    @Test func workAfterTheEndIsToldSo() throws {
+    @Test func rejectsWorkAfterShutdown() throws {
         let threads = IOThreads(count: 1)
         try threads.stop()
         let wasCancelled = ConditionLock(value: false)
@@ -55,7 +55,7 @@ import Testing
         wasCancelled.unlock()
     }
 
-    @Test func cleanersKeepToTheirRate() {
+    @Test func cleanersRespectRateLimit() {
         let clock = Clock()
         let pace = CleanerPace { 1_000_000 }
         let begin = clock.now.monotonicNs
@@ -64,7 +64,7 @@ import Testing
         #expect(clock.now.monotonicNs - begin >= 195_000_000)
     }
 
-    @Test func aNewRateAndTheEndReleaseWhoWaits() {
+    @Test func rateChangeAndShutdownWakeWaiters() {
         let rate = Mutex(1.0)
         let pace = CleanerPace { rate.withLock { $0 } }
         let threads = IOThreads(count: 2)
@@ -85,7 +85,7 @@ import Testing
         #expect(throws: Never.self) { try threads.stop() }
     }
 
-    @Test func aRunningNodeTakesOverTheNumberOfItsThreads() throws {
+    @Test func runningNodeAppliesThreadCounts() throws {
         let running = try RunningServer { $0.intervals.cleaning = .milliseconds(10) }
         let client = try running.connect()
         #expect(running.server.ioThreads == 2)

@@ -24,7 +24,7 @@ import Testing
             topicID: .zero, logDirectory: root.path, makeLock: { PartitionMutex() })
     }
 
-    @Test func twoThreadsTakeTurns() throws {
+    @Test func twoThreadsAlternate() throws {
         let root = RunningServer.freshDirectory()
         try FileManager.default.createDirectory(at: root, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: root) }

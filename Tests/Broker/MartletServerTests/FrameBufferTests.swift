@@ -38,7 +38,7 @@ import Testing
         return (frames, readInPlace)
     }
 
-    @Test(arguments: 1...20) func piecesMakeNoDifference(seed: UInt64) throws {
+    @Test(arguments: 1...20) func fragmentationDoesNotChangeFrames(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let given = (0..<40).map { number in
             let size = Int.random(in: 1...(number % 4 == 0 ? 100_000 : 20), using: &random)
@@ -49,7 +49,7 @@ import Testing
         #expect(found.readInPlace > 0)
     }
 
-    @Test(arguments: 1...10) func lengthsAreCheckedWhereverTheyAreCut(seed: UInt64) throws {
+    @Test(arguments: 1...10) func validatesLengthSplitAtAnyByte(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let largest = [UInt8](repeating: 7, count: 100)
         #expect(try frames(of: framed(largest), limit: 100, &random).frames == [largest])
@@ -60,7 +60,7 @@ import Testing
         }
     }
 
-    @Test func aFrameKnowsWhetherMoreCameWithIt() throws {
+    @Test func reportsWhetherMoreBytesFollowFrame() throws {
         var buffer = FrameBuffer(limit: 100)
         var followed: [Bool] = []
         let frame = framed([1, 2])
@@ -75,7 +75,7 @@ import Testing
         #expect(followed == [true, false, true, true, false])
     }
 
-    @Test func aLengthAloneTakesNoMemory() throws {
+    @Test func lengthPrefixAloneAllocatesNothing() throws {
         var buffer = FrameBuffer(limit: 1 << 30)
         var length: [UInt8] = [0x10, 0, 0, 0]
         try length.withUnsafeMutableBytes { try buffer.add($0) { _, _ in true } }

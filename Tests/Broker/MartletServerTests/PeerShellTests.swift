@@ -10,7 +10,7 @@ import Testing
 
 /// Requests from node to node over real sockets.
 @Suite struct PeerShellTests {
-    @Test func aRequestIsAnsweredByARealNode() throws {
+    @Test func realNodeRespondsToRequest() throws {
         let node = try RunningServer()
         let port = node.server.listeners[0].port
         let outcomes = try Self.outcomes(of: [
@@ -24,7 +24,7 @@ import Testing
         try node.stop()
     }
 
-    @Test func aRefusedConnectionIsToldAtOnce() throws {
+    @Test func reportsRefusedConnection() throws {
         let listener = try ServerBootstrap(group: .singletonMultiThreadedEventLoopGroup)
             .bind(host: "127.0.0.1", port: 0).wait()
         let port = UInt16(listener.localAddress?.port ?? 0)
@@ -38,7 +38,7 @@ import Testing
         #expect(ContinuousClock.now - start < .seconds(10), "the request had 30 s")
     }
 
-    @Test func aConnectionThatIsClosedAtOnceIsToldAtOnce() throws {
+    @Test func reportsImmediatelyClosedConnection() throws {
         let listener = try ServerBootstrap(group: .singletonMultiThreadedEventLoopGroup)
             .childChannelInitializer { $0.close() }
             .bind(host: "127.0.0.1", port: 0).wait()

@@ -42,7 +42,7 @@ import X509
         ),
         ("3018310a3008060355040313017a310a30080603550405130135", "2.5.4.5=#130135,CN=z"),
     ])
-    func subjectsAreWrittenAsByJava(encoded: String, name: String) throws {
+    func formatsSubjectsAsJavaDoes(encoded: String, name: String) throws {
         let digits = Array(encoded)
         let bytes = stride(from: 0, to: digits.count, by: 2).compactMap {
             UInt8(String(digits[$0...($0 + 1)]), radix: 16)
@@ -61,11 +61,11 @@ import X509
         ("CN=duke,OU=SME,O=mycp,L=Fulton,ST=MD,C=US", "DUKE@SME"),
         ("cn=x,O=a/b", "x-$2"), ("OU=JavaSoft,O=Sun", "OU=JavaSoft,O=Sun"),
     ])
-    func theFirstRuleThatFitsDecides(subject: String, user: String) throws {
+    func firstMatchingRuleWins(subject: String, user: String) throws {
         #expect(try PrincipalRules(rules, key: "k").name(of: subject) == user)
     }
 
-    @Test func whomNoRuleFitsIsNobody() throws {
+    @Test func unmatchedSubjectHasNoPrincipal() throws {
         let rules = try PrincipalRules("RULE:^CN=(.*)$/$1/", key: "k")
         #expect(rules.name(of: "CN=a") == "a")
         // A rule must match the whole subject.
@@ -75,7 +75,7 @@ import X509
     @Test(arguments: [
         "DEFALT", "RULE:a", "RULE:a/b", "RULE:(/b/", "DEFAULT RULE:a/b/", "RULE:a/b/X",
     ])
-    func whatIsNoRuleIsNamed(text: String) {
+    func rejectsInvalidRule(text: String) {
         #expect {
             _ = try PrincipalRules(text, key: "ssl.principal.mapping.rules")
         } throws: {

@@ -25,7 +25,7 @@ import Testing
         "authorizer.class.name", "create.topic.policy.class.name",
         "alter.config.policy.class.name", "client.quota.callback.class",
     ])
-    func whatRestrictsUsersIsServedOrStopsTheStart(key: String) throws {
+    func restrictiveConfigIsEnforcedOrFailsStartup(key: String) throws {
         #expect {
             _ = try start("\(key)=com.example.Guard")
         } throws: {
@@ -38,7 +38,7 @@ import Testing
 
     /// Covers values as users write them: with whitespace, a trailing separator, and certificate
     /// subjects that contain commas.
-    @Test func accessRulesAreAskedForByKafkasKeys() throws {
+    @Test func kafkaConfigsEnableACLs() throws {
         let authorizer = "authorizer.class.name=\(Authorizer.Settings.className)\n"
         #expect(try start("").authorization == nil)
         let plain = try #require(try start(authorizer).authorization)
@@ -55,7 +55,7 @@ import Testing
         }
     }
 
-    @Test func keysThatAreReadOrTakenWhileRunningAreListed() {
+    @Test func listsImplementedAndDynamicKeys() {
         for definition in BrokerConfigs.all where !definition.isReadOnly {
             let name = definition.name
             let isDynamicOnly = BrokerConfigs.dynamicOnly.contains(name)

@@ -81,7 +81,7 @@ private struct RecordingHandler: LogHandler {
         try client.call(MetadataRequest(topics: nil), version: 12).topics.map(\.name)
     }
 
-    @Test func aServerStartsServesAndStops() throws {
+    @Test func startsServesAndStops() throws {
         let running = try RunningServer()
         #expect(running.server.listeners[0].port != 0)
         let client = try running.connect()
@@ -99,7 +99,7 @@ private struct RecordingHandler: LogHandler {
         try next.stop()
     }
 
-    @Test func aPortInUseStopsTheStartBeforeAnyDataIsTouched() throws {
+    @Test func portInUseFailsStartupBeforeTouchingData() throws {
         let running = try RunningServer()
         let port = Int(running.server.listeners[0].port)
         let directory = RunningServer.freshDirectory()
@@ -111,7 +111,7 @@ private struct RecordingHandler: LogHandler {
         try running.stop()
     }
 
-    @Test func aNodeWithoutItsQuorumRefusesClients() throws {
+    @Test func nodeWithoutQuorumRejectsClients() throws {
         let other = Voter(
             key: MemberKey(BrokerID(2)),
             listeners: [.init(name: "CONTROLLER", endpoint: .init(host: "127.0.0.1", port: 1))])
@@ -134,7 +134,7 @@ private struct RecordingHandler: LogHandler {
         try running.stop()
     }
 
-    @Test func aDirectoryInUseIsRefused() throws {
+    @Test func rejectsDirectoryInUse() throws {
         let running = try RunningServer()
         let error = #expect(throws: NodeError.self) {
             // A second set of options: the first server keeps its directory.
@@ -145,7 +145,7 @@ private struct RecordingHandler: LogHandler {
         try running.stop()
     }
 
-    @Test func framesMayComeInAnyPieces() throws {
+    @Test func acceptsFragmentedFrames() throws {
         let running = try RunningServer()
         let client = try running.connect()
         let frame = try ClientSocket.frame(MetadataRequest(topics: []), version: 12, correlation: 1)
@@ -155,7 +155,7 @@ private struct RecordingHandler: LogHandler {
         try running.stop()
     }
 
-    @Test func whatWasAskedBeforeABadFrameIsAnswered() throws {
+    @Test func respondsToRequestsBeforeMalformedFrame() throws {
         let running = try RunningServer()
         let client = try running.connect()
         let frame = try ClientSocket.frame(MetadataRequest(topics: []), version: 12, correlation: 1)
@@ -166,7 +166,7 @@ private struct RecordingHandler: LogHandler {
     }
 
     @Test(arguments: [Int32(-1), 0, .min, .max, 1001])
-    func aBadLengthClosesTheConnection(length: Int32) throws {
+    func invalidLengthClosesConnection(length: Int32) throws {
         let running = try RunningServer(frameBytes: 1000)
         let other = try running.connect()
         let client = try running.connect()
@@ -179,7 +179,7 @@ private struct RecordingHandler: LogHandler {
         try running.stop()
     }
 
-    @Test func theLargestFrameIsTaken() throws {
+    @Test func acceptsLargestFrame() throws {
         let running = try RunningServer(frameBytes: 1000)
         let client = try running.connect()
         let frame = try ClientSocket.frame(MetadataRequest(topics: []), version: 12, correlation: 1)
@@ -191,7 +191,7 @@ private struct RecordingHandler: LogHandler {
         try running.stop()
     }
 
-    @Test func aFloodOfBadClientsIsLoggedInFewLines() throws {
+    @Test func rateLimitsLogLinesAboutBadClients() throws {
         let running = try RunningServer()
         for _ in 0..<100 {
             let client = try running.connect()
@@ -203,7 +203,7 @@ private struct RecordingHandler: LogHandler {
         try running.stop()
     }
 
-    @Test func aHalfOpenClientStillGetsItsAnswer() throws {
+    @Test func halfClosedClientReceivesResponse() throws {
         let running = try RunningServer()
         let client = try running.connect()
         try client.write(
@@ -214,7 +214,7 @@ private struct RecordingHandler: LogHandler {
         try running.stop()
     }
 
-    @Test func aClientThatVanishesAmidAFrameDisturbsNobody() throws {
+    @Test func disconnectMidFrameDoesNotAffectOtherClients() throws {
         let running = try RunningServer()
         for _ in 0..<20 {
             let client = try running.connect()

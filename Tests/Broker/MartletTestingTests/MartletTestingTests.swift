@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(1))) struct MartletTestingTests {
     @Test(.martlet { $0.defaultPartitions = 2 })
-    func aTestHasABrokerOfItsOwn() async throws {
+    func testGetsItsOwnBroker() async throws {
         let martlet = try #require(Martlet.current)
         let producer = try Producer(bootstrap: martlet.bootstrap)
         let place = try await producer.send("hello, bird", to: "greetings")
@@ -15,14 +15,14 @@ import Testing
     }
 
     @Test(.martlet, arguments: 0..<2)
-    func eachCaseHasAnother(_: Int) async throws {
+    func eachTestCaseGetsSeparateBroker(_: Int) async throws {
         let martlet = try #require(Martlet.current)
         let admin = try Admin(bootstrap: martlet.bootstrap)
         try await admin.createTopic("only-here")
         await admin.close()
     }
 
-    @Test func whatItWroteIsThereAgainInADirectoryThatIsGiven() async throws {
+    @Test func givenDirectoryKeepsDataAcrossRestarts() async throws {
         let directory = FileManager.default.temporaryDirectory.appendingPathComponent(
             "martlet-testing-\(UUID().uuidString)")
         defer { try? FileManager.default.removeItem(at: directory) }
@@ -38,7 +38,7 @@ import Testing
         try await second.stop()
     }
 
-    @Test func nothingIsLeftBehind() async throws {
+    @Test func removesTemporaryDirectory() async throws {
         let martlet = try await Martlet.run()
         let port = martlet.bootstrap
         try await martlet.stop()

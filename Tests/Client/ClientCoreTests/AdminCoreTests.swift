@@ -6,7 +6,7 @@ import Testing
 
 /// Tests routing and retries. The tests that use a node cover response handling.
 @Suite struct AdminCoreTests {
-    @Test func callsGoToWhomTheyAreFor() throws {
+    @Test func routesCallsToTheirTargets() throws {
         let driver = AdminDriver()
         for broker: Int32 in [1, 0, 1] {
             driver.asked = []
@@ -20,7 +20,7 @@ import Testing
         #expect(try driver.ended[9]?.get() == "one")
     }
 
-    @Test func aBrokerThatIsNotThereIsToldAtOnce() throws {
+    @Test func unknownBrokerFailsImmediately() throws {
         let driver = AdminDriver()
         driver.find(.broker(BrokerID(9)), waiter: 1)
         let before = driver.now
@@ -29,7 +29,7 @@ import Testing
         #expect(driver.now - before < .seconds(2))
     }
 
-    @Test func aCoordinatorThatMovesIsFollowed() throws {
+    @Test func followsMovedCoordinator() throws {
         let driver = AdminDriver()
         driver.cluster.transactions.coordinator = 0
         driver.describe("bird", waiter: 1)
@@ -43,7 +43,7 @@ import Testing
         #expect(driver.asked.last == 1)
     }
 
-    @Test func whatMayPassIsTriedUntilTheTimeIsOver() throws {
+    @Test func retriesRetriableErrorsUntilTimeout() throws {
         let driver = AdminDriver()
         driver.refusals = Array(repeating: .coordinatorLoadInProgress, count: 1000)
         let before = driver.now
@@ -59,7 +59,7 @@ import Testing
         #expect(driver.now - then < .milliseconds(100))
     }
 
-    @Test func aConnectionThatEndsIsNoEnd() throws {
+    @Test func retriesAfterDisconnect() throws {
         let driver = AdminDriver()
         driver.find(.any, waiter: 1)
         for _ in 0..<4 {
@@ -75,7 +75,7 @@ import Testing
         #expect(throws: ClientError.closed) { try driver.ended[2]?.get() }
     }
 
-    @Test func callsOfAnAdminEndWithTheRefusal() throws {
+    @Test func authenticationFailureFailsAdminCalls() throws {
         let driver = AdminDriver {
             $0.network.sasl = .plain(username: "alice", password: "sesame")
         }

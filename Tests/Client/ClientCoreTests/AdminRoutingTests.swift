@@ -69,7 +69,7 @@ import Testing
         }
     }
 
-    @Test func theActiveControllerIsAsked() throws {
+    @Test func sendsToActiveController() throws {
         let driver = try controllers()
         #expect(try list(.any, driver) == nil)
         #expect(try list(.controller, driver) == nil)
@@ -78,7 +78,7 @@ import Testing
         #expect(cluster.count(.metadata) == 0 && driver.core.network.metadata.clusterID == "c")
     }
 
-    @Test func theActiveControllerIsFollowed() throws {
+    @Test func followsActiveController() throws {
         let driver = try controllers()
         #expect(try list(.controller, driver) == nil)
         cluster.brokers = [2]
@@ -87,7 +87,7 @@ import Testing
         #expect(cluster.nodes(.listGroups) == [1, 1, 2])
     }
 
-    @Test func aControllerIsAskedByItsNumber() throws {
+    @Test func addressesControllerByID() throws {
         let driver = try controllers()
         #expect(try list(.broker(BrokerID(2)), driver) == nil)
         #expect(cluster.nodes(.listGroups) == [2])
@@ -99,13 +99,13 @@ import Testing
     }
 
     /// While no active controller is known, any controller may have newer information.
-    @Test func withoutAnActiveControllerAnyIsAsked() throws {
+    @Test func usesAnyControllerWhenNoneIsActive() throws {
         let driver = try controllers(-1)
         #expect(try list(.controller, driver) == nil)
         #expect(cluster.count(.describeCluster) >= 1)
     }
 
-    @Test func whatControllersRefuseForAWhileIsAskedAgain() throws {
+    @Test func retriesTransientControllerErrors() throws {
         let driver = try controllers()
         cluster.refusals[.describeCluster] = [.requestTimedOut, .requestTimedOut]
         #expect(try list(.any, driver) == nil)
@@ -114,7 +114,7 @@ import Testing
     }
 
     /// The bootstrap address is a broker listener instead of a controller listener.
-    @Test func whoIsNoControllerIsTold() throws {
+    @Test func reportsEndpointThatIsNotAController() throws {
         let mistaken = try list(.any, controllers(error: .unsupportedEndpointType))
         #expect(mistaken == .broker(.unsupportedEndpointType, message: "no"))
         cluster.limits[.describeCluster] = 0
@@ -125,7 +125,7 @@ import Testing
         }
     }
 
-    @Test func controllersAndBrokersAreNotMixed() throws {
+    @Test func rejectsBothBootstrapSettings() throws {
         var settings = AdminSettings(network: NetworkSettings(bootstrap: []))
         #expect(throws: ClientError.self) {
             try settings.apply([
@@ -145,7 +145,7 @@ import Testing
 
     // MARK: Unavailable brokers and unsupported requests
 
-    @Test func brokersThatCannotBeReachedAreToldToWhoDoesNotWait() throws {
+    @Test func failFastCallReportsUnreachableBrokers() throws {
         let tool = driver { $0.endsUnreachable = true }
         tool.unreachable = [0, 1]
         guard case .disconnected(let reason)? = try list(.any, tool) else {
@@ -165,7 +165,7 @@ import Testing
 
     /// On a busy machine, the client may wake up after the request timeout has also expired.
     @Test(arguments: [Duration.zero, .seconds(5)])
-    func aCallWithoutAnAnswerTimesOut(wakingLateBy delay: Duration) throws {
+    func callWithoutResponseTimesOut(wakingLateBy delay: Duration) throws {
         cluster.on(ListGroupsRequest.self) { _, _ in nil }
         let driver = driver { $0.network.requestTimeout = $0.apiTimeout }
         let end = driver.now + driver.core.settings.apiTimeout
@@ -181,7 +181,7 @@ import Testing
         #expect(what.hasPrefix("ListGroups"))
     }
 
-    @Test func oneBrokerThatCannotBeReachedIsToldToWhoNeedsIt() throws {
+    @Test func reportsUnreachableTargetBroker() throws {
         let driver = driver { $0.endsUnreachable = true }
         driver.unreachable = [1]
         #expect(try list(.broker(BrokerID(0)), driver) == nil)
@@ -189,7 +189,7 @@ import Testing
         #expect(try list(.any, driver) == nil)
     }
 
-    @Test func requestsThatABrokerDoesNotServeAreTold() throws {
+    @Test func reportsUnsupportedRequests() throws {
         let driver = driver()
         cluster.limits[.listGroups] = 3
         for versions in [Int16(0)...0, 4...5] {
@@ -205,7 +205,7 @@ import Testing
     }
 
     /// Version 5 introduced filtering by group type (KIP-848).
-    @Test func aRequestThatTheVersionCannotSayIsTold() throws {
+    @Test func reportsRequestThatVersionCannotEncode() throws {
         let driver = driver()
         cluster.limits[.listGroups] = 4
         let error = try list(.any, driver) { _ in ListGroupsRequest(typesFilter: ["consumer"]) }
@@ -217,7 +217,7 @@ import Testing
     }
 
     /// A broker may restart with the same id at a different address.
-    @Test func aCoordinatorAtAnotherAddressIsConnectedToAnew() throws {
+    @Test func reconnectsWhenCoordinatorAddressChanges() throws {
         var host = "b0"
         cluster.on(FindCoordinatorRequest.self) { request, _ in
             FindCoordinatorResponse(
@@ -232,7 +232,7 @@ import Testing
         #expect(cluster.nodes(.listGroups) == [0, 1])
     }
 
-    @Test func whatIsMeasuredIsTold() throws {
+    @Test func reportsMetrics() throws {
         let driver = driver()
         #expect(try list(.any, driver) == nil)
         let taken = driver.core.takeMeasures(now: driver.now, timestamp: 1_000)

@@ -17,21 +17,21 @@ import Testing
         result[id]?.map(\.partition)
     }
 
-    @Test func rangesGiveTheFirstMembersOneMore() {
+    @Test func rangeGivesRemainderToFirstMembers() {
         let result = Assignor.range.assign(
             [member("b"), member("a"), member("c", ["other"])], counts: ["t": 5])
         #expect(numbers(result, "a") == [0, 1, 2] && numbers(result, "b") == [3, 4])
         #expect(numbers(result, "c") == [])
     }
 
-    @Test func roundRobinGoesOverAllTopics() {
+    @Test func roundRobinSpansAllTopics() {
         let result = Assignor.roundRobin.assign(
             [member("a", ["t", "u"]), member("b", ["t", "u"])], counts: ["t": 3, "u": 1])
         #expect(numbers(result, "a") == [0, 2])
         #expect(result["b"]?.map(\.description) == ["t-1", "u-0"])
     }
 
-    @Test func stickyMovesNoMoreThanBalanceAsksFor() {
+    @Test func stickyMovesOnlyWhatBalanceRequires() {
         let result = Assignor.sticky.assign(
             [member("a", owns: [0, 2, 4, 5]), member("b", owns: [1, 3]), member("c")],
             counts: ["t": 6])
@@ -40,7 +40,7 @@ import Testing
         #expect(Set(numbers(result, "a") ?? []).isSubset(of: [0, 2, 4, 5]))
     }
 
-    @Test func aStaleOwnerHasNoClaim() {
+    @Test func ignoresClaimOfStaleOwner() {
         let result = Assignor.sticky.assign(
             [member("a", owns: [0, 1], generation: 3), member("b", owns: [0, 1], generation: 5)],
             counts: ["t": 4])
@@ -55,7 +55,7 @@ import Testing
         #expect(numbers(Assignor.sticky.assign(members, counts: ["t": 3]), "c") == [0])
     }
 
-    @Test func cooperativeGivesNothingThatAnotherHasNotGivenUp() {
+    @Test func cooperativeWithholdsPartitionsUntilRevoked() {
         let result = Assignor.cooperativeSticky.assign(
             [member("a", owns: [0, 1, 2, 3]), member("b")], counts: ["t": 4])
         #expect(numbers(result, "a")?.count == 2 && numbers(result, "b") == [])
@@ -66,7 +66,7 @@ import Testing
     }
 
     @Test(arguments: Assignor.allCases, 1...40)
-    func everyPartitionGoesToOneSubscriber(assignor: Assignor, seed: UInt64) {
+    func assignsEveryPartitionToOneSubscriber(assignor: Assignor, seed: UInt64) {
         var random = SplitMix64(seed: seed)
         let counts: UTF8Dictionary = [
             "t": Int.random(in: 1...9, using: &random), "u": 3, "nobody": 2,
@@ -91,7 +91,7 @@ import Testing
     }
 
     @Test(arguments: Assignor.allCases)
-    func subscriptionsAreReadBack(assignor: Assignor) throws {
+    func subscriptionsRoundTrip(assignor: Assignor) throws {
         var sent = member("m", ["t", "u"], owns: [1, 2], generation: 7)
         sent.instanceID = "i"
         let read = try MemberSubscription(
@@ -106,7 +106,7 @@ import Testing
         (.sticky, "0003000000010001740000000000000000ffffffff0000"),
         (.cooperativeSticky, "00030000000100017400000004000000070000000000000007ffff"),
     ])
-    func subscriptionsOfOtherClientsAreRead(assignor: Assignor, hex: String) throws {
+    func decodesSubscriptionsOfOtherClients(assignor: Assignor, hex: String) throws {
         let digits = Array(hex.utf8).map { $0 - ($0 < 0x3A ? 0x30 : 0x57) }
         let bytes = stride(from: 0, to: digits.count, by: 2).map {
             digits[$0] << 4 | digits[$0 + 1]
@@ -117,7 +117,7 @@ import Testing
         #expect(read.generation == (assignor == .cooperativeSticky ? 7 : -1))
     }
 
-    @Test func assignmentsAreReadBack() throws {
+    @Test func assignmentsRoundTrip() throws {
         let sent = [
             TopicPartition(topic: "a", partition: 1), TopicPartition(topic: "b", partition: 0),
         ]

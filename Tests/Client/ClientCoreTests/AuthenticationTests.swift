@@ -15,7 +15,7 @@ import Testing
         }
     }
 
-    @Test func requestsFollowTheAuthentication() throws {
+    @Test func sendsRequestsOnlyAfterAuthentication() throws {
         let cluster = ModelCluster(partitions: 2)
         let driver = try driver(cluster)
         try driver.open()
@@ -27,7 +27,7 @@ import Testing
         #expect(Set(cluster.sasl.attempts) == [0, 1])
     }
 
-    @Test func aWrongPasswordIsToldAtOnceAndMayBeMended() throws {
+    @Test func wrongPasswordFailsImmediatelyAndCanBeCorrected() throws {
         let cluster = ModelCluster(partitions: 1)
         let driver = try driver(cluster, password: "guess")
         driver.core.waitForTopic("t", waiter: 1, now: driver.now)
@@ -40,7 +40,7 @@ import Testing
         #expect(driver.resumed[2] == .some(nil))
     }
 
-    @Test func aMechanismThatIsNotOfferedIsTold() throws {
+    @Test func reportsUnsupportedMechanism() throws {
         let cluster = ModelCluster(partitions: 1)
         cluster.sasl.mechanisms = ["SCRAM-SHA-512", "OAUTHBEARER"]
         let driver = try driver(cluster)
@@ -51,7 +51,7 @@ import Testing
         #expect("\(error)".contains("it enables OAUTHBEARER, SCRAM-SHA-512"))
     }
 
-    @Test func oneBrokerThatRefusesIsNotAll() throws {
+    @Test func toleratesOneBrokerRejectingAuthentication() throws {
         let cluster = ModelCluster(partitions: 2)
         cluster.sasl.closed = [0]
         let driver = try driver(cluster)
@@ -64,7 +64,7 @@ import Testing
 
     /// The client re-authenticates on the same connection after 85 to 95 percent of the session
     /// lifetime (KIP-368).
-    @Test func aSessionIsRenewedBeforeItEnds() throws {
+    @Test func reauthenticatesBeforeSessionExpires() throws {
         let cluster = ModelCluster(partitions: 1)
         cluster.sasl.lifetime = 10_000
         let driver = try driver(cluster)
@@ -82,7 +82,7 @@ import Testing
     }
 
     /// Records sent while the credentials are rejected wait until authentication succeeds.
-    @Test func recordsOutliveExpiredCredentials() throws {
+    @Test func recordsSurviveCredentialExpiry() throws {
         let cluster = ModelCluster(partitions: 1)
         cluster.sasl.lifetime = 1_000
         let driver = try driver(cluster)
@@ -138,7 +138,7 @@ import Testing
     ]
 
     @Test(arguments: troubles)
-    func whatKeepsFromAuthenticatingIsTold(trouble: Trouble) throws {
+    func reportsAuthenticationFailures(trouble: Trouble) throws {
         let cluster = ModelCluster(partitions: 1)
         cluster.sasl.mechanisms = [trouble.sasl.mechanism.rawValue]
         let driver = try ProducerDriver(cluster) { $0.network.sasl = trouble.sasl }
@@ -153,7 +153,7 @@ import Testing
     }
 
     /// Kafka before 1.0 uses a different SASL framing.
-    @Test func brokersWithoutTheRequestsAreTold() throws {
+    @Test func reportsBrokersWithoutSASLRequests() throws {
         let cluster = ModelCluster(partitions: 1)
         cluster.versionLimits[.saslHandshake] = 0
         let old = try driver(cluster)

@@ -30,7 +30,7 @@ import Testing
         #expect(line.map(\.number) == [7])
     }
 
-    @Test func letsGoOfWhatWasTaken() {
+    @Test func releasesDequeuedBatches() {
         var line = BatchLine()
         for number in 0..<10 { line.append(batch(UInt64(number))) }
         weak let first = line.first
@@ -40,7 +40,7 @@ import Testing
         #expect(line.count == 9)
     }
 
-    @Test func tellsWhatIsNotSealed() throws {
+    @Test func listsUnsealedBatches() throws {
         var line = BatchLine()
         for number in 0..<6 { line.append(batch(UInt64(number))) }
         #expect(line.unsealed.map(\.number) == Array(0..<6))

@@ -7,7 +7,7 @@ import Testing
 /// Tests that batches above a topic's size limit are split (KIP-126).
 @Suite struct BatchSplittingTests {
     @Test(arguments: [true, false])
-    func whatIsTooLargeTogetherGoesInParts(isIdempotent: Bool) throws {
+    func splitsOversizedBatch(isIdempotent: Bool) throws {
         let cluster = ModelCluster(partitions: 1)
         cluster.largestBatch = 300
         let driver = try ProducerDriver(cluster) {
@@ -28,7 +28,7 @@ import Testing
         #expect(driver.core.bufferedBytes == 0)
     }
 
-    @Test func oneRecordThatIsTooLargeFailsAlone() throws {
+    @Test func oversizedRecordFailsAlone() throws {
         let cluster = ModelCluster(partitions: 1)
         cluster.largestBatch = 300
         let driver = try ProducerDriver(cluster) { $0.linger = .milliseconds(5) }

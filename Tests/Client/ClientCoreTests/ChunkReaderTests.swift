@@ -30,7 +30,7 @@ import Testing
         return (values, next)
     }
 
-    @Test func recordsBeforeTheOffsetAreLeftOut() throws {
+    @Test func skipsRecordsBeforeFetchOffset() throws {
         let bytes = try Batches.batch(["a", "b", "c"], at: 10) + Batches.batch(["d"], at: 13)
         let found = try read(bytes, from: 12)
         #expect(found.values == ["c", "d"])
@@ -39,7 +39,7 @@ import Testing
 
     /// Covers two overlapping transactions, one of them aborted, and a later one from the same
     /// producer.
-    @Test func whatWasAbortedIsForThoseWhoAskForAll() throws {
+    @Test func returnsAbortedRecordsOnlyForReadUncommitted() throws {
         let bytes =
             try Batches.batch(["bad0"], at: 0, producer: 1)
             + Batches.batch(["good0"], at: 1, producer: 2)
@@ -56,7 +56,7 @@ import Testing
     }
 
     @Test(arguments: [CompressionType.gzip, .snappy, .lz4, .zstd])
-    func compressedRecordsAreReadWithinTheirLimit(_ compression: CompressionType) throws {
+    func limitsDecompressedSize(_ compression: CompressionType) throws {
         let value = String(repeating: "x", count: 5000)
         let bytes = try Batches.batch([value, "y"], at: 0, compression: compression)
         #expect(try read(bytes).values == [value, "y"])
@@ -65,7 +65,7 @@ import Testing
 
     /// A record's key, value and headers are decoded on demand, including tombstones.
     @Test(arguments: [CompressionType.none, .lz4])
-    func allOfARecordIsThere(_ compression: CompressionType) throws {
+    func decodesAllRecordFields(_ compression: CompressionType) throws {
         var builder = RecordBatchBuilder(.init(compression: compression))
         let headers = [RecordHeader(key: "h", value: [1, 2]), RecordHeader(key: "n", value: nil)]
         builder.append(timestamp: 7, key: nil, value: Array("v".utf8), headers: headers)
@@ -91,7 +91,7 @@ import Testing
         #expect(try reader.next() == nil)
     }
 
-    @Test func damageIsToldEachTime() throws {
+    @Test func reportsCorruptionOnEveryCall() throws {
         var bytes = try Batches.batch(["a"], at: 0)
         bytes[bytes.count - 1] ^= 1
         var reader = ChunkReader(
@@ -110,7 +110,7 @@ import Testing
 
     /// Each record needs an index entry in memory, so the limit also bounds a batch of many small
     /// records.
-    @Test func aBatchOfTooManyRecordsIsRefused() throws {
+    @Test func rejectsBatchWithTooManyRecords() throws {
         let values = Array(repeating: "", count: 100)
         let place = MemoryLayout<RecordPlace>.stride
         let bytes = try Batches.batch(values, at: 0)
@@ -124,7 +124,7 @@ import Testing
     /// Logs written by Kafka before 0.11 have no epochs, no headers and, in format 0, no
     /// timestamps.
     @Test(arguments: [Int8(0), 1])
-    func recordsOfOldFormatsAreRead(format: Int8) throws {
+    func decodesLegacyFormats(format: Int8) throws {
         let frame =
             Batches.message(format, at: 4, key: "early", value: "x")
             + Batches.message(format, at: 5, key: "k", value: "v")
@@ -148,7 +148,7 @@ import Testing
         #expect(records.allSatisfy { $0.timestamp == (format == 0 ? -1 : 7) })
     }
 
-    @Test func damageInOldFormatsIsTold() throws {
+    @Test func reportsCorruptionInLegacyFormats() throws {
         var bytes = Batches.message(1, at: 0, key: nil, value: "v")
         bytes[bytes.count - 1] ^= 1
         #expect(throws: ClientError.self) { try read(bytes) }

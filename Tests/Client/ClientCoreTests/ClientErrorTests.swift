@@ -6,7 +6,7 @@ import Testing
 
 /// Tests error descriptions, and which errors are fatal or retriable.
 @Suite struct ClientErrorTests {
-    @Test func eachErrorSaysWhatIsWrong() {
+    @Test func describesEachError() {
         let texts: [(ClientError, String)] = [
             (.broker(.notController, message: "ask 3"), "NOT_CONTROLLER: ask 3"),
             (.disconnected("b: reset"), "disconnected: b: reset"),
@@ -48,7 +48,7 @@ import Testing
     }
 
     /// After a fatal error, no further call on the same client can recover.
-    @Test func someErrorsAreFatal() {
+    @Test func classifiesFatalErrors() {
         let fatal: [ClientError] =
             [.fenced("x"), .closed]
             + [

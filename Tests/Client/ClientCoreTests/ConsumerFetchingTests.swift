@@ -33,7 +33,7 @@ import Testing
 
     /// The consumer uses a preferred read replica until the metadata expires, as long as that
     /// replica has the offset (KIP-392).
-    @Test func aReplicaNearByIsReadFromWhileItServes() throws {
+    @Test func fetchesFromPreferredReplicaWhileAvailable() throws {
         var racks: Set<String> = []
         var outOfRange = false
         cluster.on(FetchRequest.self) { request, call in
@@ -70,7 +70,7 @@ import Testing
 
     /// The consumer follows the leader hint unless its address is invalid (KIP-951).
     @Test(arguments: [Int32(9092), 70_000])
-    func theNewLeaderOfARefusalIsFollowed(port: Int32) throws {
+    func followsLeaderHintInErrorResponse(port: Int32) throws {
         let isUsable = port == 9092
         cluster.on(FetchRequest.self) { request, call in
             FetchResponse(
@@ -94,7 +94,7 @@ import Testing
     }
 
     /// A deleted and recreated topic has a different id.
-    @Test func anUnknownTopicBeginsTheSessionAnew() throws {
+    @Test func unknownTopicResetsFetchSession() throws {
         var epochs: [Int32] = []
         cluster.on(FetchRequest.self) { request, _ in
             epochs.append(request.sessionEpoch)
@@ -112,7 +112,7 @@ import Testing
         #expect(driver.core.takeError() == nil)
     }
 
-    @Test func recordsOfAbortedTransactionsAreLeftOut() throws {
+    @Test func skipsAbortedTransactions() throws {
         let bytes =
             try Batches.batch(["bad"], at: 0, producer: 1)
             + Batches.batch(["good"], at: 1, producer: 2)
@@ -134,7 +134,7 @@ import Testing
         #expect(values == ["good"])
     }
 
-    @Test func damageIsToldAndReadPastAfterASeek() throws {
+    @Test func reportsCorruptionAndContinuesAfterSeek() throws {
         var bytes = try Batches.batch(["a"], at: 0)
         bytes[16] = 9
         serve(bytes, to: 1)
@@ -164,7 +164,7 @@ import Testing
         .fencedLeaderEpoch, .unknownLeaderEpoch, .unknownTopicOrPartition, .unknownTopicID,
         .inconsistentTopicID, .offsetNotAvailable, .unknownServerError,
     ])
-    func whatMayPassIsFetchedAgain(error: KafkaError) throws {
+    func retriesFetchAfterRetriableError(error: KafkaError) throws {
         let bytes = try Batches.batch(["a"], at: 0)
         cluster.refusals[.fetch] = [error, error]
         cluster.read { [unowned cluster = self.cluster] part, _ in
@@ -188,7 +188,7 @@ import Testing
     @Test(arguments: [
         KafkaError.topicAuthorizationFailed, .invalidRequest, .invalidTopicException,
     ])
-    func whatDoesNotPassIsToldOnce(error: KafkaError) throws {
+    func reportsNonRetriableErrorOnce(error: KafkaError) throws {
         cluster.read { part, _ in
             .init(partitionIndex: part.partition, errorCode: error.code)
         }
@@ -198,7 +198,7 @@ import Testing
         #expect(driver.core.takeError() == nil && cluster.count(.fetch) == 1)
     }
 
-    @Test func brokersThatDoNotServeFetchAreTold() throws {
+    @Test func reportsBrokersWithoutFetchSupport() throws {
         cluster.off(.fetch)
         #expect(
             try driver().error() == .unsupportedRequest(.fetch, broker: "broker 0"))

@@ -42,7 +42,7 @@ import Testing
         return driver
     }
 
-    @Test func measuresAreThoseOfTheAssignment() throws {
+    @Test func metricsCoverAssignedPartitions() throws {
         let driver = try reader()
         let first = driver.core.takeChunk()
         let chunk = try #require(first)
@@ -70,7 +70,7 @@ import Testing
         #expect(next.idleRatio == nil, "no time has passed")
     }
 
-    @Test func metricsHaveTheNamesOfKafka() throws {
+    @Test func metricsUseKafkaNames() throws {
         let driver = try reader()
         #expect(try driver.read() == ["aa", "bb", "cc"])
         try driver.core.commit(nil, waiter: 1, now: driver.now)
@@ -103,7 +103,7 @@ import Testing
     }
 
     /// Metrics include activity since the last call to `takeMeasures`.
-    @Test func metricsDoNotWaitForTheNextMeasures() throws {
+    @Test func metricsAreCurrentBetweenSamples() throws {
         let driver = try reader()
         _ = driver.core.takeMeasures(now: driver.now, timestamp: 1_000)
         _ = try driver.read()

@@ -30,7 +30,7 @@ import Testing
 
     // MARK: ListOffsets
 
-    @Test func aQuestionIsAskedAgainWhileWhatIsWrongMayPass() throws {
+    @Test func retriesLookupAfterRetriableError() throws {
         cluster.refusals[.listOffsets] = [.notLeaderOrFollower, .leaderNotAvailable]
         let (result, took) = try ask()
         #expect(try result.get().mapValues(\.offset) == [ids[0]: .zero, ids[1]: .zero])
@@ -38,7 +38,7 @@ import Testing
         #expect(took >= .milliseconds(200) && took < .seconds(2))
     }
 
-    @Test func aQuestionEndsWithTheLastRefusal() throws {
+    @Test func lookupTimesOutWithLastError() throws {
         cluster.refusals[.listOffsets] = Array(repeating: .offsetNotAvailable, count: 99)
         let (result, took) = try ask { $0.apiTimeout = .seconds(3) }
         guard case .failure(let error) = result else {
@@ -49,7 +49,7 @@ import Testing
         #expect(took >= .seconds(3) && took < .milliseconds(3_500))
     }
 
-    @Test func whatDoesNotPassEndsAQuestionAtOnce() throws {
+    @Test func nonRetriableErrorFailsLookupImmediately() throws {
         cluster.refusals[.listOffsets] = [.topicAuthorizationFailed]
         let refused = try ask()
         #expect(refused.took < .milliseconds(100))
@@ -63,7 +63,7 @@ import Testing
             try ask().result == .failure(.unsupportedRequest(.listOffsets, broker: "broker 0")))
     }
 
-    @Test func aPositionThatCannotBeFoundIsTold() throws {
+    @Test func reportsFailedPositionLookup() throws {
         cluster.off(.listOffsets)
         let driver = ConsumerDriver(cluster)
         try driver.core.assign(ids, now: driver.now)
@@ -72,7 +72,7 @@ import Testing
         #expect(cluster.count(.fetch) == 0)
     }
 
-    @Test func whoSubscribesIsAssignedByTheGroup() throws {
+    @Test func subscribedConsumerRejectsManualAssignment() throws {
         let driver = ConsumerDriver(cluster) { $0.group = GroupSettings(id: "g") }
         try driver.core.subscribe(.topics(["t"]), now: driver.now)
         #expect(
@@ -134,7 +134,7 @@ import Testing
         }
     }
 
-    @Test func positionsOnTheLogStayAndAreAskedForTogether() throws {
+    @Test func validatesPositionsInOneRequestAndKeepsValidOnes() throws {
         answer()
         let driver = try elected()
         try settle(driver)
@@ -142,14 +142,14 @@ import Testing
         for id in ids { #expect(try driver.core.position(id) == Offset(10)) }
     }
 
-    @Test func aBrokerThatCannotSayIsBelieved() throws {
+    @Test func skipsValidationWhenBrokerLacksSupport() throws {
         let driver = try elected()
         try settle(driver)
         for id in ids { #expect(try driver.core.position(id) == Offset(10)) }
         #expect(driver.core.takeError() == nil)
     }
 
-    @Test func aRefusedQuestionIsAskedAgain() throws {
+    @Test func retriesRejectedValidation() throws {
         cluster.refusals[.offsetForLeaderEpoch] = [.fencedLeaderEpoch, .notLeaderOrFollower]
         answer()
         let driver = try elected()
@@ -158,7 +158,7 @@ import Testing
         for id in ids { #expect(try driver.core.position(id) == Offset(10)) }
     }
 
-    @Test func aLogThatWasCutIsReadFromThere() throws {
+    @Test func resumesAtTruncationPoint() throws {
         answer(end: 4)
         let driver = try elected()
         try settle(driver)
@@ -166,7 +166,7 @@ import Testing
     }
 
     /// If the leader does not know the epoch, the reset policy determines the new position.
-    @Test func aLogWithoutTheEpochIsReadFromTheReset() throws {
+    @Test func resetsOffsetWhenEpochIsUnknown() throws {
         answer(epoch: -1, end: -1)
         let driver = try elected()
         try driver.run { cluster.count(.listOffsets) > 0 }
@@ -175,7 +175,7 @@ import Testing
     }
 
     @Test(arguments: [Int64(4), -1])
-    func withoutAResetTheLossIsTold(end: Int64) throws {
+    func reportsTruncationWithoutResetPolicy(end: Int64) throws {
         answer(epoch: end < 0 ? -1 : 0, end: end)
         let driver = try elected(.none)
         guard case .logTruncated(let place) = try driver.error() else {

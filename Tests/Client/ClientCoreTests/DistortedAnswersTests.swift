@@ -8,7 +8,7 @@ import Testing
 /// complete.
 @Suite struct DistortedAnswersTests {
     @Test(arguments: 1...60)
-    func randomAnswersEndInErrors(seed: UInt64) throws {
+    func randomResponsesCauseErrors(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let cluster = ModelCluster(partitions: 2)
         let driver = try ProducerDriver(cluster, seed: seed) {
@@ -35,7 +35,7 @@ import Testing
     }
 
     /// A count that exceeds the remaining bytes is rejected before any memory is reserved.
-    @Test func hugeLengthsReserveNothing() throws {
+    @Test func hugeLengthsDoNotAllocate() throws {
         for length in [Int32.max, Int32.max / 2, 1 << 24, -2] {
             var writer = WireWriter()
             writer.write(Int32(1))

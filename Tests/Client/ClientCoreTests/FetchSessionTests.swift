@@ -41,7 +41,7 @@ import Testing
         return took
     }
 
-    @Test(arguments: [false, true]) func brokersForgetWhoReadsNoMore(isMember: Bool) throws {
+    @Test(arguments: [false, true]) func closesSessionsWhenConsumerStopsReading(isMember: Bool) throws {
         let driver = ConsumerDriver(cluster) { if isMember { $0.group = GroupSettings(id: "g") } }
         if isMember {
             try driver.core.subscribe(.topics(["t"]), now: driver.now)
@@ -58,7 +58,7 @@ import Testing
         #expect(fetches.last.values.allSatisfy { $0.sessionID >= 100 })
     }
 
-    @Test func whoCannotBeToldIsNotWaitedForLong() throws {
+    @Test func closeDoesNotWaitForUnreachableBroker() throws {
         let driver = ConsumerDriver(cluster)
         try driver.core.assign(ids, now: driver.now)
         try driver.run { fetches.sessions == [100, 101] }
@@ -69,7 +69,7 @@ import Testing
         #expect(try leave(driver) <= .milliseconds(1_100))
     }
 
-    @Test func oldBrokersHaveNoSessions() throws {
+    @Test func fetchesWithoutSessionFromOldBrokers() throws {
         cluster.limits[.fetch] = 6
         let driver = ConsumerDriver(cluster)
         try driver.core.assign(ids, now: driver.now)
@@ -81,7 +81,7 @@ import Testing
 
     /// The consumer reads records younger than the reset duration, even if they are produced later
     /// (KIP-1106).
-    @Test func readingBeginsByAge() throws {
+    @Test func resetsOffsetByDuration() throws {
         var asked: [Int64] = []
         var offset: Int64 = -1
         cluster.on(ListOffsetsRequest.self) { request, _ in

@@ -90,7 +90,7 @@ import Testing
 
     // MARK: Connect workers
 
-    @Test func connectWorkersExchangeBytes() throws {
+    @Test func connectWorkersExchangeMetadata() throws {
         cluster.refusals[.joinGroup] = [.memberIDRequired]
         let driver = driver(.connect)
         try driver.run { driver.core.members[0].isStable }
@@ -105,7 +105,7 @@ import Testing
         #expect(driver.core.work[0].assignment == [2, 2])
     }
 
-    @Test func aWorkerFollowsItsGroup() throws {
+    @Test func workerFollowsRebalances() throws {
         let driver = driver(.connect)
         try driver.run { driver.core.members[0].isStable }
         cluster.refusals[.heartbeat] = [.rebalanceInProgress]
@@ -127,7 +127,7 @@ import Testing
     }
 
     /// Otherwise the other members would wait for it until its session expired.
-    @Test func aWorkerLeavesWhileItJoins() throws {
+    @Test func workerLeavesWhileJoining() throws {
         cluster.on(JoinGroupRequest.self) { request, _ in
             // The join stays pending while the group waits for other members.
             guard request.memberID.isEmpty else { return nil }
@@ -146,7 +146,7 @@ import Testing
         #expect(left.flatMap(\.members).map(\.memberID) == ["me"])
     }
 
-    @Test func aStreamsMemberLeavesWhileItJoins() throws {
+    @Test func streamsMemberLeavesWhileJoining() throws {
         let driver = driver(.streams)
         try driver.run { driver.core.members[0].isHeartbeatInFlight }
         driver.core.isLeaving = true
@@ -154,7 +154,7 @@ import Testing
         #expect(received.heartbeats.map(\.memberEpoch) == [0, -1])
     }
 
-    @Test func aRefusalThatStaysIsTheEnd() throws {
+    @Test func nonRetriableErrorEndsMembership() throws {
         cluster.refusals[.syncGroup] = [.groupAuthorizationFailed]
         let driver = driver(.connect)
         try driver.run { driver.core.work[0].failure != nil }
@@ -163,7 +163,7 @@ import Testing
 
     // MARK: Kafka Streams members
 
-    @Test func aStreamsMemberIsAssignedTasks() throws {
+    @Test func streamsMemberReceivesTasks() throws {
         let driver = driver(.streams)
         try driver.run { received.heartbeats.count == 3 }
         let (first, second) = (received.heartbeats[0], received.heartbeats[1])
@@ -183,7 +183,7 @@ import Testing
     }
 
     /// Kafka rejects a topology from a member that has joined, and tasks from one that has not.
-    @Test func aStreamsMemberRepeatsItsTasksAfterAFailure() throws {
+    @Test func streamsMemberResendsTasksAfterFailure() throws {
         let driver = driver(.streams)
         try driver.run { driver.core.members[0].isStable }
         cluster.refusals[.streamsGroupHeartbeat] = [.coordinatorLoadInProgress]
@@ -205,7 +205,7 @@ import Testing
         #expect(driver.core.takeMeasures(now: driver.now, timestamp: 0).connections == connections)
     }
 
-    @Test func aStreamsMemberCommitsInItsName() throws {
+    @Test func streamsMemberCommitsWithItsIdentity() throws {
         let driver = driver(.streams)
         try driver.run { driver.core.members[0].isStable }
         let id = TopicPartition(topic: "t", partition: 1)

@@ -85,7 +85,7 @@ private let coordination: [KafkaError] = [
             + GroupRefusal.each(
                 .offsetFetch,
                 coordination + [.unstableOffsetCommit, .unknownMemberID, .staleMemberEpoch]))
-    func classicMembersGetOverWhatPasses(refusal: GroupRefusal) throws {
+    func classicMemberRecoversFromRetriableErrors(refusal: GroupRefusal) throws {
         cluster.refusals[refusal.key] = [refusal.error, refusal.error]
         let driver = try member()
         try settle(driver)
@@ -103,7 +103,7 @@ private let coordination: [KafkaError] = [
             + GroupRefusal.each(.syncGroup, [.groupAuthorizationFailed])
             + GroupRefusal.each(.heartbeat, [.groupAuthorizationFailed])
             + GroupRefusal.each(.offsetFetch, [.groupAuthorizationFailed]))
-    func classicMembershipEndsWithWhatDoesNotPass(refusal: GroupRefusal) throws {
+    func classicMemberFailsOnFatalErrors(refusal: GroupRefusal) throws {
         cluster.refusals[refusal.key] = Array(repeating: refusal.error, count: 99)
         let driver = try member()
         #expect(try driver.error().kafkaError == refusal.error)
@@ -112,7 +112,7 @@ private let coordination: [KafkaError] = [
 
     /// Of two members with the same instance id, the earlier one is fenced (KIP-345).
     @Test(arguments: [APIKey.joinGroup, .syncGroup, .heartbeat])
-    func anotherOfTheSameNameFencesAClassicMember(key: APIKey) throws {
+    func duplicateInstanceIDFencesClassicMember(key: APIKey) throws {
         cluster.refusals[key] = [.fencedInstanceID]
         let driver = try member { $0.group?.instanceID = "i" }
         #expect(
@@ -121,14 +121,14 @@ private let coordination: [KafkaError] = [
     }
 
     @Test(arguments: [APIKey.joinGroup, .syncGroup, .heartbeat, .offsetFetch])
-    func whatTheCoordinatorDoesNotServeIsTold(key: APIKey) throws {
+    func reportsRequestsUnsupportedByCoordinator(key: APIKey) throws {
         cluster.off(key)
         let driver = try member()
         #expect(try driver.error() == .unsupportedRequest(key, broker: "broker 0"))
         try expectEnd(driver)
     }
 
-    @Test func leavingNeedsNobodyWhoServesIt() throws {
+    @Test func leavesWithoutLeaveGroupSupport() throws {
         cluster.off(.leaveGroup)
         let driver = try member()
         try settle(driver)
@@ -139,7 +139,7 @@ private let coordination: [KafkaError] = [
 
     // MARK: Invalid responses
 
-    @Test func anAssignorThatNobodyOfferedIsTold() throws {
+    @Test func reportsUnofferedAssignor() throws {
         cluster.on(JoinGroupRequest.self) { _, _ in
             JoinGroupResponse(generationID: 1, protocolName: "guess", leader: "me", memberID: "me")
         }
@@ -153,7 +153,7 @@ private let coordination: [KafkaError] = [
     }
 
     @Test(arguments: [APIKey.joinGroup, .syncGroup])
-    func bytesOfMembersThatCannotBeReadAreTold(key: APIKey) throws {
+    func reportsMalformedMemberMetadata(key: APIKey) throws {
         if key == .joinGroup {
             cluster.on(JoinGroupRequest.self) { _, _ in
                 JoinGroupResponse(
@@ -174,7 +174,7 @@ private let coordination: [KafkaError] = [
         try expectEnd(driver)
     }
 
-    @Test func anAnswerWithoutTheCoordinatorIsTold() throws {
+    @Test func reportsResponseWithoutCoordinator() throws {
         cluster.on(FindCoordinatorRequest.self) { _, _ in FindCoordinatorResponse() }
         let driver = try member()
         #expect(
@@ -183,7 +183,7 @@ private let coordination: [KafkaError] = [
         try expectEnd(driver)
     }
 
-    @Test func aCoordinatorWithoutAnAddressIsAskedForAgain() throws {
+    @Test func rediscoversCoordinatorWithoutAddress() throws {
         var asked = 0
         cluster.on(FindCoordinatorRequest.self) { _, _ in
             asked += 1
@@ -196,7 +196,7 @@ private let coordination: [KafkaError] = [
         #expect(asked == 2)
     }
 
-    @Test func anAnswerWithoutTheGroupIsTold() throws {
+    @Test func reportsResponseWithoutGroup() throws {
         cluster.on(OffsetFetchRequest.self) { _, _ in OffsetFetchResponse() }
         let driver = try member()
         #expect(
@@ -207,7 +207,7 @@ private let coordination: [KafkaError] = [
     // MARK: Subscriptions
 
     /// The group leader does not wait for nonexistent topics that other members subscribe to.
-    @Test func thePatternOfTheLeaderDoesNotWaitForOthersTopics() throws {
+    @Test func leaderWithPatternDoesNotWaitForOtherMembersTopics() throws {
         cluster.on(JoinGroupRequest.self) { request, _ in
             let other = MemberSubscription(memberID: "other", instanceID: nil, topics: ["gone"])
             return JoinGroupResponse(
@@ -222,7 +222,7 @@ private let coordination: [KafkaError] = [
     }
 
     /// The group leader needs metadata for topics that only other members subscribe to.
-    @Test func theLeaderWaitsForTheTopicsOfOthers() throws {
+    @Test func leaderWaitsForMetadataOfOtherMembersTopics() throws {
         var share: [UInt8] = []
         cluster.on(JoinGroupRequest.self) { [unowned cluster = self.cluster] request, _ in
             cluster.add("u", leaders: [0], id: KafkaUUID(high: 2, low: 2))
@@ -245,7 +245,7 @@ private let coordination: [KafkaError] = [
         #expect(others == [TopicPartition(topic: "u", partition: 0)])
     }
 
-    @Test func aTopicThatCannotBeNamedIsTold() throws {
+    @Test func reportsUnencodableTopicName() throws {
         let name = String(repeating: "x", count: Int(Int16.max) + 1)
         let driver = try member(.classic, .topics([name]))
         guard case .invalidState(let reason) = try driver.error() else {
@@ -263,7 +263,7 @@ private let coordination: [KafkaError] = [
             .consumerGroupHeartbeat,
             coordination + [.fencedMemberEpoch, .unknownMemberID])
             + GroupRefusal.each(.offsetFetch, [.unknownMemberID, .staleMemberEpoch]))
-    func membersGetOverWhatPasses(refusal: GroupRefusal) throws {
+    func memberRecoversFromRetriableErrors(refusal: GroupRefusal) throws {
         cluster.refusals[refusal.key] = [refusal.error, refusal.error]
         let driver = try member(.consumer)
         try settle(driver)
@@ -273,14 +273,14 @@ private let coordination: [KafkaError] = [
         KafkaError.groupAuthorizationFailed, .unsupportedAssignor, .groupMaxSizeReached,
         .invalidRegularExpression, .unsupportedVersion,
     ])
-    func membershipEndsWithWhatDoesNotPass(error: KafkaError) throws {
+    func memberFailsOnFatalErrors(error: KafkaError) throws {
         cluster.refusals[.consumerGroupHeartbeat] = [error]
         let driver = try member(.consumer)
         #expect(try driver.error().kafkaError == error)
         try expectEnd(driver)
     }
 
-    @Test func anotherOfTheSameNameFencesAMember() throws {
+    @Test func duplicateInstanceIDFencesMember() throws {
         cluster.refusals[.consumerGroupHeartbeat] = [.fencedInstanceID]
         let driver = try member(.consumer) { $0.group?.instanceID = "i" }
         #expect(
@@ -290,7 +290,7 @@ private let coordination: [KafkaError] = [
 
     /// The existing member keeps the instance id (KIP-848). If it has crashed, it is eventually
     /// evicted.
-    @Test func aNameThatIsTakenIsToldAndTriedAgain() throws {
+    @Test func reportsUnreleasedInstanceIDAndRetries() throws {
         cluster.refusals[.consumerGroupHeartbeat] = [.unreleasedInstanceID, .unreleasedInstanceID]
         let driver = try member(.consumer) { $0.group?.instanceID = "i" }
         let error = try driver.error(within: .seconds(1))
@@ -300,7 +300,7 @@ private let coordination: [KafkaError] = [
         try settle(driver)
     }
 
-    @Test func aCoordinatorThatDoesNotKnowTheProtocolIsTold() throws {
+    @Test func reportsCoordinatorWithoutConsumerProtocol() throws {
         cluster.off(.consumerGroupHeartbeat)
         let driver = try member(.consumer)
         #expect(
@@ -308,7 +308,7 @@ private let coordination: [KafkaError] = [
         try expectEnd(driver)
     }
 
-    @Test func aCoordinatorThatDoesNotKnowPatternsIsTold() throws {
+    @Test func reportsCoordinatorWithoutPatternSupport() throws {
         cluster.limits[.consumerGroupHeartbeat] = 0
         let driver = try member(.consumer, .pattern("t.*") { $0.hasPrefix("t") })
         #expect(
@@ -320,7 +320,7 @@ private let coordination: [KafkaError] = [
     }
 
     /// A topic may be assigned before the member's metadata has it.
-    @Test func aTopicThatIsNewIsTakenOnceItIsKnown() throws {
+    @Test func acceptsNewTopicOnceMetadataArrives() throws {
         let fresh = KafkaUUID(high: 2, low: 2)
         cluster.on(ConsumerGroupHeartbeatRequest.self) { request, _ in
             ConsumerGroupHeartbeatResponse(
@@ -340,7 +340,7 @@ private let coordination: [KafkaError] = [
         #expect(driver.core.assignment == [ids[0], TopicPartition(topic: "u", partition: 0)])
     }
 
-    @Test func aMemberLeavesACoordinatorThatNoLongerKnowsTheProtocol() throws {
+    @Test func leavesCoordinatorThatDroppedTheProtocol() throws {
         let driver = try member(.consumer)
         try settle(driver)
         cluster.off(.consumerGroupHeartbeat)

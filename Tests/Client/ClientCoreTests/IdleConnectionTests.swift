@@ -36,7 +36,7 @@ import Testing
         driver.core.network.nodes.values.count { $0.connection != nil }
     }
 
-    @Test func connectionsThatNobodyUsesEnd() throws {
+    @Test func closesIdleConnections() throws {
         let driver = try driver()
         try driver.run(for: .seconds(538)) { connections(driver) < 2 }
         #expect(connections(driver) == 2)
@@ -48,7 +48,7 @@ import Testing
         #expect(driver.now - began < .milliseconds(50) && driver.core.takeError() == nil)
     }
 
-    @Test func administrationKeepsThemForLess() throws {
+    @Test func adminHasShorterIdleTimeout() throws {
         var settings = AdminSettings(network: .init(bootstrap: ScriptedCluster.bootstrap))
         settings.network.pushesMetrics = false
         settings.network.metadataMaxAge = .seconds(86_400)
@@ -63,7 +63,7 @@ import Testing
     }
 
     @Test(arguments: [Duration.zero, .seconds(-1), .seconds(2)])
-    func theLimitIsASetting(limit: Duration) throws {
+    func idleTimeoutIsConfigurable(limit: Duration) throws {
         let driver = try driver { $0.network.connectionMaxIdle = limit }
         try driver.run(for: .seconds(86_000)) { connections(driver) == 0 }
         #expect(connections(driver) == (limit < .zero ? 2 : 0))
@@ -71,7 +71,7 @@ import Testing
     }
 
     /// A connection with a request in flight is not idle.
-    @Test func aConnectionIsKeptForAnAnswer() throws {
+    @Test func keepsConnectionWithRequestInFlight() throws {
         let driver = try driver {
             $0.network.connectionMaxIdle = .seconds(1)
             $0.network.requestTimeout = .seconds(9)
@@ -83,7 +83,7 @@ import Testing
     }
 
     /// The timeout doubles with each attempt, up to a maximum (KIP-601).
-    @Test func connectingGetsMoreTimeWithEachFailure() throws {
+    @Test func connectTimeoutGrowsWithFailures() throws {
         var settings = ConsumerSettings(
             network: .init(bootstrap: [BrokerAddress(host: "b0", port: 1)]))
         settings.network.connectTimeout = .seconds(10)

@@ -94,7 +94,7 @@ import Testing
         }
     }
 
-    @Test func aDeletedTopicIsNotCreatedByWhoDoesNotSendToIt() throws {
+    @Test func idleProducerDoesNotRecreateDeletedTopic() throws {
         let driver = try producer { $0.network.metadataMaxAge = .seconds(60) }
         try send(to: "t", driver)
         try send(to: "u", driver)
@@ -112,7 +112,7 @@ import Testing
         #expect(questions.created == ["t", "u", "t"])
     }
 
-    @Test func aTopicInUseIsKeptAndAskedFor() throws {
+    @Test func keepsRefreshingTopicInUse() throws {
         let driver = try producer {
             $0.network.metadataMaxAge = .seconds(60)
             $0.metadataMaxIdle = .seconds(100)
@@ -127,7 +127,7 @@ import Testing
 
     /// The broker still expects the next sequence number after the client has evicted the topic's
     /// metadata.
-    @Test func sequencesOutliveTheMetadata() throws {
+    @Test func sequencesSurviveMetadataExpiry() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 2))
         try driver.open()
         driver.append("a", partition: 1)
@@ -141,7 +141,7 @@ import Testing
     }
 
     /// The producer uses the current partition count of a recreated topic.
-    @Test func recordsGoToThePartitionsThatThereAre() throws {
+    @Test func sendsRecordsToExistingPartitions() throws {
         cluster.add("t", leaders: [0, 0, 0, 0], id: KafkaUUID(high: 2, low: 2))
         let driver = try producer { $0.network.metadataMaxAge = .seconds(5) }
         for _ in 0..<9 { try send(to: "t", driver) }
@@ -152,7 +152,7 @@ import Testing
 
     /// When a lookup completes, the consumer stops requesting metadata for its topic.
     @Test(arguments: [false, true])
-    func aConsumerAsksOnlyForWhatItReads(isMember: Bool) throws {
+    func consumerRequestsMetadataOnlyForItsTopics(isMember: Bool) throws {
         let driver = ConsumerDriver(cluster) {
             $0.network.metadataMaxAge = .seconds(60)
             if isMember { $0.group = GroupSettings(id: "g") }

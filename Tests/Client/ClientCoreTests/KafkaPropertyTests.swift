@@ -69,7 +69,7 @@ import Testing
     @Test(arguments: [
         (ClientKind.producer, producer), (ClientKind.consumer, consumer), (ClientKind.admin, admin),
     ])
-    func eachIsKnown(kind: ClientKind, own: String) {
+    func recognizesEveryKafkaProperty(kind: ClientKind, own: String) {
         for name in (Self.all + " " + own).split(whereSeparator: \.isWhitespace) {
             do throws(ClientError) {
                 try PropertyNames.check([String(name): "x"], of: kind)
@@ -79,7 +79,7 @@ import Testing
         }
     }
 
-    @Test func secretsAreNotRepeated() {
+    @Test func errorsOmitSecrets() {
         for name in ["ssl.engine.password", "sasl.oauthbearer.client.credentials.client.secret"] {
             let error = #expect(throws: ClientError.self) {
                 try PropertyNames.check([name: "sesame"], of: .consumer)
@@ -88,7 +88,7 @@ import Testing
         }
     }
 
-    @Test func theOnlyValueMayBeGiven() throws {
+    @Test func acceptsTheOnlySupportedValue() throws {
         try PropertyNames.check(["exclude.internal.topics": "True "], of: .consumer)
         #expect(throws: ClientError.self) {
             try PropertyNames.check(["exclude.internal.topics": "false"], of: .consumer)

@@ -16,7 +16,7 @@ import Testing
         return try told.encoded(for: assignor)
     }
 
-    @Test func anAdminReadsTopicsAndPartitions() throws {
+    @Test func adminDecodesTopicsAndPartitions() throws {
         #expect(ClassicMembers.topics(try subscription(.range)) == ["t", "u"])
         let share = owned.reversed() + [TopicPartition(topic: "a", partition: 1)]
         let assignment = try MemberAssignment.encoded(Array(share))
@@ -34,7 +34,7 @@ import Testing
 
     /// Members that predate KIP-429 report their owned partitions only in the assignor's user data
     /// (KIP-54).
-    @Test func oldStickyMembersTellWhatTheyOwn() throws {
+    @Test func decodesOwnedPartitionsOfLegacyStickyMembers() throws {
         let bytes = try subscription(.sticky)
         var reader = WireReader(bytes.span.bytes)
         _ = try reader.readInt16()

@@ -23,7 +23,7 @@ import Testing
     }
 
     /// Such brokers reject an unknown ApiVersions version with a version 0 response.
-    @Test func brokersFromBeforeKIP511AreAskedAgain() throws {
+    @Test func downgradesApiVersionsForBrokersBeforeKIP511() throws {
         let cluster = ScriptedCluster()
         cluster.isOld = true
         cluster.add("t", leaders: [0, 1])
@@ -33,7 +33,7 @@ import Testing
         #expect(cluster.calls.prefix(2).map(\.key) == [.apiVersions, .apiVersions])
     }
 
-    @Test func brokersWithoutMetadataAreTold() throws {
+    @Test func reportsBrokersWithoutMetadataSupport() throws {
         let cluster = ScriptedCluster()
         cluster.off(.metadata)
         let end = try partitions(of: "t", ConsumerDriver(cluster))
@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test func theLastFailureIsToldWhileABrokerIsTriedAgain() throws {
+    @Test func reportsLastFailureWhileReconnecting() throws {
         let cluster = ScriptedCluster()
         cluster.on(MetadataRequest.self) { _, _ in nil }
         let driver = ConsumerDriver(cluster) {
@@ -61,7 +61,7 @@ import Testing
 
     /// A broker that no longer belongs to the cluster returns `REBOOTSTRAP_REQUIRED` (KIP-1102).
     @Test(arguments: [true, false])
-    func aBrokerMaySendItsClientsBackToTheBeginning(rebootstraps: Bool) throws {
+    func rebootstrapsWhenBrokerRequiresIt(rebootstraps: Bool) throws {
         let cluster = ScriptedCluster()
         cluster.add("t", leaders: [0])
         let driver = ConsumerDriver(cluster) { $0.network.rebootstraps = rebootstraps }
@@ -79,7 +79,7 @@ import Testing
     }
 
     /// Users can pass names of any length, but the protocol limits a string to 32 KiB.
-    @Test func aTopicThatCannotBeNamedIsInvalidAndNoTroubleToOthers() throws {
+    @Test func invalidTopicNameDoesNotAffectOtherTopics() throws {
         let cluster = ScriptedCluster()
         cluster.add("t", leaders: [0])
         let driver = ConsumerDriver(cluster)
@@ -92,7 +92,7 @@ import Testing
         #expect(try partitions(of: limit, driver) == .success([0]))
     }
 
-    @Test func aClientIDThatCannotBeSentIsTold() throws {
+    @Test func reportsUnencodableClientID() throws {
         let cluster = ScriptedCluster()
         let driver = ConsumerDriver(cluster) { $0.network.clientID = long }
         let end = try partitions(of: "t", driver)
@@ -107,7 +107,7 @@ import Testing
     @Test(arguments: [
         SecurityFailure.untrustedCertificate("expired"), .wrongHostName("b"), .tls("no version"),
     ])
-    func aConnectionThatCannotBeTrustedIsTold(failure: SecurityFailure) throws {
+    func reportsTLSFailure(failure: SecurityFailure) throws {
         let cluster = ScriptedCluster()
         cluster.add("t", leaders: [0])
         let driver = ConsumerDriver(cluster)
@@ -120,7 +120,7 @@ import Testing
     }
 
     /// Socket events may arrive after the client has discarded the connection.
-    @Test func whatIsHeardOfConnectionsThatAreGoneMeansNothing() throws {
+    @Test func ignoresEventsOfClosedConnections() throws {
         let cluster = ScriptedCluster()
         cluster.add("t", leaders: [0])
         let driver = ConsumerDriver(cluster)
@@ -137,7 +137,7 @@ import Testing
         #expect(driver.core.takeMeasures(now: driver.now, timestamp: 0).refusals == 0)
     }
 
-    @Test func aFrameIsAsLongAsItsPieces() throws {
+    @Test func frameSizeIsSumOfItsPieces() throws {
         var writer = WireWriter()
         writer.write(Int16(1))
         try writer.write(.external(token: 1, count: 2), compact: false)

@@ -48,7 +48,7 @@ import Testing
         KafkaError.coordinatorLoadInProgress, .coordinatorNotAvailable, .notCoordinator,
         .requestTimedOut, .unknownTopicOrPartition, .staleMemberEpoch,
     ])
-    func commitsAreMadeAgainWhileWhatIsWrongMayPass(error: KafkaError) throws {
+    func retriesCommitAfterRetriableError(error: KafkaError) throws {
         cluster.refusals[.offsetCommit] = [error, error]
         let driver = try driver()
         #expect(try commit(driver) == nil)
@@ -60,7 +60,7 @@ import Testing
         KafkaError.offsetMetadataTooLarge, .invalidCommitOffsetSize, .groupAuthorizationFailed,
         .topicAuthorizationFailed, .unknownMemberID, .illegalGeneration,
     ])
-    func commitsEndWithWhatDoesNotPass(error: KafkaError) throws {
+    func commitFailsOnNonRetriableError(error: KafkaError) throws {
         cluster.refusals[.offsetCommit] = [error]
         let driver = try driver()
         #expect(try commit(driver)?.kafkaError == error)
@@ -74,7 +74,7 @@ import Testing
 
     /// The member's id or generation is stale, so it rejoins.
     @Test(arguments: [KafkaError.illegalGeneration, .unknownMemberID, .rebalanceInProgress])
-    func aMemberWhoseCommitIsRefusedRejoins(error: KafkaError) throws {
+    func rejoinsAfterRejectedCommit(error: KafkaError) throws {
         let driver = try member()
         let joined = cluster.count(.joinGroup)
         cluster.refusals[.offsetCommit] = [error]
@@ -85,7 +85,7 @@ import Testing
         #expect(cluster.count(.joinGroup) == joined + 1 && driver.core.assignment == [id])
     }
 
-    @Test func aMemberWhoseCommitIsFencedIsOver() throws {
+    @Test func fencedCommitEndsMembership() throws {
         let driver = try member()
         cluster.refusals[.offsetCommit] = [.fencedInstanceID]
         #expect(try commit(driver)?.kafkaError == .fencedInstanceID)
@@ -93,7 +93,7 @@ import Testing
         #expect(driver.hasFailed && driver.core.assignment == [])
     }
 
-    @Test func nothingToCommitIsCommittedAtOnce() throws {
+    @Test func emptyCommitSucceedsImmediately() throws {
         let driver = try driver()
         try driver.core.commit([:], waiter: 1, now: driver.now)
         try driver.run { driver.committed(1) != nil }
@@ -101,7 +101,7 @@ import Testing
     }
 
     /// The protocol limits offset metadata to 32 KiB.
-    @Test func metadataThatCannotBeSentIsTold() throws {
+    @Test func reportsUnencodableCommitMetadata() throws {
         let driver = try driver()
         let metadata = String(repeating: "x", count: Int(Int16.max) + 1)
         guard case .invalidRecord(let reason)? = try commit(driver, metadata: metadata) else {
@@ -111,7 +111,7 @@ import Testing
         #expect(reason.hasPrefix("OffsetCommit v9"))
     }
 
-    @Test func whatTheCoordinatorDoesNotServeIsToldToWhoAsked() throws {
+    @Test func reportsUnsupportedRequestToCaller() throws {
         cluster.off(.offsetCommit)
         let driver = try driver()
         #expect(
@@ -131,7 +131,7 @@ import Testing
         KafkaError.coordinatorLoadInProgress, .notCoordinator, .unstableOffsetCommit,
         .unknownMemberID, .staleMemberEpoch,
     ])
-    func offsetsAreAskedForAgainWhileWhatIsWrongMayPass(error: KafkaError) throws {
+    func retriesOffsetFetchAfterRetriableError(error: KafkaError) throws {
         cluster.refusals[.offsetFetch] = [error, error]
         let driver = try driver()
         try driver.core.fetchCommitted([id], waiter: 1, now: driver.now)
@@ -140,7 +140,7 @@ import Testing
         #expect(driver.now.nanoseconds >= 200_000_000, "each time after a pause")
     }
 
-    @Test func aQuestionEndsWithWhatDoesNotPass() throws {
+    @Test func offsetFetchFailsOnNonRetriableError() throws {
         cluster.refusals[.offsetFetch] = [.groupAuthorizationFailed]
         let driver = try driver()
         try driver.core.fetchCommitted([id], waiter: 1, now: driver.now)
@@ -150,7 +150,7 @@ import Testing
     }
 
     /// An unauthorized client gets the error and does not retry FindCoordinator forever.
-    @Test func aGroupThatMayNotBeUsedEndsWhatWasAsked() throws {
+    @Test func groupAuthorizationFailureFailsPendingCalls() throws {
         cluster.refusals[.findCoordinator] = Array(repeating: .groupAuthorizationFailed, count: 999)
         let driver = try driver()
         try driver.core.assign([id], now: driver.now)
@@ -168,7 +168,7 @@ import Testing
     }
 
     /// A group member loses its partitions, but a manual assignment is kept.
-    @Test func whatTheUserAssignedStaysWhenTheGroupFails() throws {
+    @Test func manualAssignmentSurvivesGroupFailure() throws {
         cluster.refusals[.offsetFetch] = [.groupAuthorizationFailed]
         let other = TopicPartition(topic: "t", partition: 1)
         cluster.add("t", leaders: [0, 0])
@@ -185,7 +185,7 @@ import Testing
         #expect(try commit(driver) == nil)
     }
 
-    @Test func withoutACoordinatorAllEndsInTime() throws {
+    @Test func callsTimeOutWithoutCoordinator() throws {
         cluster.refusals[.findCoordinator] = Array(repeating: .coordinatorNotAvailable, count: 999)
         let driver = try driver()
         let began = driver.now
@@ -199,7 +199,7 @@ import Testing
     }
 
     /// A seek during the lookup of the committed offset takes precedence.
-    @Test func aSeekIsNotUndoneByTheCommittedOffset() throws {
+    @Test func committedOffsetDoesNotOverrideSeek() throws {
         let driver = try driver()
         try driver.core.assign([id], now: driver.now)
         cluster.on(OffsetFetchRequest.self) { [unowned driver, id = self.id] request, _ in

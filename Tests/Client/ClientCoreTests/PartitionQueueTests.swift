@@ -26,7 +26,7 @@ import Testing
 
     /// After a leader change, the new leader's responses overtake the old leader's, which may never
     /// arrive. The broker forgets the oldest batch when it receives the fifth batch after it.
-    @Test func batchesThatWereAcknowledgedOutOfOrderCount() throws {
+    @Test func tracksBatchesAcknowledgedOutOfOrder() throws {
         for number in 0..<12 {
             queue.waiting.append(
                 ProducerBatch(queue, number: UInt64(number), settings, now: now))

@@ -10,22 +10,22 @@ import Testing
         ("a-little-bit-longer-string", -1_486_304_829),
         ("lkjh234lh9fiuh90y23oiuhsafujhadof229phr9h19h89h8", -58_897_971), ("abc", 479_470_107),
     ])
-    func murmur2AgreesWithKafka(key: String, hash: Int32) {
+    func murmur2MatchesKafka(key: String, hash: Int32) {
         #expect(Int32(bitPattern: Murmur2.hash(Array(key.utf8))) == hash)
     }
 
-    @Test func crc32IsThatOfZlib() {
+    @Test func crc32MatchesZlib() {
         #expect(CRC32.hash(Array("123456789".utf8)) == 0xCBF4_3926)
         #expect(CRC32.hash([]) == 0)
     }
 
-    @Test func anEmptyKeyIsAKeyForKafkaAndNoneForLibrdkafka() {
+    @Test func emptyKeyIsHashedAsInKafkaButNotAsInLibrdkafka() {
         #expect(Partitioning.murmur2.partition(of: [], count: 7) != nil)
         #expect(Partitioning.crc32.partition(of: [], count: 7) == nil)
         #expect(Partitioning.murmur2.partition(of: nil, count: 7) == nil)
     }
 
-    @Test func aStickyPartitionMovesOnAfterItsBytesAndLikesShortQueues() {
+    @Test func stickyPartitionSwitchesAfterBatchSizeAndPrefersShortQueues() {
         var random = SplitMix64(seed: 1)
         var sticky = StickyPartition()
         var counts = [0, 0]

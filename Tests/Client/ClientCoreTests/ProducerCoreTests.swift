@@ -6,7 +6,7 @@ import Testing
 @testable import ClientCore
 
 @Suite struct ProducerCoreTests {
-    @Test func recordsAreWrittenAndTheirPlacesTold() throws {
+    @Test func writesRecordsAndReportsOffsets() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 2))
         try driver.open()
         let first = try #require(driver.append("a"))
@@ -19,7 +19,7 @@ import Testing
         #expect(driver.core.bufferedBytes == 0)
     }
 
-    @Test func aBatchLingersUntilItsTimeUnlessItIsFlushed() throws {
+    @Test func batchLingersUnlessFlushed() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) {
             $0.linger = .milliseconds(50)
         }
@@ -37,7 +37,7 @@ import Testing
         #expect(driver.now - before < .milliseconds(50))
     }
 
-    @Test func fiveRequestsAreInFlightAndNoMore() throws {
+    @Test func limitsInFlightRequestsToFive() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.batchSize = 1 }
         try driver.open()
         driver.append("warm")
@@ -49,7 +49,7 @@ import Testing
         #expect(driver.cluster.values[0].dropFirst() == (0..<20).map { "\($0)" }[...])
     }
 
-    @Test func aBatchThatWasWrittenButNotAnsweredIsNotWrittenTwice() throws {
+    @Test func lostResponseDoesNotDuplicateBatch() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.batchSize = 1 }
         try driver.open()
         driver.cluster.faults = [.init(error: .requestTimedOut, writes: true), nil]
@@ -59,7 +59,7 @@ import Testing
     }
 
     /// Resending the batch in a new epoch could duplicate it.
-    @Test func aBatchThatMayBeWrittenIsNotSentToABrokerThatLostTrack() throws {
+    @Test func doesNotResendInDoubtBatchAfterUnknownProducerID() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.batchSize = 1 }
         try driver.open()
         driver.append("a")
@@ -78,7 +78,7 @@ import Testing
 
     /// A broker deduplicates only the last five batches, so a sixth would evict the one whose
     /// outcome is unknown.
-    @Test func nothingNewIsSentWhileItMayMakeTheBrokerForgetABatchInDoubt() throws {
+    @Test func holdsNewBatchesThatCouldEvictInDoubtBatch() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.batchSize = 1 }
         try driver.open()
         driver.append("warm")
@@ -91,7 +91,7 @@ import Testing
         #expect(Set(driver.cluster.logs[0].map(\.epoch)) == [0])
     }
 
-    @Test func anEarlierFailureSendsAllThatFollowsAgainInOrder() throws {
+    @Test func resendsLaterBatchesInOrderAfterFailure() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.batchSize = 1 }
         try driver.open()
         driver.cluster.faults = [.init(error: .notEnoughReplicas)]
@@ -102,7 +102,7 @@ import Testing
     }
 
     @Test(arguments: [KafkaError.unknownProducerID, .outOfOrderSequenceNumber])
-    func aBrokerThatLostTrackGetsANewEpoch(error: KafkaError) throws {
+    func bumpsEpochAfterUnknownProducerID(error: KafkaError) throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.batchSize = 1 }
         try driver.open()
         driver.append("a")
@@ -116,7 +116,7 @@ import Testing
         #expect(driver.cluster.logs[0].map(\.sequence) == [0, 0, 1])
     }
 
-    @Test func aRefusedBatchFailsAloneAndTheNextOnesGoOn() throws {
+    @Test func rejectedBatchDoesNotBlockLaterBatches() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.batchSize = 1 }
         try driver.open()
         driver.cluster.faults = [.init(error: .messageTooLarge)]
@@ -128,7 +128,7 @@ import Testing
         #expect(driver.cluster.values == [["b", "c"]])
     }
 
-    @Test func aLeaderThatMovesIsFollowed() throws {
+    @Test func followsLeaderChange() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.batchSize = 1 }
         try driver.open()
         driver.append("a")
@@ -139,7 +139,7 @@ import Testing
         #expect(driver.cluster.values == [["a", "b", "c"]])
     }
 
-    @Test func whatCannotBeDeliveredFailsInItsTimeAndNotBefore() throws {
+    @Test func failsExactlyAtDeliveryTimeout() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) {
             $0.network.requestTimeout = .seconds(2)
             $0.deliveryTimeout = .seconds(3)
@@ -162,7 +162,7 @@ import Testing
         #expect(driver.cluster.values == [["b"]])
     }
 
-    @Test func aRequestWithoutAnAnswerEndsItsConnection() throws {
+    @Test func requestTimeoutClosesConnection() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) {
             $0.network.requestTimeout = .seconds(2)
         }
@@ -178,7 +178,7 @@ import Testing
         #expect(driver.cluster.values == [["warm", "a"]])
     }
 
-    @Test func memoryIsBoundedAndWaitersAreResumed() throws {
+    @Test func boundsMemoryAndResumesWaiters() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.bufferMemory = 300 }
         try driver.open()
         var count = 0
@@ -191,7 +191,7 @@ import Testing
         #expect(driver.append("x") != nil)
     }
 
-    @Test func waitsEndWithMaxBlock() throws {
+    @Test func waitsTimeOutAtMaxBlock() throws {
         let cluster = ModelCluster(partitions: 1)
         cluster.topicError = .unknownTopicOrPartition
         let driver = try ProducerDriver(cluster) { $0.maxBlock = .seconds(4) }
@@ -211,7 +211,7 @@ import Testing
         #expect(driver.resumed[11] == .some(nil))
     }
 
-    @Test func oldBrokersGetTheirVersions() throws {
+    @Test func usesVersionsOfOldBrokers() throws {
         let cluster = ModelCluster(partitions: 2)
         cluster.versionLimits = [.produce: 7, .metadata: 5, .initProducerID: 0]
         let driver = try ProducerDriver(cluster)
@@ -222,7 +222,7 @@ import Testing
         #expect(cluster.values == [["a"], ["b"]])
     }
 
-    @Test func withoutAcksRecordsEndWhenTheyAreSent() throws {
+    @Test func acksZeroCompletesRecordsWhenSent() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) {
             $0.acks = .none
             $0.isIdempotent = false
@@ -235,7 +235,7 @@ import Testing
         #expect(driver.cluster.values == [["a"]])
     }
 
-    @Test func closingFailsWhatHasNotEnded() throws {
+    @Test func closeFailsPendingRecords() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.linger = .seconds(9) }
         try driver.open()
         let waiter = try #require(driver.append("a"))
@@ -246,7 +246,7 @@ import Testing
         #expect(driver.connections.isEmpty)
     }
 
-    @Test func settingsThatContradictAreRefused() throws {
+    @Test func rejectsConflictingSettings() throws {
         let cluster = ModelCluster(partitions: 1)
         #expect(throws: ClientError.self) {
             try ProducerDriver(cluster) {
@@ -264,7 +264,7 @@ import Testing
 
     /// Despite random faults, every acknowledged record is in the log exactly once and in order.
     @Test(arguments: 1...150)
-    func noRecordIsLostDoubledOrOutOfOrder(seed: UInt64) throws {
+    func noRecordIsLostDuplicatedOrReordered(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let cluster = ModelCluster(partitions: 3)
         let driver = try ProducerDriver(cluster, seed: seed) {

@@ -16,7 +16,7 @@ import Testing
 
     // MARK: Records
 
-    @Test func recordsThatCanNeverBeSentAreRefused() throws {
+    @Test func rejectsUnsendableRecords() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 2)) { $0.maxRequestSize = 200 }
         #expect(driver.core.partitionCount(of: "t") == nil)
         try driver.open()
@@ -35,7 +35,7 @@ import Testing
         }
     }
 
-    @Test func recordsOfTextAreUTF8() {
+    @Test func encodesStringsAsUTF8() {
         let record = ProducerRecord(topic: "t", key: "ключ", value: "é")
         #expect(record.key == Array("ключ".utf8) && record.value == [0xC3, 0xA9])
         #expect(ProducerRecord(topic: "t", value: "v").key == nil)
@@ -43,7 +43,7 @@ import Testing
 
     /// A full batch of keyless records goes to one partition, never to one without a leader
     /// (KIP-480, KIP-794).
-    @Test func recordsWithoutAKeyStayTogether() throws {
+    @Test func recordsWithoutKeyShareAPartition() throws {
         let cluster = ModelCluster(partitions: 4)
         cluster.leaders[2] = -1
         let driver = try ProducerDriver(cluster) { $0.batchSize = 400 }
@@ -63,7 +63,7 @@ import Testing
         #expect(moves > 5 && moves < 60)
     }
 
-    @Test func aWaitForRoomEndsWithMaxBlock() throws {
+    @Test func bufferWaitTimesOutAtMaxBlock() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) {
             $0.bufferMemory = 200
             $0.maxBlock = .seconds(3)
@@ -82,7 +82,7 @@ import Testing
 
     // MARK: Settings
 
-    @Test func settingsThatCannotBeAreRefused() throws {
+    @Test func rejectsInvalidSettings() throws {
         let wrong: [(key: String, set: (inout ProducerSettings) -> Void)] = [
             ("batch.size", { $0.batchSize = -1 }),
             ("max.request.size", { $0.maxRequestSize = 0 }),
@@ -124,7 +124,7 @@ import Testing
     // MARK: Unsupported requests
 
     @Test(arguments: [APIKey.produce, .initProducerID])
-    func whatBrokersDoNotServeEndsTheProducer(key: APIKey) throws {
+    func unsupportedRequestFailsProducer(key: APIKey) throws {
         let cluster = ModelCluster(partitions: 1)
         cluster.withheld = [0: [key], 1: [key]]
         let driver = try ProducerDriver(cluster)
@@ -141,7 +141,7 @@ import Testing
 
     /// One request's batches cannot be sent while another request's batches are ready.
     @Test(arguments: [Int32(0), 1])
-    func oneBrokerThatDoesNotServeEndsTheRequestsToOthers(broker: Int32) throws {
+    func unsupportedRequestOnOneBrokerFailsRequestsToOthers(broker: Int32) throws {
         let cluster = ModelCluster(partitions: 2)
         cluster.withheld = [broker: [.produce]]
         let driver = try ProducerDriver(cluster) { $0.isIdempotent = false }
@@ -161,7 +161,7 @@ import Testing
     @Test(arguments: [
         APIKey.initProducerID, .addPartitionsToTxn, .addOffsetsToTxn, .txnOffsetCommit, .endTxn,
     ])
-    func whatCoordinatorsDoNotServeEndsTransactions(key: APIKey) throws {
+    func unsupportedCoordinatorRequestFailsTransactions(key: APIKey) throws {
         let cluster = ModelCluster(partitions: 1)
         cluster.transactions.level = 1
         cluster.withheld = [0: [key], 1: [key]]
@@ -183,7 +183,7 @@ import Testing
     // MARK: Epochs
 
     /// When its epoch is exhausted, a producer continues with a new producer id (KIP-360).
-    @Test func afterTheLastEpochComesAnotherProducer() throws {
+    @Test func exhaustedEpochGetsNewProducerID() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 1)) { $0.batchSize = 1 }
         try driver.open()
         driver.core.identity = .known(ProducerID(7), epoch: .max)
@@ -248,7 +248,7 @@ import Testing
 
     /// The producer follows the leader hint unless its address is invalid (KIP-951).
     @Test(arguments: [Int32(9092), 70_000])
-    func theNewLeaderOfARefusalIsFollowed(port: Int32) throws {
+    func followsLeaderHintInErrorResponse(port: Int32) throws {
         let isUsable = port == 9092
         answer(endpoints: [.init(nodeID: 2, host: "b2", port: port)]) { [cluster] node in
             // The new leader appears only in the next Metadata response.
@@ -263,7 +263,7 @@ import Testing
     }
 
     /// A broker that has not yet seen the leader return has no address for it.
-    @Test func aLeaderWithoutAnAddressIsAskedForAgain() throws {
+    @Test func refreshesMetadataForLeaderWithoutAddress() throws {
         cluster.brokers = [0]
         cluster.add("t", leaders: [1])
         cluster.on(MetadataRequest.self) { [cluster] _, _ in
@@ -278,7 +278,7 @@ import Testing
     }
 
     /// The error identifies the rejected record and the reason (KIP-467).
-    @Test func theRecordThatSpoilsABatchIsNamed() throws {
+    @Test func identifiesRecordThatInvalidatesBatch() throws {
         answer { _ in
             .init(
                 errorCode: KafkaError.invalidRecord.code,

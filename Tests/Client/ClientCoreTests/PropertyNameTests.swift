@@ -6,7 +6,7 @@ import Testing
 @Suite struct PropertyNameTests {
     private let bootstrap = ["bootstrap.servers": "b:9092"]
 
-    @Test func namesThatNobodyKnowsAreTold() throws {
+    @Test func rejectsUnknownProperties() throws {
         let misspelt = bootstrap.merging(["linger.millis": "5"]) { $1 }
         #expect(
             throws: ClientError.invalidSetting(
@@ -23,13 +23,13 @@ import Testing
         try lenient.apply(misspelt)
     }
 
-    @Test func whatIsCodeHereIsSaidToBe() throws {
+    @Test func explainsPropertiesThatAreSetInCode() throws {
         let given = bootstrap.merging(["interceptor.classes": "org.Example"]) { $1 }
         let error = #expect(throws: ClientError.self) { try ProducerSettings(properties: given) }
         #expect("\(error as Any)".contains("interceptors to the client's init"))
     }
 
-    @Test func namesOfKafkaAreTaken() throws {
+    @Test func acceptsKafkaPropertyNames() throws {
         let given = bootstrap.merging([
             "key.deserializer": "x", "group.id": "g", "metadata.recovery.strategy": "none",
             "metadata.recovery.rebootstrap.trigger.ms": "7", "enable.metrics.push": "false",
@@ -41,7 +41,7 @@ import Testing
         #expect(throws: ClientError.self) { try ConsumerSettings(properties: ["group.id": "g"]) }
     }
 
-    @Test func eachKindOfClientTakesItsOwn() throws {
+    @Test func eachClientTypeAcceptsItsOwnProperties() throws {
         let producer = try ProducerSettings(
             properties: bootstrap.merging(["partitioner": "consistent_random"]) { $1 })
         #expect(producer.partitioning == .crc32)
@@ -77,7 +77,7 @@ import Testing
         Refused("bootstrap.servers", "b", "'b' is not a valid host:port"),
         Refused("bootstrap.servers", " , ", "expected at least one host:port"),
     ])
-    func valuesOfProducersAreChecked(refused: Refused) throws {
+    func validatesProducerValues(refused: Refused) throws {
         var settings = ProducerSettings(network: NetworkSettings(bootstrap: []))
         #expect(
             throws: ClientError.invalidSetting(
@@ -101,7 +101,7 @@ import Testing
             "expected earliest, latest, none or by_duration:PnDTnHnMn.nS"),
         Refused("metadata.recovery.strategy", "hope", "expected rebootstrap or none"),
     ])
-    func valuesOfConsumersAreChecked(refused: Refused) throws {
+    func validatesConsumerValues(refused: Refused) throws {
         var settings = ConsumerSettings(network: NetworkSettings(bootstrap: []))
         #expect(
             throws: ClientError.invalidSetting(
@@ -109,7 +109,7 @@ import Testing
         ) { try settings.apply(["group.id": "g", refused.key: refused.value]) }
     }
 
-    @Test func addressesAreReadAndOrdered() throws {
+    @Test func parsesAndSortsAddresses() throws {
         let list = try BrokerAddress.list(" b:2, PLAINTEXT://a:9092 ,[::1]:1,b:1")
         #expect(list.sorted().map(\.description) == ["[::1]:1", "a:9092", "b:1", "b:2"])
         for text in ["b:0", "b:65536", ":9092", "b", "[]:1"] {
@@ -120,7 +120,7 @@ import Testing
     /// The client eventually rebootstraps if its brokers are reachable but return no metadata
     /// (KIP-1102).
     @Test(arguments: [true, false])
-    func brokersThatGiveNoMetadataAreForgotten(rebootstraps: Bool) throws {
+    func forgetsBrokersThatReturnNoMetadata(rebootstraps: Bool) throws {
         let cluster = ModelCluster(partitions: 1)
         let driver = try ProducerDriver(cluster) {
             $0.network.rebootstraps = rebootstraps

@@ -7,7 +7,7 @@ import Testing
         ClientInstant(nanoseconds: seconds * 1_000_000_000)
     }
 
-    @Test func isTheShareOfTheTimeSpentWaiting() {
+    @Test func isFractionOfTimeSpentWaiting() {
         var idleness = ReaderIdleness()
         #expect(idleness.take(at(1)) == nil, "nobody has read")
         idleness.beginWait(at(10))
@@ -17,7 +17,7 @@ import Testing
         #expect(idleness.take(at(30)) == 0)
     }
 
-    @Test func aWaitThatGoesOnCountsInEachSpanForItsPart() {
+    @Test func splitsOngoingWaitAcrossIntervals() {
         var idleness = ReaderIdleness()
         idleness.beginWait(at(0))
         #expect(idleness.take(at(4)) == 1)

@@ -25,7 +25,7 @@ import Testing
         }
     }
 
-    @Test func itKeepsTheAssignmentAndWatchesTheTopics() throws {
+    @Test func keepsAssignmentAndWatchesTopics() throws {
         let driver = ConsumerDriver(cluster) {
             $0.group = GroupSettings(id: "g")
             $0.group?.instanceID = "i"

@@ -21,7 +21,7 @@ import Testing
         return nil
     }
 
-    @Test func protocolsSayWhatIsOn() throws {
+    @Test func securityProtocolEnablesTLSAndSASL() throws {
         let plain = try settings(["security.protocol": "plaintext"])
         #expect(plain.tls == nil && plain.sasl == nil)
         let ssl = try settings(["security.protocol": "SSL"])
@@ -41,7 +41,7 @@ import Testing
         #expect(refusal(["security.protocol": "SSL", key: "com.example.Engines"])?.key == key)
     }
 
-    @Test func storesAreOfAnyKind() throws {
+    @Test func acceptsEveryStoreType() throws {
         let tls = try #require(
             settings([
                 "security.protocol": "SSL", "ssl.truststore.type": "PEM",
@@ -80,7 +80,7 @@ import Testing
         ("PLAIN", "plain.PlainLoginModule"), ("SCRAM-SHA-256", "scram.ScramLoginModule"),
         ("SCRAM-SHA-512", "scram.ScramLoginModule"),
     ])
-    func loginsAreThoseOfJAAS(mechanism: String, module: String) throws {
+    func readsCredentialsFromJAASConfig(mechanism: String, module: String) throws {
         let sasl = try settings([
             "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": mechanism,
             "sasl.jaas.config":
@@ -103,7 +103,7 @@ import Testing
         "x.PlainLoginModule required username=\"a\";", "x.PlainLoginModule required a==;",
         "x.PlainLoginModule required username=a password=b; more", "x.ScramLoginModule required;",
     ])
-    func aLoginThatCannotBeReadIsToldWithoutItsPassword(text: String) {
+    func malformedJAASErrorOmitsPassword(text: String) {
         let refused = refusal([
             "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
             "sasl.jaas.config": text,
@@ -111,7 +111,7 @@ import Testing
         #expect(refused?.key == "sasl.jaas.config" && refused?.text.contains("(hidden)") == true)
     }
 
-    @Test func mechanismsThatAreNotThereAreTold() throws {
+    @Test func rejectsUnsupportedMechanisms() throws {
         for properties in [[:], ["sasl.mechanism": "GSSAPI"]] {
             let refused = refusal(
                 properties.merging(["security.protocol": "SASL_PLAINTEXT"]) { $1 })
@@ -125,7 +125,7 @@ import Testing
         #expect(try settings(oauth, sasl: source).sasl?.mechanism == .oauthBearer)
     }
 
-    @Test func whatTheCodeHasSetStaysWithoutALogin() throws {
+    @Test func keepsSettingsFromCodeWithoutJAASConfig() throws {
         let known = SaslSettings.scram(.sha512, username: "a", password: "b")
         let same = try settings(["security.protocol": "SASL_PLAINTEXT"], sasl: known)
         #expect(same.sasl?.mechanism == .scramSHA512)

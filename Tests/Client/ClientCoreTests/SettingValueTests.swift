@@ -14,7 +14,7 @@ import Testing
 
     // MARK: Whitespace and letter case
 
-    @Test func blanksAroundValuesDoNotCount() throws {
+    @Test func trimsWhitespaceAroundValues() throws {
         let settings = try producer([
             "linger.ms": " 7 ", "batch.size": "100\t", "enable.idempotence": "TRUE ",
             "acks": "all ", "compression.type": " zstd\r\n", "compression.zstd.level": " 4 ",
@@ -30,7 +30,7 @@ import Testing
         #expect(settings.network.tls != nil && !settings.network.rebootstraps)
     }
 
-    @Test func consumersTakeThemToo() throws {
+    @Test func consumerTrimsWhitespaceToo() throws {
         let settings = try consumer([
             "group.id": "g ", "group.protocol": " Consumer", "enable.auto.commit": "False ",
             "isolation.level": "read_committed ", "auto.offset.reset": " earliest ",
@@ -50,14 +50,14 @@ import Testing
         #expect(assignors == [.sticky, .range])
     }
 
-    @Test(arguments: ["yes", "tru e", "", "1"]) func noOtherWordIsATruthValue(text: String) throws {
+    @Test(arguments: ["yes", "tru e", "", "1"]) func rejectsInvalidBooleans(text: String) throws {
         #expect(throws: ClientError.self) { try producer(["enable.idempotence": text]) }
     }
 
     // MARK: Idempotence
 
     @Test(arguments: [("retries", "0"), ("acks", "1"), ("acks", "0")])
-    func whatContradictsIdempotenceTurnsItOffUnlessItIsAskedFor(key: String, value: String) throws {
+    func conflictDisablesIdempotenceUnlessExplicit(key: String, value: String) throws {
         let settings = try producer([key: value])
         #expect(!settings.isIdempotent)
         try settings.validate()
@@ -69,14 +69,14 @@ import Testing
         }
     }
 
-    @Test func sixRequestsInFlightAreTooManyForIdempotence() throws {
+    @Test func idempotenceRejectsSixInFlightRequests() throws {
         let most = "max.in.flight.requests.per.connection"
         #expect(throws: ClientError.self) { try producer([most: "6"]).validate() }
         try producer([most: "6", "enable.idempotence": "false"]).validate()
         try producer([most: "5"]).validate()
     }
 
-    @Test func theSameHoldsInCode() throws {
+    @Test func settingsInCodeFollowTheSameRules() throws {
         var settings = try producer([:])
         settings.retries = 0
         #expect(!settings.isIdempotent)
@@ -88,7 +88,7 @@ import Testing
 
     // MARK: Interdependent timeouts
 
-    @Test func theTimeForDeliveryFollowsThatForRequests() throws {
+    @Test func deliveryTimeoutFollowsRequestTimeout() throws {
         #expect(try producer([:]).deliveryTimeout == .seconds(120))
         let long = try producer(["request.timeout.ms": "130000", "linger.ms": "10"])
         #expect(long.deliveryTimeout == .milliseconds(130_010))
@@ -105,7 +105,7 @@ import Testing
         #expect(admin.apiTimeout == .seconds(130))
     }
 
-    @Test func heartbeatsFitIntoTheSession() throws {
+    @Test func heartbeatIntervalMustBeBelowSessionTimeout() throws {
         let short = try consumer(["group.id": "g", "session.timeout.ms": "3000"])
         #expect(short.group?.heartbeatInterval == .seconds(1))
         try short.validate()
@@ -115,7 +115,7 @@ import Testing
         #expect(try consumer(["group.id": "g"]).group?.heartbeatInterval == .seconds(3))
     }
 
-    @Test func oneBackOffAloneStandsForAll() throws {
+    @Test func backoffAloneAlsoSetsItsMaximum() throws {
         let alone = try producer(["reconnect.backoff.ms": "70"]).network
         #expect(alone.reconnectBackoffMax == .milliseconds(70))
         let both = ["reconnect.backoff.max.ms": "900", "reconnect.backoff.ms": "70"]
@@ -134,7 +134,7 @@ import Testing
         ("P1DT2H3M4.000000005S", .seconds(93_784) + .nanoseconds(5)), ("PT1H-30M", .seconds(1800)),
         ("-PT-1M", .seconds(60)), ("PT0S", .zero), ("PT36500000H", .seconds(131_400_000_000)),
     ])
-    func anAgeIsADurationInISO8601(text: String, age: Duration) throws {
+    func parsesResetAgeAsISO8601Duration(text: String, age: Duration) throws {
         let settings = try consumer(["auto.offset.reset": "by_duration:\(text)"])
         #expect(settings.offsetResetAge == age)
     }
@@ -143,13 +143,13 @@ import Testing
         "", "1H", "P", "PT", "PT1", "P1H", "PT1D", "PT1M1H", "PT1.5M", "PT.5S", "P 1D", "PT1S1S",
         "PT1.0000000001S", "P99999999999999999D", "PTT1S", "PT-1S",
     ])
-    func otherTextIsNone(text: String) {
+    func rejectsInvalidDuration(text: String) {
         #expect(throws: ClientError.self) {
             try consumer(["auto.offset.reset": "by_duration:\(text)"])
         }
     }
 
-    @Test func theLastWordOnWhereToBeginCounts() throws {
+    @Test func lastOffsetResetSettingWins() throws {
         var settings = try consumer(["auto.offset.reset": "by_duration:PT1H"])
         settings.offsetReset = .earliest
         #expect(settings.offsetResetAge == nil)
@@ -157,7 +157,7 @@ import Testing
 
     // MARK: Ignored settings
 
-    @Test func whatChangesNothingIsSaid() throws {
+    @Test func reportsPropertiesWithoutEffect() throws {
         let classic = try consumer([
             "group.id": "g", "group.remote.assignor": "uniform", "session.timeout.ms": "6000",
             "max.poll.records": "10",

@@ -54,7 +54,7 @@ import Testing
             .value
     }
 
-    @Test func whatIsSubscribedToIsPushedAtIntervals() throws {
+    @Test func pushesSubscribedMetricsPeriodically() throws {
         let driver = try driver { $0.transactionalID = nil }
         try send(10, driver)
         let first = try pushed(1, driver)
@@ -85,7 +85,7 @@ import Testing
     }
 
     /// The application can query the same metrics that are pushed to the cluster.
-    @Test func theUserIsToldTheSame() throws {
+    @Test func applicationSeesTheSameMetrics() throws {
         let driver = try driver()
         try send(10, driver)
         let sent = driver.core.metrics(now: driver.now).first {
@@ -94,7 +94,7 @@ import Testing
         #expect(sent?.value == 10)
     }
 
-    @Test func deltasCountFromTheLastPushThatWasTaken() throws {
+    @Test func deltasStartAtLastAcceptedPush() throws {
         telemetry.subscription.deltaTemporality = true
         telemetry.subscription.requestedMetrics = ["org.apache.kafka.producer.record."]
         let driver = try driver()
@@ -116,7 +116,7 @@ import Testing
     }
 
     @Test(arguments: [CompressionType.gzip, .snappy, .lz4, .zstd])
-    func pushesAreCompressedAsTheBrokerLikesBest(type: CompressionType) throws {
+    func usesBrokersPreferredCompression(type: CompressionType) throws {
         telemetry.subscription.acceptedCompressionTypes = [77, type.rawValue, 1]
         let driver = try driver()
         try send(1, driver)
@@ -129,7 +129,7 @@ import Testing
         #expect(telemetry.pushes[2].request.compressionType == 0)
     }
 
-    @Test func aSubscriptionThatHasChangedIsAskedForAtOnce() throws {
+    @Test func refetchesChangedSubscriptionImmediately() throws {
         let driver = try driver()
         _ = try pushed(1, driver)
         telemetry.pushErrors = [.unknownSubscriptionID]
@@ -142,7 +142,7 @@ import Testing
         #expect(telemetry.pushes[2].request.subscriptionID == 10)
     }
 
-    @Test func nothingIsPushedWhenNothingIsWanted() throws {
+    @Test func pushesNothingWithoutSubscribedMetrics() throws {
         telemetry.subscription.requestedMetrics = []
         let driver = try driver()
         try driver.run(for: .seconds(150)) { false }
@@ -151,7 +151,7 @@ import Testing
     }
 
     @Test(arguments: [KafkaError.invalidRequest, .unsupportedVersion, .invalidRecord])
-    func aRefusalEndsIt(error: KafkaError) throws {
+    func rejectionStopsTelemetry(error: KafkaError) throws {
         let driver = try driver()
         telemetry.pushErrors = [error]
         _ = try pushed(1, driver)
@@ -162,7 +162,7 @@ import Testing
         #expect(cluster.values[0] == ["goes on"])
     }
 
-    @Test func aBrokerThatIsOverTaxedIsLeftAloneForAnInterval() throws {
+    @Test func waitsOneIntervalWhenThrottled() throws {
         telemetry.subscriptionErrors = [.throttlingQuotaExceeded]
         let driver = try driver()
         try driver.run(for: .seconds(299)) { false }
@@ -171,7 +171,7 @@ import Testing
         #expect(telemetry.asked.count == 2)
     }
 
-    @Test func theLastPushIsSentBeforeTheEnd() throws {
+    @Test func sendsFinalPushOnClose() throws {
         let driver = try driver()
         try send(2, driver)
         let waits = driver.core.telemetry.finish(now: driver.now)
@@ -184,7 +184,7 @@ import Testing
         #expect(telemetry.pushes.count == 1)
     }
 
-    @Test func theEndDoesNotWaitForBrokersThatAreGone() throws {
+    @Test func closeDoesNotWaitForUnreachableBrokers() throws {
         let driver = try driver()
         try send(1, driver)
         driver.isUnreachable = true
@@ -195,7 +195,7 @@ import Testing
         #expect(!driver.core.telemetry.isFinishing)
     }
 
-    @Test func aPushIsCutToWhatTheBrokerTakes() throws {
+    @Test func trimsPushToBrokerLimit() throws {
         telemetry.subscription.telemetryMaxBytes = 900
         let driver = try driver()
         try send(1, driver)
@@ -204,7 +204,7 @@ import Testing
         #expect(!telemetry.pushes[0].metrics.isEmpty)
     }
 
-    @Test func theInstanceIDIsTold() throws {
+    @Test func returnsInstanceID() throws {
         let driver = try driver { $0.transactionalID = "bird" }
         driver.core.telemetry.waitForInstanceID(1, until: driver.now + .seconds(10))
         try settle(driver)
@@ -215,7 +215,7 @@ import Testing
         #expect(telemetry.pushes[0].resource == ["transactional_id": "bird"])
     }
 
-    @Test func waitsForTheInstanceIDEnd() throws {
+    @Test func instanceIDWaitTimesOut() throws {
         let driver = try ProducerDriver(cluster)
         driver.isUnreachable = true
         driver.core.telemetry.waitForInstanceID(1, until: driver.now + .seconds(10))
@@ -237,7 +237,7 @@ import Testing
     }
 
     /// A throttle time in any response mutes the connection.
-    @Test func silenceIsKeptForQuotas() throws {
+    @Test func honorsQuotaThrottling() throws {
         telemetry.subscription.throttleTimeMs = 5_000
         telemetry.subscription.requestedMetrics = []
         cluster.telemetry = telemetry
@@ -250,7 +250,7 @@ import Testing
         #expect(driver.now - before > .milliseconds(4_500))
     }
 
-    @Test func anInstanceIDThatIsKnownIsToldAtOnce() throws {
+    @Test func returnsKnownInstanceIDImmediately() throws {
         let driver = try driver()
         try driver.run { driver.core.telemetry.instanceID != nil }
         driver.core.telemetry.waitForInstanceID(1, until: driver.now)
@@ -260,7 +260,7 @@ import Testing
     }
 
     /// Averages and rates cover the same intervals as deltas, so they start with the first delta.
-    @Test func deltasBeginWhenTheyAreFirstAskedFor() throws {
+    @Test func deltasStartWhenFirstSubscribed() throws {
         let driver = try driver()
         try send(10, driver)
         #expect(try value("record.send.total", pushed(1, driver)) == 10)
@@ -275,7 +275,7 @@ import Testing
         #expect(try value("record.send.total", third) == 4)
     }
 
-    @Test func aSubscriptionWithoutAnIDEndsIt() throws {
+    @Test func subscriptionWithoutInstanceIDStopsTelemetry() throws {
         telemetry.subscription.clientInstanceID = .zero
         cluster.telemetry = telemetry
         let driver = try ProducerDriver(cluster)
@@ -288,7 +288,7 @@ import Testing
     }
 
     /// An in-flight push is not the terminating one; another push follows with the newer data.
-    @Test func theEndWaitsForThePushThatIsUnderWay() throws {
+    @Test func closeWaitsForPushInFlight() throws {
         let driver = try driver()
         try driver.run(for: .seconds(100)) {
             driver.core.telemetry.state == .pushing(isLast: false)
@@ -302,7 +302,7 @@ import Testing
         #expect(!driver.core.telemetry.isFinishing)
     }
 
-    @Test func withoutASubscriptionTheEndWaitsForNothing() throws {
+    @Test func closeDoesNotWaitWithoutSubscription() throws {
         let driver = try ProducerDriver(cluster)
         let waits = driver.core.telemetry.finish(now: driver.now)
         #expect(!waits)

@@ -21,7 +21,7 @@ import Testing
     }
 
     @Test(arguments: [Int16(1), 2])
-    func whatIsCommittedIsSeenAndWhatIsAbortedIsNot(level: Int16) throws {
+    func onlyCommittedRecordsAreVisible(level: Int16) throws {
         let driver = try driver(level)
         #expect(try driver.begin() == nil)
         driver.append("a", partition: 0)
@@ -50,7 +50,7 @@ import Testing
         #expect(driver.cluster.seen.contains(.addOffsetsToTxn) == (level == 1))
     }
 
-    @Test func recordsNeedAnOpenTransaction() throws {
+    @Test func sendRequiresOpenTransaction() throws {
         let driver = try driver(2)
         #expect(driver.append("a") == nil)
         #expect(try driver.end(commits: true)?.isRetriable == false)
@@ -64,7 +64,7 @@ import Testing
     }
 
     @Test(arguments: [Int16(1), 2])
-    func aRecordThatFailsLeavesOnlyTheAbort(level: Int16) throws {
+    func failedRecordForcesAbort(level: Int16) throws {
         let driver = try driver(level) { $0.batchSize = 1 }
         #expect(try driver.begin() == nil)
         driver.append("a")
@@ -85,7 +85,7 @@ import Testing
     }
 
     @Test(arguments: [Int16(1), 2])
-    func theLastToComeFencesTheOneBefore(level: Int16) throws {
+    func newProducerFencesOldOne(level: Int16) throws {
         let cluster = ModelCluster(partitions: 3)
         let first = try driver(level, cluster)
         #expect(try first.begin() == nil)
@@ -104,7 +104,7 @@ import Testing
     }
 
     @Test(arguments: [Int16(1), 2])
-    func aTransactionThatTookTooLongIsNotCommitted(level: Int16) throws {
+    func timedOutTransactionIsNotCommitted(level: Int16) throws {
         let driver = try driver(level)
         #expect(try driver.begin() == nil)
         driver.append("a")
@@ -129,7 +129,7 @@ import Testing
         for id in driver.connections { driver.drop(id) }
     }
 
-    @Test func anEndWithoutAnAnswerIsToldInTimeAndComesAbout() throws {
+    @Test func endWithoutResponseTimesOutButCompletes() throws {
         let driver = try driver(2) { $0.maxBlock = .seconds(5) }
         try writeAndLoseAllBrokers(driver)
         let before = driver.now
@@ -143,7 +143,7 @@ import Testing
         #expect(driver.cluster.committed[0] == ["a"])
     }
 
-    @Test func withoutACoordinatorBeginningEndsInTime() throws {
+    @Test func beginTimesOutWithoutCoordinator() throws {
         let driver = try driver(2) { $0.maxBlock = .seconds(5) }
         driver.cluster.transactions.faults = Array(repeating: .coordinatorNotAvailable, count: 999)
         let before = driver.now
@@ -156,7 +156,7 @@ import Testing
         #expect(try driver.begin()?.kafkaError == .transactionalIDAuthorizationFailed)
     }
 
-    @Test func aMemberThatIsOutOfItsGroupCannotCommit() throws {
+    @Test func evictedMemberCannotCommit() throws {
         let driver = try driver(2)
         #expect(try driver.begin() == nil)
         driver.append("a")
@@ -171,7 +171,7 @@ import Testing
 
     /// Each argument is an error with which the transaction coordinator rejects the partition.
     @Test(arguments: [KafkaError.topicAuthorizationFailed, .invalidTxnState, .invalidRequest])
-    func aPartitionThatCannotBeAddedLeavesOnlyTheAbort(error: KafkaError) throws {
+    func failureToAddPartitionForcesAbort(error: KafkaError) throws {
         let driver = try driver(1)
         #expect(try driver.begin() == nil)
         #expect(driver.core.isInTransaction)
@@ -190,7 +190,7 @@ import Testing
     }
 
     @Test(arguments: [KafkaError.producerFenced, .transactionalIDAuthorizationFailed])
-    func aProducerThatMayAddNoPartitionIsOver(error: KafkaError) throws {
+    func unauthorizedAddPartitionsIsFatal(error: KafkaError) throws {
         let driver = try driver(1)
         #expect(try driver.begin() == nil)
         driver.cluster.transactions.faults = [error]
@@ -201,7 +201,7 @@ import Testing
     }
 
     /// The idle transactional id has expired (`transactional.id.expiration.ms`, KIP-360).
-    @Test func aProducerThatWasForgottenBeginsAsANewOne() throws {
+    @Test func expiredProducerReinitializes() throws {
         let driver = try driver(1) { $0.batchSize = 1 }
         #expect(try driver.begin() == nil)
         driver.cluster.faults = [.init(error: .messageTooLarge)]
@@ -219,7 +219,7 @@ import Testing
 
     /// The commit has already timed out for its caller. If the coordinator then rejects it, the
     /// producer aborts, so that none of its records end up in the next transaction.
-    @Test func aCommitThatNobodyWaitsForAnyMoreMayBecomeAnAbort() throws {
+    @Test func abandonedCommitMayBecomeAbort() throws {
         let driver = try driver(2) { $0.maxBlock = .seconds(5) }
         try writeAndLoseAllBrokers(driver)
         guard case .timedOut? = try driver.end(commits: true) else {
@@ -235,7 +235,7 @@ import Testing
         #expect(driver.cluster.logs[0].compactMap(\.commits) == [false, true])
     }
 
-    @Test func settingsThatContradictAreRefused() throws {
+    @Test func rejectsConflictingSettings() throws {
         let cluster = ModelCluster(partitions: 1)
         #expect(throws: ClientError.self) {
             try ProducerDriver(cluster) {
@@ -251,7 +251,7 @@ import Testing
     /// Despite random faults, `read_committed` consumers see each transaction completely or not at
     /// all, and see every acknowledged commit in order.
     @Test(arguments: 1...120)
-    func aTransactionIsSeenAsAWholeOrNotAtAll(seed: UInt64) throws {
+    func transactionsAreAtomic(seed: UInt64) throws {
         let cluster = ModelCluster(partitions: 3)
         let driver = try driver(seed % 2 == 0 ? 1 : 2, seed: seed, cluster) {
             $0.batchSize = 40

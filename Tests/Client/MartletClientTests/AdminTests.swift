@@ -14,7 +14,7 @@ import Testing
         try await producer.close()
     }
 
-    @Test func topicsAreMadeDescribedGrownAndDeleted() async throws {
+    @Test func createsDescribesExpandsAndDeletesTopics() async throws {
         let cluster = try testCluster()
         let (birds, more) = (cluster.newTopic("birds"), cluster.newTopic("more"))
         let admin = try admin()
@@ -55,7 +55,7 @@ import Testing
         await #expect(throws: ClientError.closed) { _ = try await admin.listTopics() }
     }
 
-    @Test func configsAreChangedOneByOne() async throws {
+    @Test func altersConfigsIncrementally() async throws {
         let admin = try admin()
         let topic = ConfigResource.topic(try await testCluster().topic())
         _ = try await admin.alterConfigs([topic: ["cleanup.policy": .set("delete")]])
@@ -84,7 +84,7 @@ import Testing
         await admin.close()
     }
 
-    @Test func offsetsRecordsAndProducersOfPartitions() async throws {
+    @Test func listsOffsetsDeletesRecordsAndDescribesProducers() async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic(partitions: 1)
         let admin = try admin()
@@ -103,7 +103,7 @@ import Testing
     }
 
     @Test(arguments: [GroupProtocol.classic, .consumer])
-    func groupsAreDescribedMovedAndDeleted(kind: GroupProtocol) async throws {
+    func describesResetsAndDeletesGroups(kind: GroupProtocol) async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic(partitions: 1)
         let (group, none) = (cluster.group(), cluster.name("none"))
@@ -134,7 +134,7 @@ import Testing
         await admin.close()
     }
 
-    @Test func transactionsAreListedAndTheirProducersFenced() async throws {
+    @Test func listsTransactionsAndFencesProducers() async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic(partitions: 1)
         let (bird, nobody) = (cluster.name("bird"), cluster.name("nobody"))
@@ -154,7 +154,7 @@ import Testing
         await admin.close()
     }
 
-    @Test func theClusterItsFeaturesAndItsDirectories() async throws {
+    @Test func describesClusterFeaturesAndLogDirs() async throws {
         let topic = try await testCluster().topic(partitions: 1)
         let id = TopicPartition(topic: topic, partition: 0)
         let admin = try admin()
@@ -175,7 +175,7 @@ import Testing
         await admin.close()
     }
 
-    @Test func whatABrokerServesWorksAndWhatItLacksIsTold() async throws {
+    @Test func runsSupportedCallsAndReportsUnsupportedOnes() async throws {
         let admin = try admin()
         let entity: ClientQuotaEntity = ["client-id": try testCluster().name("bird")]
         do {

@@ -39,20 +39,20 @@ import Testing
     }
 
     @Test(arguments: [Int32.max, 1_048_577, 0, -1] as [Int32])
-    func lengthsOutOfRangeEndTheConnection(length: Int32) async throws {
+    func invalidLengthClosesConnection(length: Int32) async throws {
         let bytes = (0..<4).map { UInt8(truncatingIfNeeded: length >> (24 - 8 * $0)) }
         let told = try await complaint(bytes + [0, 0, 0, 1])
         #expect(told.contains("size of \(length) bytes; the limit is 1048576"), "\(told)")
     }
 
-    @Test func nonsenseIsToldToBeNonsense() async throws {
+    @Test func reportsMalformedResponses() async throws {
         let told = try await complaint([0, 0, 0, 5, 9, 9, 9, 9, 9])
         #expect(told.contains("matches no request"), "\(told)")
     }
 
     /// Each iteration costs an HMAC: billions of them would keep a core busy for hours.
     @Test(arguments: ["4095", "16385", "2147483647", "99999999999999999999", "-1", "x"])
-    func iterationsOfScramHaveBounds(count: String) async throws {
+    func boundsScramIterations(count: String) async throws {
         try await ScriptedBroker.with([
             .saslHandshake: { _, _ in SaslHandshakeResponse(mechanisms: ["SCRAM-SHA-256"]) },
             .saslAuthenticate: { reader, version in

@@ -4,7 +4,7 @@ import Testing
 
 /// Calls each overload as a user would, so that an ambiguous one fails to compile.
 @Suite(.cluster, .timeLimit(.minutes(2))) struct CallTests {
-    @Test func offsetsGoWithATransactionInEachForm() async throws {
+    @Test func sendsOffsetsToTransactionWithEachOverload() async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic(partitions: 1)
         let id = TopicPartition(topic: topic, partition: 0)
@@ -46,7 +46,7 @@ import Testing
         try await producer.close()
     }
 
-    @Test func recordsAreMadeInEachForm() async throws {
+    @Test func createsRecordsWithEachInitializer() async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic(partitions: 1)
         let records = [
@@ -72,7 +72,7 @@ import Testing
 
     /// Of two static members with the same instance id, the first stays and the second gets an
     /// error (KIP-848).
-    @Test func aNameThatIsTakenIsTold() async throws {
+    @Test func reportsNameAlreadyInUse() async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic(partitions: 1)
         func member() throws -> Consumer {

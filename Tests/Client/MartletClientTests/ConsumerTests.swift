@@ -29,7 +29,7 @@ import Testing
         return nil
     }
 
-    @Test func seekingPositionsAndQuestions() async throws {
+    @Test func seeksAndQueriesPositions() async throws {
         let partition = try await produce(100)
         let consumer = try Consumer(bootstrap: testCluster().bootstrap) {
             $0.offsetReset = .earliest
@@ -55,7 +55,7 @@ import Testing
         #expect(try await next(consumer) == nil)
     }
 
-    @Test func leavingTheLoopLosesNothing() async throws {
+    @Test func breakingOutOfLoopLosesNoRecords() async throws {
         let partition = try await produce(100)
         let consumer = try Consumer(bootstrap: testCluster().bootstrap) {
             $0.offsetReset = .earliest
@@ -72,7 +72,7 @@ import Testing
         await consumer.close()
     }
 
-    @Test func aSoughtPartitionGivesNothingOfTheBatchBefore() async throws {
+    @Test func seekDiscardsBufferedBatch() async throws {
         let partition = try await produce(100)
         let consumer = try Consumer(bootstrap: testCluster().bootstrap) {
             $0.offsetReset = .earliest
@@ -86,7 +86,7 @@ import Testing
     }
 
     @Test(arguments: [CompressionType.none, .gzip, .zstd, .lz4, .snappy])
-    func recordsAreReadWhereTheyLie(compression: CompressionType) async throws {
+    func readsRecordsInPlace(compression: CompressionType) async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic()
         let partition = TopicPartition(topic: topic, partition: 0)
@@ -120,7 +120,7 @@ import Testing
         await consumer.close()
     }
 
-    @Test func aPausedPartitionGivesNothingUntilItIsResumed() async throws {
+    @Test func pausedPartitionReturnsNothingUntilResumed() async throws {
         let partition = try await produce(10)
         let consumer = try Consumer(bootstrap: testCluster().bootstrap) {
             $0.offsetReset = .earliest
@@ -136,7 +136,7 @@ import Testing
 
     /// A cancelled poll leaves a timer that is due either before or after the next poll's deadline.
     @Test(arguments: [Duration.milliseconds(150), .seconds(3600)])
-    func aPollEndsAtItsOwnTime(after other: Duration) async throws {
+    func pollEndsAtItsTimeout(after other: Duration) async throws {
         let consumer = try Consumer(bootstrap: testCluster().bootstrap)
         // A poll whose timeout expires before it waits sets no timer.
         let first = Task { () async throws -> ConsumerBatch? in
@@ -154,7 +154,7 @@ import Testing
         await consumer.close()
     }
 
-    @Test func anOffsetOutOfRangeIsToldOrReset() async throws {
+    @Test func reportsOrResetsOffsetOutOfRange() async throws {
         let partition = try await produce(10)
         let strict = try Consumer(bootstrap: testCluster().bootstrap) { $0.offsetReset = .none }
         try strict.assign([partition])
@@ -170,7 +170,7 @@ import Testing
         await lenient.close()
     }
 
-    @Test func aReaderThatStallsStopsTheFetching() async throws {
+    @Test func stalledReaderStopsFetching() async throws {
         let partition = try await produce(3000, value: 1000)
         let consumer = try Consumer(bootstrap: testCluster().bootstrap) {
             $0.offsetReset = .earliest
@@ -189,7 +189,7 @@ import Testing
         await consumer.close()
     }
 
-    @Test func aTopicThatIsNotThereIsTold() async throws {
+    @Test func reportsUnknownTopic() async throws {
         let topic = try testCluster().name("no")
         let consumer = try Consumer(bootstrap: testCluster().bootstrap) {
             $0.network.createsTopics = false
@@ -201,7 +201,7 @@ import Testing
         await consumer.close()
     }
 
-    @Test func aCancelledReaderEnds() async throws {
+    @Test func cancellationEndsReader() async throws {
         let partition = try await produce(1)
         let consumer = try Consumer(bootstrap: testCluster().bootstrap)
         try consumer.assign([partition])

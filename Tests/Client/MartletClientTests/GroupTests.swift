@@ -42,7 +42,7 @@ import Testing
     }
 
     @Test(arguments: [GroupProtocol.classic, .consumer])
-    func aMemberGoesOnWhereTheGroupHasCommitted(kind: GroupProtocol) async throws {
+    func resumesFromCommittedOffset(kind: GroupProtocol) async throws {
         let topic = try await testCluster().topic()
         try await produce(0..<30, to: topic)
         let first = try member(kind)
@@ -66,7 +66,7 @@ import Testing
     /// An application that writes records elsewhere must be able to finish and commit before
     /// another member takes over.
     @Test(arguments: [GroupProtocol.classic, .consumer])
-    func aHandlerCommitsWhileItsConsumerCloses(kind: GroupProtocol) async throws {
+    func handlerCommitsWhileConsumerCloses(kind: GroupProtocol) async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic()
         let group = cluster.group()
@@ -99,7 +99,7 @@ import Testing
     }
 
     @Test(arguments: [GroupProtocol.classic, .consumer])
-    func twoMembersShareAndOneTakesOver(kind: GroupProtocol) async throws {
+    func twoMembersSharePartitionsAndFailOver(kind: GroupProtocol) async throws {
         let topic = try await testCluster().topic()
         try await produce(0..<3, to: topic)
         let assignors: [Assignor] = kind == .classic ? [.cooperativeSticky] : [.range]
@@ -120,7 +120,7 @@ import Testing
     }
 
     @Test(arguments: [GroupProtocol.classic, .consumer])
-    func aPatternTakesInTopicsThatComeLater(kind: GroupProtocol) async throws {
+    func patternMatchesTopicsCreatedLater(kind: GroupProtocol) async throws {
         let cluster = try testCluster()
         let first = try await cluster.topic("birds-a")
         _ = try await cluster.topic("bees-a")
@@ -150,7 +150,7 @@ import Testing
         await consumer.close()
     }
 
-    @Test func withoutAGroupThereIsNothingToCommit() async throws {
+    @Test func commitRequiresGroup() async throws {
         let consumer = try Consumer(bootstrap: testCluster().bootstrap)
         await #expect(throws: ClientError.self) { try await consumer.commit() }
         #expect(throws: ClientError.self) { try consumer.subscribe(to: ["t"]) }

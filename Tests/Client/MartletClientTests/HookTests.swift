@@ -29,7 +29,7 @@ import Tracing
 
     // MARK: Spans
 
-    @Test func aTraceGoesOnWhereItsRecordIsRead() async throws {
+    @Test func propagatesTraceToConsumer() async throws {
         let topic = try await testCluster().topic(partitions: 1)
         let tracer = InMemoryTracer()
         let producer = try Producer(ProducerSettings(network: network()), tracer: tracer)
@@ -76,7 +76,7 @@ import Tracing
         if case .string(let text) = span.attributes[name]?.toSpanAttribute() { text } else { nil }
     }
 
-    @Test func failuresAreOfTheSpan() async throws {
+    @Test func recordsFailuresOnSpan() async throws {
         let tracer = InMemoryTracer()
         var settings = ProducerSettings(network: try network())
         settings.maxRequestSize = 100
@@ -92,7 +92,7 @@ import Tracing
         #expect(tracer.activeSpans.isEmpty)
     }
 
-    @Test func withoutATracerRecordsStayAsTheyAre() async throws {
+    @Test func leavesRecordsUnchangedWithoutTracer() async throws {
         let topic = try await testCluster().topic(partitions: 1)
         let producer = try Producer(ProducerSettings(network: network()))
         _ = try await producer.send("one", to: topic)
@@ -130,7 +130,7 @@ import Tracing
         }
     }
 
-    @Test func interceptorsSeeRecordsAndTheirEnds() async throws {
+    @Test func interceptorsSeeRecordsAndOutcomes() async throws {
         let topic = try await testCluster().topic(partitions: 1)
         let watcher = Watcher()
         let producer = try Producer(
@@ -162,7 +162,7 @@ import Tracing
 
     // MARK: Services
 
-    @Test func clientsEndWithTheirService() async throws {
+    @Test func clientsCloseWithTheirService() async throws {
         let topic = try await testCluster().topic(partitions: 1)
         let producer = try Producer(ProducerSettings(network: network()))
         let consumer = try consumer()
@@ -182,7 +182,7 @@ import Tracing
         await #expect(throws: ClientError.closed) { try await producer.send("two", to: topic) }
     }
 
-    @Test func aCancelledServiceIsClosedToo() async throws {
+    @Test func cancelledServiceClosesClient() async throws {
         let topic = try await testCluster().topic(partitions: 1)
         let producer = try Producer(ProducerSettings(network: network()))
         let service = Task { try await producer.run() }

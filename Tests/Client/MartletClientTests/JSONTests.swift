@@ -7,7 +7,7 @@ import Testing
         var wings: Int
     }
 
-    @Test func valuesAreJSON() async throws {
+    @Test func jsonValuesRoundTrip() async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic(partitions: 1)
         let bird = Bird(name: "martlet", wings: 2)

@@ -14,7 +14,7 @@ import Testing
         return network
     }
 
-    @Test func aProducerCountsRecordsBatchesAndRequests() async throws {
+    @Test func producerCountsRecordsBatchesAndRequests() async throws {
         let topic = try await testCluster().topic(partitions: 1)
         let producer = try Producer(ProducerSettings(network: network()), metrics: metrics)
         for index in 0..<10 {
@@ -38,7 +38,7 @@ import Testing
         #expect(latency.values.count == sizes.values.count && latency.values.allSatisfy { $0 > 0 })
     }
 
-    @Test func aConsumerCountsWhatItHasReadAndHowFarItIsBehind() async throws {
+    @Test func consumerReportsRecordsAndLag() async throws {
         let topic = try await testCluster().topic(partitions: 1)
         let producer = try Producer(ProducerSettings(network: network()), metrics: metrics)
         for index in 0..<10 { _ = try await producer.send("\(index)", to: topic) }

@@ -6,7 +6,7 @@ import Synchronization
 import Testing
 
 @Suite(.cluster, .timeLimit(.minutes(2))) struct ProducerTests {
-    @Test func whatIsSentIsReadBack() async throws {
+    @Test func sentRecordsRoundTrip() async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic()
         let producer = try Producer(bootstrap: cluster.bootstrap)
@@ -33,7 +33,7 @@ import Testing
     }
 
     @Test(arguments: CompressionType.allCases)
-    func everyCodecIsReadBackInOrder(codec: CompressionType) async throws {
+    func everyCodecRoundTripsInOrder(codec: CompressionType) async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic()
         let producer = try Producer(bootstrap: cluster.bootstrap) { $0.compression = codec }
@@ -62,7 +62,7 @@ import Testing
         await consumer.close()
     }
 
-    @Test func recordsWaitForRoomAndNoneIsLost() async throws {
+    @Test func sendsWaitForBufferSpaceWithoutLoss() async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic(partitions: 1)
         let producer = try Producer(bootstrap: cluster.bootstrap) { $0.bufferMemory = 20_000 }
@@ -81,7 +81,7 @@ import Testing
         try await producer.close()
     }
 
-    @Test func aClosedProducerAndATooLargeRecordAreRefused() async throws {
+    @Test func rejectsSendAfterCloseAndOversizedRecord() async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic()
         let producer = try Producer(bootstrap: cluster.bootstrap) { $0.maxRequestSize = 1000 }
@@ -97,7 +97,7 @@ import Testing
         await #expect(throws: ClientError.closed) { _ = try await producer.send("x", to: topic) }
     }
 
-    @Test func aClusterThatIsNotThereIsToldInTime() async throws {
+    @Test func unreachableClusterTimesOut() async throws {
         let producer = try Producer(bootstrap: "127.0.0.1:1") { $0.maxBlock = .milliseconds(300) }
         var error: ClientError?
         repeat {

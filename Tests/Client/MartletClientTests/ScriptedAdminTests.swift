@@ -28,7 +28,7 @@ import Testing
         return asked.withLock { $0 }
     }
 
-    @Test func tokensAreMade() async throws {
+    @Test func createsDelegationTokens() async throws {
         let asked = try await admin(
             CreateDelegationTokenRequest.self,
             answer: CreateDelegationTokenResponse(
@@ -51,7 +51,7 @@ import Testing
         #expect(asked?.renewers.map(\.principalName) == ["carol"])
     }
 
-    @Test func tokensAreRenewedAndEnded() async throws {
+    @Test func renewsAndExpiresDelegationTokens() async throws {
         let renewed = try await admin(
             RenewDelegationTokenRequest.self,
             answer: RenewDelegationTokenResponse(expiryTimestampMs: 7)
@@ -73,7 +73,7 @@ import Testing
         #expect(ended?.expiryTimePeriodMs == -1)
     }
 
-    @Test func tokensAreDescribed() async throws {
+    @Test func describesDelegationTokens() async throws {
         let asked = try await admin(
             DescribeDelegationTokenRequest.self,
             answer: DescribeDelegationTokenResponse(tokens: [
@@ -88,7 +88,7 @@ import Testing
         #expect(asked?.owners?.map(\.principalName) == ["alice"])
     }
 
-    @Test func shareGroupsAreDescribed() async throws {
+    @Test func describesShareGroups() async throws {
         let asked = try await admin(
             ShareGroupDescribeRequest.self,
             answer: ShareGroupDescribeResponse(groups: [
@@ -113,7 +113,7 @@ import Testing
         #expect(asked?.groupIDs == ["g"])
     }
 
-    @Test func offsetsOfShareGroupsAreListedChangedAndForgotten() async throws {
+    @Test func listsAltersAndDeletesShareGroupOffsets() async throws {
         let place = TopicPartition(topic: "t", partition: 1)
         let listed = try await admin(
             DescribeShareGroupOffsetsRequest.self,
@@ -164,7 +164,7 @@ import Testing
         #expect(forgotten?.topics.map(\.topicName) == ["t"])
     }
 
-    @Test func streamsGroupsAreDescribed() async throws {
+    @Test func describesStreamsGroups() async throws {
         typealias Answer = StreamsGroupDescribeResponse
         let tasks = Answer.Assignment(
             activeTasks: [.init(subtopologyID: "0", partitions: [2, 1])],
@@ -199,7 +199,7 @@ import Testing
         }
     }
 
-    @Test func votersComeAndGo() async throws {
+    @Test func addsAndRemovesVoters() async throws {
         let directory = KafkaUUID(high: 1, low: 2)
         let added = try await admin(
             AddRaftVoterRequest.self, answer: AddRaftVoterResponse(errorMessage: nil)
@@ -227,7 +227,7 @@ import Testing
     }
 
     /// Metrics are pushed a last time by `close`, over real connections.
-    @Test func theLastMetricsGoBeforeTheConnection() async throws {
+    @Test func pushesFinalMetricsBeforeDisconnecting() async throws {
         let pushes = Mutex<[PushTelemetryRequest]>([])
         let id = KafkaUUID(high: 7, low: 8)
         try await ScriptedBroker.with([

@@ -33,7 +33,7 @@ import Testing
         return seen
     }
 
-    @Test func aCommitIsSeenAndAnAbortIsNot() async throws {
+    @Test func onlyCommittedRecordsAreVisible() async throws {
         let topic = try await testCluster().topic(partitions: 1)
         let producer = try producer()
         struct Changed: Error {}
@@ -56,7 +56,7 @@ import Testing
         #expect(try await committed(topic) == ["kept 0", "kept 1", "kept 2"])
     }
 
-    @Test func theLastProducerWithAnIDFencesTheOthers() async throws {
+    @Test func newestProducerFencesOthers() async throws {
         let topic = try await testCluster().topic(partitions: 1)
         let first = try producer()
         let open = try await first.beginTransaction()
@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test(arguments: [GroupProtocol.classic, .consumer])
-    func offsetsAreCommittedWithTheTransaction(kind: GroupProtocol) async throws {
+    func commitsOffsetsWithTransaction(kind: GroupProtocol) async throws {
         let cluster = try testCluster()
         let input = try await cluster.topic("in", partitions: 1)
         let output = try await cluster.topic("out", partitions: 1)
@@ -118,7 +118,7 @@ import Testing
         #expect(try await committed(output) == ["a", "b"])
     }
 
-    @Test func transactionsNeedAnID() async throws {
+    @Test func transactionsRequireTransactionalID() async throws {
         let producer = try Producer(bootstrap: "127.0.0.1:1")
         await #expect(throws: ClientError.self) { _ = try await producer.beginTransaction() }
         await producer.abandon()

@@ -71,7 +71,7 @@ import Testing
         await second.close()
     }
 
-    @Test func whoFallsBehindFetchesByItselfAndSharesAgain() async throws {
+    @Test func laggingReaderFetchesSeparatelyThenSharesAgain() async throws {
         try await write(1, to: a)
         let (quick, slow) = (try await reader(of: a), try await reader(of: a))
         try await write(2, to: a)
@@ -92,7 +92,7 @@ import Testing
         await slow.close()
     }
 
-    @Test func aMoveLeavesOtherPartitionsWhereTheyAre() async throws {
+    @Test func seekDoesNotAffectOtherPartitions() async throws {
         try await write(1, to: a)
         try await write(1, to: b)
         let reader = try await reader(of: a, b)
@@ -106,7 +106,7 @@ import Testing
         await reader.close()
     }
 
-    @Test func anInterruptionBeforeAWaitEndsThatOneOnly() async throws {
+    @Test func earlyInterruptEndsOnlyTheNextWait() async throws {
         try await write(1, to: a)
         let reader = try await reader(of: a)
         try reader.move()
@@ -118,7 +118,7 @@ import Testing
         await reader.close()
     }
 
-    @Test func aWaitEndsWithItsTaskAndWithItsReader() async throws {
+    @Test func waitEndsOnCancellationAndOnClose() async throws {
         try await write(1, to: a)
         let reader = try await reader(of: a)
         let cancelled = Task { try await reader.poll(timeout: .seconds(600)) }

@@ -49,7 +49,7 @@ import Testing
 
     // MARK: Versions
 
-    @Test mutating func usesTheHighestVersionThatBothSidesKnow() throws {
+    @Test mutating func usesHighestCommonVersion() throws {
         try negotiate([.fetch: 4...12])
         #expect(connection.version(of: .fetch, in: 4...17) == 12)
         #expect(connection.version(of: .fetch, in: 4...11) == 11)
@@ -58,7 +58,7 @@ import Testing
     }
 
     @Test(arguments: [(Int16(2), Int16(2)), (0, 0), (7, 2)])
-    mutating func asksOlderServersAgain(theirs: Int16, asked: Int16) throws {
+    mutating func downgradesApiVersionsForOlderServers(theirs: Int16, asked: Int16) throws {
         var refusal = versions([.apiVersions: 0...theirs])
         refusal.errorCode = KafkaError.unsupportedVersion.rawValue
         let next = try question(try settle(connection.opening, refusal, version: 0))
@@ -71,7 +71,7 @@ import Testing
 
     // MARK: Authentication
 
-    @Test mutating func logsInAndRenewsTheLogin() throws {
+    @Test mutating func authenticatesAndReauthenticates() throws {
         try negotiate()
         let handshake = try connection.logIn(as: user)
         #expect(handshake.apiKey == .saslHandshake && handshake.version == 1)
@@ -87,7 +87,7 @@ import Testing
         #expect(connection.renewal == nil)
     }
 
-    @Test mutating func saysWhyALoginFails() throws {
+    @Test mutating func reportsAuthenticationFailures() throws {
         try negotiate()
         var handshake = try connection.logIn(as: user)
         #expect(throws: ConnectionFault.mechanismRefused(.plain, offered: ["A", "B"])) {
@@ -100,7 +100,7 @@ import Testing
         }
     }
 
-    @Test mutating func needsServersThatFrameTokens() throws {
+    @Test mutating func requiresSaslAuthenticateSupport() throws {
         try negotiate([.saslHandshake: 0...0])
         #expect(throws: ConnectionFault.notServed(.saslHandshake)) {
             try connection.logIn(as: user)
@@ -109,7 +109,7 @@ import Testing
 
     // MARK: Requests
 
-    @Test mutating func keepsRequestsInOrderUntilTheyAreAnswered() throws {
+    @Test mutating func matchesResponsesInRequestOrder() throws {
         for (purpose, deadline) in [("a", Int64(5)), ("unanswered", nil), ("b", 6)] {
             let frame = try connection.write(
                 MetadataRequest(), of: .metadata, version: 1, for: purpose, now: 1,
@@ -122,7 +122,7 @@ import Testing
         #expect(connection.takeAnswered().purpose == "b")
     }
 
-    @Test func waitsTwiceAsLongAfterEachFailure() {
+    @Test func doublesBackoffAfterEachFailure() {
         let backoff = Backoff(first: 100, longest: 1000)
         var random = SplitMix64(seed: 3)
         for (failures, plain) in [(1, 100), (2, 200), (4, 800), (5, 1000), (90, 1000)] {

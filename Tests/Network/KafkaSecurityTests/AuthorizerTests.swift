@@ -17,7 +17,7 @@ import Testing
         authorizer(rules).allows(.read, .topic, topic, by: alice)
     }
 
-    @Test func withoutARuleNothingIsAllowed() {
+    @Test func deniesWithoutACL() {
         #expect(!mayRead("orders"))
         #expect(!mayRead("orders", by: ACL(.allow, "User:bob", .read, .topic, "orders")))
         #expect(!mayRead("orders", by: ACL(.allow, "User:alice", .write, .topic, "orders")))
@@ -26,7 +26,7 @@ import Testing
         #expect(mayRead("orders", by: ACL(.allow, "User:alice", .read, .topic, "orders")))
     }
 
-    @Test func everybodyAndEverythingHaveNames() {
+    @Test func wildcardsMatchAllPrincipalsAndResources() {
         #expect(mayRead("orders", by: ACL(.allow, "User:*", .read, .topic, "orders")))
         #expect(mayRead("orders", by: ACL(.allow, "User:alice", .read, .topic, "*")))
         #expect(mayRead("orders", by: ACL(.allow, "User:alice", .all, .topic, "orders")))
@@ -38,12 +38,12 @@ import Testing
         ("orders", "orders", true), ("orders-eu", "orders", true), ("order", "orders", false),
         ("öre", "ö", true), ("orders", "", true),
     ])
-    func prefixesCoverWhatBeginsSo(topic: String, prefix: String, expected: Bool) {
+    func prefixedACLsMatchByPrefix(topic: String, prefix: String, expected: Bool) {
         let rule = ACL(.allow, "User:alice", .read, .topic, prefix, .prefixed)
         #expect(mayRead(topic, by: rule) == expected)
     }
 
-    @Test func aRuleThatDeniesBeatsAllThatAllow() {
+    @Test func denyOverridesAllow() {
         let allowing = ACL(.allow, "User:alice", .all, .topic, "orders")
         for denying in [
             ACL(.deny, "User:alice", .read, .topic, "orders"),
@@ -57,7 +57,7 @@ import Testing
         #expect(authorizer(rules).allows(.describe, .topic, "orders", by: alice))
     }
 
-    @Test func whoMayReadMayLook() {
+    @Test func readImpliesDescribe() {
         for operation in ACLOperation.allCases {
             let rules = authorizer([ACL(.allow, "User:alice", operation, .topic, "t")])
             let sees = [.all, .read, .write, .delete, .alter, .describe].contains(operation)
@@ -74,12 +74,12 @@ import Testing
         ("10.1.2.4/30", false), ("0.0.0.0/0", true), ("10.1.2.3/32", true), ("::/0", false),
         ("client.example.com", false), ("10.1.2.3/33", false), ("10.1.2.3/", false),
     ])
-    func hostsAreAddressesAndRanges(host: String, expected: Bool) {
+    func matchesHostAddressesAndRanges(host: String, expected: Bool) {
         let rule = ACL(.allow, "User:alice", .read, .topic, "t", host: host)
         #expect(mayRead("t", by: rule) == expected)
     }
 
-    @Test func longAddressesAreComparedAsNumbers() {
+    @Test func comparesIPv6AddressesNumerically() {
         let rule = ACL(.allow, "User:*", .read, .topic, "t", host: "0:0:0:0:0:0:0:1")
         let local = Requester(.anonymous, host: "::1")
         #expect(authorizer([rule]).allows(.read, .topic, "t", by: local))
@@ -89,7 +89,7 @@ import Testing
         #expect(!authorizer([range]).allows(.read, .topic, "t", by: local))
     }
 
-    @Test func superUsersNeedNoRule() {
+    @Test func superUsersNeedNoACL() {
         let rules = authorizer([ACL(.deny, "User:*", .all, .topic, "*")]) {
             $0.superUsers = [Principal(user: "alice")]
         }
@@ -97,7 +97,7 @@ import Testing
         #expect(!rules.allows(.delete, .topic, "t", by: Requester(.anonymous, host: "10.1.2.3")))
     }
 
-    @Test func whatNoRuleIsAboutMayBeOpen() {
+    @Test func canAllowResourcesWithoutACLs() {
         let rules = authorizer([ACL(.allow, "User:bob", .read, .topic, "t")]) {
             $0.allowsWithoutRules = true
         }
@@ -106,7 +106,7 @@ import Testing
     }
 
     /// `Write` on any topic permits idempotent writes.
-    @Test func anyTopicWillDo() {
+    @Test func authorizesByResourceType() {
         func mayWrite(_ rules: ACL...) -> Bool {
             authorizer(rules).allowsAny(.write, .topic, by: alice)
         }
@@ -126,7 +126,7 @@ import Testing
             authorizer([]) { $0.allowsWithoutRules = true }.allowsAny(.write, .topic, by: alice))
     }
 
-    @Test func filtersFindRules() {
+    @Test func filtersMatchACLs() {
         let literal = ACL(.allow, "User:alice", .read, .topic, "orders")
         let prefix = ACL(.deny, "User:bob", .all, .topic, "ord", .prefixed)
         let any = ACL(.allow, "User:*", .read, .topic, "*")

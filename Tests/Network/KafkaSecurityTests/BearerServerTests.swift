@@ -21,7 +21,7 @@ import Testing
         ("n,,\u{1}auth=Bearer abc\u{1}\u{1}", ""),
         ("n,a=alice,\u{1}host=h\u{1}auth=bearer  abc\u{1}\u{1}", "alice"),
     ])
-    func aTokenIsTakenOut(message: String, identity: String) throws {
+    func extractsToken(message: String, identity: String) throws {
         var server = server()
         #expect(
             try server.take(Array(message.utf8), Nobody())
@@ -32,7 +32,7 @@ import Testing
 
     /// The server sends the error as a challenge, and authentication fails after the client's
     /// response.
-    @Test func aRefusalIsHeardByTheClient() throws {
+    @Test func sendsErrorChallengeOnRejection() throws {
         var server = server()
         _ = try server.take(Array("n,,\u{1}auth=Bearer abc\u{1}\u{1}".utf8), Nobody())
         #expect(
@@ -46,7 +46,7 @@ import Testing
         "n,,\u{1}auth=Basic abc\u{1}\u{1}",
         "y,,\u{1}auth=Bearer abc\u{1}\u{1}", "n,,\u{1}auth=Bearer abc\u{1}",
     ])
-    func othersAreMalformed(message: String) {
+    func rejectsMalformedMessages(message: String) {
         var server = server()
         #expect(throws: SaslRefusal.self) { try server.take(Array(message.utf8), Nobody()) }
     }

@@ -22,7 +22,7 @@ import Testing
         (129, "5099c6a56203f968", "1d9da57fbbdab09a"),
         (300, "43f9b5d59eb10881", "f758e49e6fca3232"),
     ])
-    func hashesOfAllLengths(count: Int, of256: String, of512: String) {
+    func digestsMessagesOfAllLengths(count: Int, of256: String, of512: String) {
         let message = Array(Self.bytes.prefix(count))
         #expect(start(ScramHash.sha256.digest(message)) == of256)
         #expect(start(ScramHash.sha512.digest(message)) == of512)
@@ -35,7 +35,7 @@ import Testing
         (129, "f2c21fa41d92fe69", "3ac604d90d84b2c5"),
         (300, "14eb24efd6a6a41b", "c777b7d5cf3abd2c"),
     ])
-    func codesWithKeysOfAllLengths(count: Int, of256: String, of512: String) {
+    func computesHMACWithKeysOfAllLengths(count: Int, of256: String, of512: String) {
         let key = Array(Self.bytes.prefix(count))
         let message = Array("message".utf8)
         #expect(start(ScramHash.sha256.code(of: message, key: key)) == of256)
@@ -48,7 +48,7 @@ import Testing
         ("pencil", "", "b9e79e573e2f9243", "b89df930afc1d35c"),
         ("pencil", "salt", "0997564f29292327", "2cfe3a1c151662b1"),
     ])
-    func saltedPasswords(password: String, salt: String, by256: String, by512: String) {
+    func derivesSaltedPasswords(password: String, salt: String, by256: String, by512: String) {
         let (password, salt) = (Array(password.utf8), Array(salt.utf8))
         #expect(start(ScramHash.sha256.saltedPassword(password, salt, 4096)) == by256)
         #expect(start(ScramHash.sha512.saltedPassword(password, salt, 4096)) == by512)

@@ -22,7 +22,7 @@ import Testing
         (#""A" { "m" required; };"#, ["m required"]),
         ("B { m required; };", []),
     ])
-    func parses(text: String, expected: [String]) throws {
+    func parsesValidFiles(text: String, expected: [String]) throws {
         #expect(try modules(text) == expected)
     }
 

@@ -16,7 +16,7 @@ import Testing
     }
 
     /// A client that authenticates with its own password cannot assume another identity.
-    @Test func cve_2017_12610_anotherIdentity() throws {
+    @Test func cve_2017_12610_impersonation() throws {
         var nonces = Nonces(secret: [1])
         var plain = SaslServer(.plain, &nonces)
         #expect(throws: SaslRefusal.otherIdentity(user: "alice")) {
@@ -31,7 +31,7 @@ import Testing
     }
 
     /// The comparison of secrets checks all bytes, regardless of where the first difference is.
-    @Test func cve_2021_38153_comparison() {
+    @Test func cve_2021_38153_constantTimeComparison() {
         let secret = Array("0123456789abcdef".utf8)
         #expect(areEqual(secret, secret))
         for index in secret.indices {

@@ -17,7 +17,7 @@ import Testing
     }
 
     /// The example of RFC 7677.
-    @Test func scramWithSHA256IsThatOfItsRFC() throws {
+    @Test func scramSHA256MatchesRFCExample() throws {
         var client = scram()
         #expect(client.mechanism == .scramSHA256)
         #expect(try client.begin() == Array("n,,n=user,r=\(Self.nonce)".utf8))
@@ -31,7 +31,7 @@ import Testing
     }
 
     /// Proof and signature are those that Python's hashlib gives.
-    @Test func scramWithSHA512EscapesNames() throws {
+    @Test func scramSHA512EscapesNames() throws {
         let nonce = "fyko+d2lbbFgONRv9qkxdawL"
         var client = SaslClient(
             .scram(.sha512, username: "a,b=c", password: "pénçil", nonce: nonce))
@@ -51,7 +51,7 @@ import Testing
     @Test(arguments: [
         "v=7rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=", "v=6rriTRBi23WpRR/wtup+mA==",
     ])
-    func aServerThatDoesNotKnowThePasswordIsFoundOut(final: String) throws {
+    func rejectsWrongServerSignature(final: String) throws {
         var client = scram()
         _ = try take(&client, Self.serverFirst)
         #expect(throws: SaslError.serverNotProven) { try take(&client, final) }
@@ -66,7 +66,7 @@ import Testing
         "r=rOprNGfwEbeRWgbNEkqO1,s=W22ZaJ0=,i=99999999999999999999",
         "m=x,r=rOprNGfwEbeRWgbNEkqO1,s=W22ZaJ0=,i=4096",
     ])
-    func aChallengeThatMustNotBeAnsweredIsNot(challenge: String) throws {
+    func rejectsInvalidChallenge(challenge: String) throws {
         var client = scram()
         let error = #expect(throws: SaslError.self) { try take(&client, challenge) }
         guard case .unacceptableChallenge = error else {
@@ -74,13 +74,13 @@ import Testing
         }
     }
 
-    @Test func theMostIterationsAreAccepted() throws {
+    @Test func acceptsMaximumIterations() throws {
         var client = scram()
         let step = try take(&client, "r=\(Self.nonce)1,s=W22ZaJ0=,i=16384")
         guard case .send = step else { return #expect(Bool(false), "\(step)") }
     }
 
-    @Test func whatTheServerRefusesIsTold() throws {
+    @Test func reportsServerError() throws {
         var client = scram()
         #expect(throws: SaslError.refused("other-error")) {
             try take(&client, "e=other-error")
@@ -93,7 +93,7 @@ import Testing
     }
 
     @Test(arguments: ["", "v", "v=?", "r=x,i=4096"])
-    func anEndWithoutASignatureIsNone(final: String) throws {
+    func rejectsFinalMessageWithoutSignature(final: String) throws {
         var client = scram()
         _ = try take(&client, Self.serverFirst)
         #expect(
@@ -104,7 +104,7 @@ import Testing
         }
     }
 
-    @Test(arguments: ["", "a\0"]) func aNameThatCannotBeSentIsNot(name: String) {
+    @Test(arguments: ["", "a\0"]) func rejectsInvalidUsername(name: String) {
         let client = SaslClient(.scram(.sha512, username: name, password: "x", nonce: "n"))
         #expect(
             throws: SaslError.unusableCredentials(
@@ -124,7 +124,7 @@ import Testing
         }
     }
 
-    @Test func aTokenGoesWithItsExtensions() throws {
+    @Test func sendsTokenWithExtensions() throws {
         let token = OAuthToken("abc.def", extensions: ["traceId": "1", "logicalCluster": "x y"])
         var client = SaslClient(.oauthBearer(token))
         let text = "n,,\u{1}auth=Bearer abc.def\u{1}logicalCluster=x y\u{1}traceId=1\u{1}\u{1}"
@@ -143,7 +143,7 @@ import Testing
         }
     }
 
-    @Test func aChallengeHasALimit() throws {
+    @Test func limitsChallengeSize() throws {
         let most = [UInt8](repeating: 0x61, count: SaslClient.challengeLimit)
         var client = SaslClient(.oauthBearer(OAuthToken("t")))
         #expect(try client.take(most) == .send([1]))
@@ -151,7 +151,7 @@ import Testing
         #expect(throws: SaslError.self) { try client.take(most + [0x61]) }
     }
 
-    @Test func secretsAreNotShown() {
+    @Test func hidesSecrets() {
         let credentials = SaslCredentials.plain(username: "alice", password: "sesame")
         var dumped = ""
         dump(credentials, to: &dumped)
@@ -168,12 +168,12 @@ import Testing
         ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="),
         ("fooba", "Zm9vYmE="), ("foobar", "Zm9vYmFy"),
     ])
-    func textGoesThereAndBack(plain: String, encoded: String) {
+    func base64RoundTripsText(plain: String, encoded: String) {
         #expect(Base64.encode(Array(plain.utf8)) == encoded)
         #expect(Base64.decode(encoded) == Array(plain.utf8))
     }
 
-    @Test func allBytesGoThereAndBack() {
+    @Test func base64RoundTripsAllBytes() {
         let bytes = Array(UInt8.min...UInt8.max)
         #expect(Base64.decode(Base64.encode(bytes)) == bytes)
     }
@@ -181,5 +181,5 @@ import Testing
     @Test(arguments: [
         "Z", "Zg", "Zg=", "Zh==", "Zm9=", "=m9v", "Zm=v", "Zg==Zg==", "Zm9v\n", "====",
     ])
-    func whatIsNotBase64IsRefused(text: String) { #expect(Base64.decode(text) == nil) }
+    func rejectsInvalidBase64(text: String) { #expect(Base64.decode(text) == nil) }
 }

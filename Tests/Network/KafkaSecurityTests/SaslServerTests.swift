@@ -85,7 +85,7 @@ import Testing
         }
     }
 
-    @Test(arguments: mechanisms) func whoKnowsThePasswordIsLetIn(
+    @Test(arguments: mechanisms) func acceptsCorrectPassword(
         mechanism: LoginMechanism
     ) throws {
         let done = try logIn(mechanism, as: "ali,ce=", "secret")
@@ -96,19 +96,19 @@ import Testing
     /// rejected.
     @Test(
         arguments: mechanisms, [("ali,ce=", "wrong"), ("bob", "secret"), ("bob", "x")])
-    func othersAreNot(mechanism: LoginMechanism, login: (user: String, password: String)) {
+    func rejectsWrongCredentials(mechanism: LoginMechanism, login: (user: String, password: String)) {
         #expect(throws: SaslRefusal.wrongCredentials(user: login.user)) {
             try logIn(mechanism, as: login.user, Secret(login.password))
         }
     }
 
-    @Test func namesOfStrangersFitALine() {
+    @Test func quotesAndTruncatesUntrustedNames() {
         let name = "x\n" + String(repeating: "y", count: 1000)
         let text = "\(SaslRefusal.wrongCredentials(user: name))"
         #expect(text.count < 130 && !text.contains("\n") && text.contains("\"x\\ny"))
     }
 
-    @Test func theServersNonceIsNew() throws {
+    @Test func serverNonceIsUnique() throws {
         var nonces = Nonces(secret: [1])
         var seen: Set<[UInt8]> = []
         for _ in 0..<100 {
@@ -125,7 +125,7 @@ import Testing
         (.scramSHA256, "n,,n=a"), (.scramSHA256, "n,,r=b"), (.scramSHA256, "n,,n=a=2,r=b"),
         (.scramSHA512, "GET / HTTP/1.1"),
     ])
-    func whatIsNoLoginIsRefused(mechanism: LoginMechanism, message: String) throws {
+    func rejectsMalformedMessages(mechanism: LoginMechanism, message: String) throws {
         var nonces = Nonces(secret: [1])
         var server = SaslServer(mechanism, &nonces)
         let refusal = #expect(throws: SaslRefusal.self) {
@@ -137,7 +137,7 @@ import Testing
     @Test(arguments: [
         (LoginMechanism.plain, "bob\0ali,ce=\0secret"), (.scramSHA256, "n,a=bob,n=ali,r=b"),
     ])
-    func nobodyActsAsAnother(mechanism: LoginMechanism, message: String) throws {
+    func rejectsDifferentAuthorizationID(mechanism: LoginMechanism, message: String) throws {
         var nonces = Nonces(secret: [1])
         var server = SaslServer(mechanism, &nonces)
         let refusal = #expect(throws: SaslRefusal.self) {
@@ -147,7 +147,7 @@ import Testing
     }
 
     /// librdkafka up to 2.0 sends its own part of the nonce twice.
-    @Test func aNonceMayBeginTwice() throws {
+    @Test func acceptsRepeatedClientNonce() throws {
         var nonces = Nonces(secret: [1])
         var server = SaslServer(.scramSHA256, &nonces)
         let first = "n=ali=2Cce=3D,r=abc"
@@ -167,7 +167,7 @@ import Testing
     }
 
     /// Covers a final message that belongs to another challenge or is sent twice.
-    @Test func messagesAreOfOneLogin() throws {
+    @Test func rejectsMessagesOfAnotherExchange() throws {
         var nonces = Nonces(secret: [1])
         var server = SaslServer(.scramSHA256, &nonces)
         _ = try server.take(Array("n,,n=ali=2Cce=3D,r=abc".utf8), Accounts())
@@ -178,7 +178,7 @@ import Testing
         #expect(throws: SaslRefusal.self) { try other.take([], Accounts()) }
     }
 
-    @Test func jaasEntriesNameUsers() throws {
+    @Test func parsesUsersFromJAASEntry() throws {
         let entry = try #require(
             JAASEntry("org.x.PlainLoginModule required user_alice=\"a b\"\n  user_bob='c';"))
         #expect(entry.options == ["user_alice": "a b", "user_bob": "c"])

@@ -26,7 +26,7 @@ import Testing
         ),
     ]
 
-    @Test(arguments: known) func keysAreThoseOfTheRFC(_ known: Known) throws {
+    @Test(arguments: known) func keysMatchRFCExample(_ known: Known) throws {
         let hash = try #require(ScramHash(mechanism: known.mechanism))
         let salt = try #require(Base64.decode(known.salt))
         let kept = hash.credential(
@@ -39,5 +39,5 @@ import Testing
     }
 
     @Test(arguments: ["", "PLAIN", "SCRAM-SHA-1", "scram-sha-256"])
-    func otherMechanismsKeepNone(name: String) { #expect(ScramHash(mechanism: name) == nil) }
+    func otherMechanismsHaveNoScramHash(name: String) { #expect(ScramHash(mechanism: name) == nil) }
 }

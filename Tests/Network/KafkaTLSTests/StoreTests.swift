@@ -35,14 +35,14 @@ import Testing
         ("locked.pem", nil, "sesame"), ("old-lock.pem", nil, "sesame"),
         ("from-p12.pem", nil, "sesame"),
     ])
-    func everyForm(_ name: String, password: String?, keyPassword: String?) throws {
+    func loadsEveryStoreFormat(_ name: String, password: String?, keyPassword: String?) throws {
         let store = try keyStore(name, password: password, keyPassword: keyPassword)
         #expect(store.chain.count == 1)
         #expect(try works(store))
     }
 
     /// Covers PEM files as editors, mail programs and `.properties` files reformat them.
-    @Test func everySpelling() throws {
+    @Test func acceptsEveryPEMLayout() throws {
         let text = try String(contentsOfFile: files.path("store.pem"), encoding: .utf8)
         let spellings: [(String, String.Encoding)] = [
             (text.replacingOccurrences(of: "\n", with: "\r\n"), .utf8),
@@ -59,7 +59,7 @@ import Testing
         #expect(try works(KeyStore(oneLine, key: oneLine, password: nil, keyPassword: nil)))
     }
 
-    @Test func trustedCertificates() throws {
+    @Test func loadsTrustStores() throws {
         for (name, password) in [
             ("store.pem", nil), ("store.p12", "sesame"), ("trusted.p12", "sesame"),
         ] {
@@ -76,7 +76,7 @@ import Testing
 
     /// Uses stores written by Java 17's `keytool`: `node.jks`, whose key has a separate password,
     /// and its certificate alone in each format.
-    @Test func storesOfJava() throws {
+    @Test func loadsJavaStores() throws {
         let node = Self.golden("node.jks")
         let store = try KeyStore(node, password: "sesame", keyPassword: "of its own")
         #expect(try works(store))
@@ -98,7 +98,7 @@ import Testing
                 .contains("openssl pkcs12 -nokeys -legacy"))
     }
 
-    @Test func whatCannotBeUsedIsNamed() throws {
+    @Test func explainsUnusableStores() throws {
         #expect(reason { _ = try keyStore("store.p12", password: "open") }.contains("password"))
         #expect(reason { _ = try keyStore("store.p12") }.contains("password"))
         #expect(
@@ -126,7 +126,7 @@ import Testing
         ),
         ("something else", "something else"),
     ])
-    func namesOfFailures(text: String, name: String) {
+    func extractsBoringSSLErrorNames(text: String, name: String) {
         struct Failure: Error, CustomStringConvertible { let description: String }
         #expect(TLSFailure.name(of: Failure(description: text)) == name)
         #expect(TLSFailure.reason(ofClient: NIOSSLError.uncleanShutdown) == nil)

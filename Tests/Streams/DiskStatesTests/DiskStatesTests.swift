@@ -30,7 +30,7 @@ import Testing
         return changes
     }
 
-    @Test func keepsWhatWasWritten() throws {
+    @Test func persistsWrites() throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let storage = try open()
         try storage.write(changes([("b", "2"), ("a", "1"), ("d", "4"), ("c", "3"), ("b", nil)]))
@@ -59,7 +59,7 @@ import Testing
     }
 
     /// Writing to a mapped page that has no disk space allocated would crash the process.
-    @Test func theFileHasItsSpaceAndKeepsItsSize() throws {
+    @Test func fileIsPreallocatedAndKeepsItsSize() throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         var sizes: Set<Int> = []
         for round in 0..<3 {
@@ -75,7 +75,7 @@ import Testing
         #expect(sizes.count == 1)
     }
 
-    @Test func aChangeThatCannotBeWrittenTakesTheOthersWithIt() throws {
+    @Test func failedChangeRollsBackWholeWrite() throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let storage = try open()
         let error = #expect(throws: StateStorageError.self) {
@@ -148,7 +148,7 @@ import Testing
         }
     }
 
-    @Test func earlierValuesAreFoundAgain() throws {
+    @Test func findsEarlierVersions() throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let before = try Prices(open())
         try before.set([("egg", "1", 100), ("egg", "3", 300), ("tea", "9", 100), ("tea", nil, 200)])
@@ -172,7 +172,7 @@ import Testing
         prices.task.close()
     }
 
-    @Test func valuesOlderThanTheHistoryLeaveTheDisk() throws {
+    @Test func deletesVersionsOlderThanHistory() throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let prices = try Prices(open())
         for time in 0..<50 {
@@ -189,7 +189,7 @@ import Testing
     }
 
     /// A standby receives only the changelog, not the input records.
-    @Test(arguments: [true, false]) func copiesForgetOldWindows(isOnDisk: Bool) throws {
+    @Test(arguments: [true, false]) func standbysDropExpiredWindows(isOnDisk: Bool) throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let topology = try Topology("app") { flow in
             _ = flow.stream(Topic("in", key: .utf8, value: .utf8))
@@ -215,7 +215,7 @@ import Testing
         task.close()
     }
 
-    @Test func filesOfBeforeAPowerCutAreMadeAnew() throws {
+    @Test func recreatesFilesAfterPowerLoss() throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let storage = try open()
         try storage.write(changes([("a", "1")]))

@@ -8,7 +8,7 @@ import Testing
         var count: Int
     }
 
-    @Test func theFirstApplication() throws {
+    @Test func firstApplicationRuns() throws {
         let orders = Topic("orders", key: .utf8, value: .json(Order.self))
         let prices = Topic("prices", key: .utf8, value: .int64)
         let turnovers = Topic("turnovers", key: .utf8, value: .int64)

@@ -49,7 +49,7 @@ import Testing
         return sum
     }
 
-    @Test func aPauseHoldsRecordsBackAndIsCounted() async throws {
+    @Test func pauseHoldsRecordsAndAppearsInMetrics() async throws {
         try await create("words", partitions: 2)
         let metrics = TestMetrics()
         let application = try application(metrics: metrics)
@@ -77,7 +77,7 @@ import Testing
         #expect(dropped.totalValue == 1)
     }
 
-    @Test func workersComeAndGo() async throws {
+    @Test func addsAndRemovesWorkers() async throws {
         try await create("words", partitions: 4)
         let log = LogLines()
         let application = try application(log) { $0.guarantee = .exactlyOnce }
@@ -97,7 +97,7 @@ import Testing
         try await work.value
     }
 
-    @Test func aNewInstanceCopiesStatesFromAnotherAndKeepsToItsMemory() async throws {
+    @Test func newInstanceCopiesStateFromPeerWithinMemoryLimit() async throws {
         try await create("words", partitions: 1)
         let folder = FileManager.default.temporaryDirectory.path + "/states-\(UUID())"
         defer { try? FileManager.default.removeItem(atPath: folder) }
@@ -129,7 +129,7 @@ import Testing
         try await moreWork.value
     }
 
-    @Test func anotherTopologyHasToWaitUntilTheGroupIsEmpty() async throws {
+    @Test func differentTopologyWaitsForEmptyGroup() async throws {
         try await create("words", partitions: 1)
         let old = try application()
         let work = Task { try await old.run() }
@@ -151,7 +151,7 @@ import Testing
         try await moreWork.value
     }
 
-    @Test func topicsThatDoNotFitAreNamed() async throws {
+    @Test func reportsIncompatibleTopics() async throws {
         let log = LogLines()
         let topology = try Topology("app") { flow in
             let table = flow.table(Topic("rows", key: .utf8, value: .utf8), store: "t")
@@ -168,7 +168,7 @@ import Testing
         try await work.value
     }
 
-    @Test func aTaskBeginsWithWhatWasCommittedBehindAnOpenTransaction() async throws {
+    @Test func taskRestoresRecordsCommittedAfterOpenTransaction() async throws {
         try await create("words", partitions: 1)
         try await create("app-counts-changelog", partitions: 1, ["cleanup.policy": "compact"])
         func change(_ count: Int64) throws -> ProducerRecord {
@@ -196,7 +196,7 @@ import Testing
     }
 
     /// Each worker could block a thread while it waits for its offsets.
-    @Test func moreWorkersThanCoresBeginTasksWithoutStates() async throws {
+    @Test func startsStatelessTasksWithMoreWorkersThanCores() async throws {
         let workers = 2 * ProcessInfo.processInfo.activeProcessorCount
         try await create("words", partitions: Int32(workers))
         try await write((0..<100).map { "\($0)" })
@@ -214,7 +214,7 @@ import Testing
 
     /// - Parameter isOfTopic: Whether the size limit is the topic's rather than the producer's.
     @Test(arguments: [false, true], [StreamsSettings.Guarantee.atLeastOnce, .exactlyOnce])
-    func aRecordWhoseResultIsTooLargeGoesWhereFaultsSay(
+    func oversizedResultFollowsFaultRule(
         isOfTopic: Bool, guarantee: StreamsSettings.Guarantee
     ) async throws {
         for topic in ["words", "letters"] { try await create(topic, partitions: 1) }

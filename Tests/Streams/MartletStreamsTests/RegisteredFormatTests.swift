@@ -79,7 +79,7 @@ import Testing
         }
     }
 
-    @Test(.martlet) func valuesOfAllKinds() async throws {
+    @Test(.martlet) func allValueTypesRoundTrip() async throws {
         try await withRegistry { registry, _ in
             let format = try await Format<Order>.registered(
                 subject: "orders-value", schema: Self.schema, in: registry)
@@ -133,7 +133,7 @@ import Testing
 
     /// The bytes are those of Confluent's serializers; values of an older schema are read by the
     /// names, aliases and defaults of the newer one.
-    @Test(.martlet) func schemasGrow() async throws {
+    @Test(.martlet) func supportsSchemaEvolution() async throws {
         try await withRegistry { registry, _ in
             let error = await #expect(throws: SchemaRegistryError.self) {
                 _ = try await Format<Old>.registered(subject: "people-value", in: registry)
@@ -169,7 +169,7 @@ import Testing
     }
 
     /// A record with an unknown schema waits until the running application has fetched that schema.
-    @Test(.martlet) func applicationsLearnSchemas() async throws {
+    @Test(.martlet) func applicationFetchesUnknownSchemas() async throws {
         try await withRegistry { registry, martlet in
             let admin = try Admin(bootstrap: martlet.bootstrap)
             for topic in ["people", "names"] { try await admin.createTopic(topic, partitions: 1) }

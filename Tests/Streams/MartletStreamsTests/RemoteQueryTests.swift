@@ -36,7 +36,7 @@ import Testing
         return found
     }
 
-    @Test func eachInstanceAnswersForAll() async throws {
+    @Test func anyInstanceServesAllKeys() async throws {
         let martlet = try await Martlet.run { $0.defaultPartitions = 4 }
         let admin = try Admin(bootstrap: martlet.bootstrap)
         try await admin.createTopic("words", partitions: 4)
@@ -104,7 +104,7 @@ import Testing
         try await martlet.stop()
     }
 
-    @Test func whoDoesNotKnowTheSecretIsRefused() async throws {
+    @Test func rejectsWrongSecret() async throws {
         let martlet = try await Martlet.run { $0.defaultPartitions = 2 }
         let admin = try Admin(bootstrap: martlet.bootstrap)
         try await admin.createTopic("words", partitions: 2)

@@ -73,7 +73,7 @@ import Testing
     }
 
     @Test(arguments: [StreamsSettings.Guarantee.atLeastOnce, .exactlyOnce])
-    func countsOnAfterARestart(guarantee: StreamsSettings.Guarantee) async throws {
+    func continuesCountingAfterRestart(guarantee: StreamsSettings.Guarantee) async throws {
         let martlet = try await broker()
         for round in 1...2 {
             let (application, work) = try start(martlet, guarantee)
@@ -118,7 +118,7 @@ import Testing
 
     /// With a standby, the next owner already has the state. State on disk is reused after a
     /// restart.
-    @Test func statesAreKeptElsewhereAndOnDisk() async throws {
+    @Test func keepsStateInStandbysAndOnDisk() async throws {
         let martlet = try await broker()
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent(
             "states-\(UUID().uuidString)"
@@ -159,7 +159,7 @@ import Testing
         try await martlet.stop()
     }
 
-    @Test func aRecordThatCannotBeReadStopsTheApplication() async throws {
+    @Test func unreadableRecordStopsApplication() async throws {
         let martlet = try await broker()
         let numbers = Topic("lines", key: .utf8, value: .int64)
         let topology = try Topology("numbers") { $0.stream(numbers).to(counts) }

@@ -66,7 +66,7 @@ import Testing
         return rows
     }
 
-    @Test func manyCommitsAreOneWrite() throws {
+    @Test func combinesCommitsIntoOneWrite() throws {
         let task = try task()
         try commit([("a", "10")], task)
         let memory = task.memory
@@ -79,7 +79,7 @@ import Testing
         #expect(try rows(self.task()) == ["a": "99"])
     }
 
-    @Test func whatWasNotCommittedIsNeverWritten() throws {
+    @Test func neverWritesUncommittedChanges() throws {
         let task = try task()
         try commit([("a", "1"), ("b", "1")], task)
         try prepare([("a", "2"), ("b", nil), ("c", "2")], task)
@@ -87,7 +87,7 @@ import Testing
         #expect(try rows(self.task()) == ["a": "1", "b": "1"])
     }
 
-    @Test(arguments: [true, false]) func noPositionIsAheadOfItsRows(isFull: Bool) throws {
+    @Test(arguments: [true, false]) func storedPositionIsNeverAheadOfItsRows(isFull: Bool) throws {
         let task = try task()
         let changelog = try #require(task.changelogs.keys.first)
         try commit([("a", "1")], task)
@@ -102,7 +102,7 @@ import Testing
     }
 
     /// The memory has room for a hundred rows, and for twice as many changes.
-    @Test func rowsThatLeftTheMemoryAreReadFromIt() throws {
+    @Test func readsEvictedRowsFromWriteBuffer() throws {
         let task = try task(memory: 60_000)
         var expected: [String: String] = [:]
         for round in 0..<100 {
@@ -120,7 +120,7 @@ import Testing
         #expect(try rows(task) == expected)
     }
 
-    @Test func onlyWindowsThatItHasMakeAReadWait() throws {
+    @Test func readFlushesOnlyForBufferedWindows() throws {
         let store = Store("n", key: .utf8, value: .int64)
         let task = try task(memory: 60_000) {
             _ = $0.stream(input).windows(.tumbling(.seconds(1), grace: .seconds(60))).count("n")

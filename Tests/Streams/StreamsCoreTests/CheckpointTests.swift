@@ -32,7 +32,7 @@ import Testing
     }
 
     /// - Parameter pages: The number of pages after which the copy is aborted.
-    @Test(arguments: [0, 1, 3, Int.max]) func theChangelogCompletesACopy(pages: Int) throws {
+    @Test(arguments: [0, 1, 3, Int.max]) func changelogCompletesCheckpointCopy(pages: Int) throws {
         let source = try task(MemoryStorage())
         var log = try count(0..<100, source)
         try source.keep([changelog: Offset(100)])
@@ -57,7 +57,7 @@ import Testing
     }
 
     @Test(arguments: [[0], [0, 0, 0, 9, 1], [0, 0, 0, 1, 7], [255, 255, 255, 255]] as [[UInt8]])
-    func aPageThatIsCutShortIsRefused(page: [UInt8]) throws {
+    func rejectsTruncatedPage(page: [UInt8]) throws {
         let copy = try #require(try CheckpointCopy(into: MemoryStorage()))
         #expect(throws: FormatError.self) { try copy.take(page[...]) }
     }

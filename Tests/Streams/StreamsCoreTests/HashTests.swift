@@ -12,7 +12,7 @@ import Testing
             ("0123456789abcdef", 0x1a6e_941e_c6a7_6967, 0xd7d8_2808_f505_d6b1),
             ("0123456789abcdefXYZ", 0xbb31_fe14_c8ec_1d0e, 0x325a_a157_c895_f535),
         ] as [(String, UInt64, UInt64)])
-    func murmur3(text: String, high: UInt64, low: UInt64) {
+    func murmur3MatchesKnownValues(text: String, high: UInt64, low: UInt64) {
         #expect(Murmur3(of: Array(text.utf8)) == Murmur3(high: high, low: low))
     }
 }

@@ -13,7 +13,7 @@ import Testing
             })
     }
 
-    @Test func hoppingWindowsCloseEachForItself() throws {
+    @Test func hoppingWindowsCloseIndependently() throws {
         let topic = windowed(100)
         let test = try counting(
             .hopping(.milliseconds(100), every: .milliseconds(50), grace: .milliseconds(20)),
@@ -29,7 +29,7 @@ import Testing
         #expect(test.skipped[.late] == 3)
     }
 
-    @Test func aRecordBetweenTwoSessionsMakesThemOne() throws {
+    @Test func recordBetweenSessionsMergesThem() throws {
         let test = try counting(
             .sessions(gap: .milliseconds(10), grace: .seconds(1)), to: sessions)
         try test.send("", key: "a", at: 0, to: input)
@@ -39,7 +39,7 @@ import Testing
         #expect(try test.seen(sessions) == ["a[0,0]=-@0", "a[20,20]=-@20", "a[0,20]=3@20"])
     }
 
-    @Test func slidingWindowsEndAndBeginWithRecords() throws {
+    @Test func slidingWindowsAlignWithRecords() throws {
         let topic = windowed(10)
         let test = try counting(.sliding(.milliseconds(10), grace: .seconds(1)), to: topic)
         try test.send("", key: "a", at: 20, to: input)
@@ -48,7 +48,7 @@ import Testing
         #expect(try test.seen(topic) == ["a[21,31]=1@25", "a[15,25]=2@25"])
     }
 
-    @Test func finalResultsComeOnceTheGracePeriodIsOver() throws {
+    @Test func emitsFinalResultsAfterGracePeriod() throws {
         let topic = windowed(100)
         let test = try counting(
             .tumbling(.milliseconds(100), grace: .milliseconds(10)), emit: .onClose, to: topic)
@@ -59,7 +59,7 @@ import Testing
         #expect(try test.seen(topic) == ["a[0,100]=1@5"])
     }
 
-    @Test func whoHasNoPartnerComesOutAtTheEndOfTheWindow() throws {
+    @Test func emitsUnmatchedRecordsWhenWindowCloses() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
                 flow.stream(input).leftJoin(
@@ -74,7 +74,7 @@ import Testing
         #expect(try test.seen(texts) == ["k=b+null@5"])
     }
 
-    @Test func tablesJoinWhatBothHave() throws {
+    @Test func joinsTablesOnCommonKeys() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
                 flow.table(input, store: "left").join(flow.table(other, store: "right")) {
@@ -91,7 +91,7 @@ import Testing
         #expect(try test.seen(texts) == [])
     }
 
-    @Test func aFilteredTableDeletesWhatFails() throws {
+    @Test func tableFilterEmitsTombstones() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
                 flow.table(input, store: "table").filter { $1 != "bad" }.to(texts)
@@ -101,7 +101,7 @@ import Testing
     }
 
     /// The first letter is the group.
-    @Test func aRowLeavesItsGroupBeforeItJoinsAnother() throws {
+    @Test func regroupSubtractsBeforeAdding() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
                 flow.table(input, store: "rows")
@@ -119,7 +119,7 @@ import Testing
         #expect(try test.seen(texts) == ["A=+A1-A1+A2-A2@3", "B=+B1@3"])
     }
 
-    @Test func rowsMeetThoseThatTheyName() throws {
+    @Test func joinsByForeignKey() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
                 let (orders, customers) = (

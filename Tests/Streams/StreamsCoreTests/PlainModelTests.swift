@@ -43,7 +43,7 @@ import Testing
         return results
     }
 
-    @Test(arguments: 0..<60) func hoppingWindows(seed: UInt64) throws {
+    @Test(arguments: 0..<60) func hoppingWindowsMatchModel(seed: UInt64) throws {
         var random = Seeded(seed)
         let size = Int64.random(in: 5...40, using: &random)
         let advance = Int64.random(in: 1...size, using: &random)
@@ -66,7 +66,7 @@ import Testing
         #expect(try latest(windows, topic, given, emit: .onClose) == closed)
     }
 
-    @Test(arguments: 0..<60) func sessionWindows(seed: UInt64) throws {
+    @Test(arguments: 0..<60) func sessionWindowsMatchModel(seed: UInt64) throws {
         var random = Seeded(seed)
         let gap = Int64.random(in: 1...15, using: &random)
         let given = records(&random, lateness: 40)
@@ -87,7 +87,7 @@ import Testing
         #expect(try latest(windows, sessions, given) == expected)
     }
 
-    @Test(arguments: 0..<60) func slidingWindows(seed: UInt64) throws {
+    @Test(arguments: 0..<60) func slidingWindowsMatchModel(seed: UInt64) throws {
         var random = Seeded(seed)
         let difference = Int64.random(in: 3...20, using: &random)
         let given = records(&random, lateness: 40)
@@ -107,7 +107,7 @@ import Testing
         }
     }
 
-    @Test(arguments: 0..<60) func joinsOfStreams(seed: UInt64) throws {
+    @Test(arguments: 0..<60) func streamJoinsMatchModel(seed: UInt64) throws {
         var random = Seeded(seed)
         let difference = Int64.random(in: 0...15, using: &random)
         let given = records(&random, lateness: 20)
@@ -159,7 +159,7 @@ import Testing
         return filed(found)
     }
 
-    @Test(arguments: 0..<60) func joinsWithVersionedTables(seed: UInt64) throws {
+    @Test(arguments: 0..<60) func versionedTableJoinsMatchModel(seed: UInt64) throws {
         var random = Seeded(seed)
         let history = Int64.random(in: 0...50, using: &random)
         let test = TopologyTest(
@@ -198,7 +198,7 @@ import Testing
     }
 
     /// Commits and restarts affect only how often a result is emitted.
-    @Test(arguments: 0..<40) func restartsChangeNothing(seed: UInt64) throws {
+    @Test(arguments: 0..<40) func restartsDoNotChangeResults(seed: UInt64) throws {
         var random = Seeded(seed)
         let given = records(&random, lateness: 20)
         let topic = windowed(20)

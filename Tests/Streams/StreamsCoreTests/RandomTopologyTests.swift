@@ -59,7 +59,7 @@ import Testing
         }
     }
 
-    @Test(arguments: 0..<200) func resultsAreThoseOfPlainLists(seed: UInt64) throws {
+    @Test(arguments: 0..<200) func resultsMatchListModel(seed: UInt64) throws {
         var random = Seeded(seed)
         let steps = (0..<Int.random(in: 1...6, using: &random)).compactMap { _ in
             Step.allCases.randomElement(using: &random)

@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct StateChangesTests {
     /// Uses few distinct bytes, including zero, so that keys repeat and are prefixes of each other.
-    @Test(arguments: 1...20) func theLastChangeOfEachKeyComesInOrder(_ seed: UInt64) throws {
+    @Test(arguments: 1...20) func yieldsLastChangeOfEachKeyInOrder(_ seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         var changes = StateChanges()
         var expected: [[UInt8]: [UInt8]?] = [:]

@@ -34,7 +34,7 @@ import Testing
     private let table = Store("t", key: .utf8, value: .utf8)
     private let windows = Store("n", key: .utf8, value: .int64)
 
-    @Test func windowsOfKeysThatNeverComeAgainAreForgotten() throws {
+    @Test func expiresWindowsOfInactiveKeys() throws {
         let task = try task(nil) { _ = $0.stream(input).windows(.tumbling(.seconds(1))).count("n") }
         try process((0..<5000).map { ("k\($0)", "v", $0 * 10) }, task)
         let state = try #require(task.states["n"] as? TimedState<String, Int64>)
@@ -42,7 +42,7 @@ import Testing
         #expect(try task.windows(of: "k4999", in: windows)?.count == 1)
     }
 
-    @Test func aNewKeyTakesOverNothingThatIsInUse() {
+    @Test func newKeyDoesNotReuseLiveEntry() {
         let state = TimedState<String, Int64>(.utf8, .int64, .window, retention: 10)
         let held = state.place("held")
         let free = ObjectIdentifier(state.place("free"))
@@ -53,7 +53,7 @@ import Testing
         #expect(ObjectIdentifier(new[1]) == free)
     }
 
-    @Test func rowsThatWereLetGoGiveNewKeysNothingAndStayWithinTheMemory() throws {
+    @Test func reusedEntriesAreCleanAndStayWithinMemoryLimit() throws {
         let task = try task(MemoryStorage(), memory: 60_000) { _ = $0.stream(input).count("n") }
         for first in stride(from: 0, to: 3000, by: 300) {
             try process((first..<first + 300).map { ("k\($0)", "v", 0) }, task)
@@ -65,7 +65,7 @@ import Testing
         #expect(try (0..<3000).allSatisfy { try task.view(of: windows)?["k\($0)"] == 1 })
     }
 
-    @Test func changesThatAreNotTakenAtOnceKeepTheirOrder() throws {
+    @Test func deferredChangesKeepTheirOrder() throws {
         let task = try task(nil) { _ = $0.table(input, store: "t") }
         try process(["a", "b", "c", "d"].map { ($0, "v", 0) }, task)
         var offered: [[UInt8]?] = []
@@ -77,7 +77,7 @@ import Testing
         #expect(task.takeOutputs().map(\.key) == ["b", "c", "d"].map { Array($0.utf8) })
     }
 
-    @Test func keysThatCameTooLateAreForgotten() throws {
+    @Test func dropsKeysOfLateRecords() throws {
         let task = try task(nil) { _ = $0.stream(input).windows(.tumbling(.seconds(1))).count("n") }
         try process((0..<5000).map { ("k\($0)", "v", $0 % 10 == 0 ? 5000 + $0 * 10 : 0) }, task)
         let state = try #require(task.states["n"] as? TimedState<String, Int64>)
@@ -85,7 +85,7 @@ import Testing
         #expect(state.series.count <= 100)
     }
 
-    @Test(arguments: [true, false]) func deletedRowsAreLetGo(hasStorage: Bool) throws {
+    @Test(arguments: [true, false]) func releasesDeletedRows(hasStorage: Bool) throws {
         let task = try task(hasStorage ? MemoryStorage() : nil) { _ = $0.table(input, store: "t") }
         try process([("stays", "v", 0)], task)
         for round in 0..<20 {
@@ -99,7 +99,7 @@ import Testing
         #expect(try task.view(of: table)?["stays"] == "v")
     }
 
-    @Test func aQueryDuringACommitBringsNoDeletedRowBack() throws {
+    @Test func queryDuringCommitDoesNotResurrectDeletedRow() throws {
         let task = try task(MemoryStorage(), memory: 0) { _ = $0.table(input, store: "t") }
         try process([("a", "v", 0)], task)
         try commit(task)
@@ -111,7 +111,7 @@ import Testing
     }
 
     /// The memory has room for a filter of the keys, and for a few hundred of their rows.
-    @Test(arguments: [true, false]) func keysThatLeftTheMemoryAreFound(hasWindows: Bool) throws {
+    @Test(arguments: [true, false]) func findsEvictedKeys(hasWindows: Bool) throws {
         let storage = MemoryStorage()
         let build = { (flow: Flow) in
             guard hasWindows else { return _ = flow.stream(input).count("n") }
@@ -136,7 +136,7 @@ import Testing
     }
 
     @Test(arguments: [(600, 6000), (6000, 600)])
-    func windowsOutliveAChangeOfTheirGrace(before: Int, after: Int) throws {
+    func windowsSurviveGracePeriodChange(before: Int, after: Int) throws {
         let storage = MemoryStorage()
         var counts: [Int64] = []
         for grace in [before, after, after] {
@@ -153,7 +153,7 @@ import Testing
         #expect(counts == [2, 4, 6])
     }
 
-    @Test func aFilterKnowsItsKeysAndFewOthers() {
+    @Test func bloomFilterHasNoFalseNegativesAndFewFalsePositives() {
         var filter = KeyFilter(isEmpty: true)
         func mayHave(_ number: Int) -> Bool {
             let key = Array("k\(number)".utf8)

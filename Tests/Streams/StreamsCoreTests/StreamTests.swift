@@ -3,7 +3,7 @@ import Synchronization
 import Testing
 
 @Suite struct StreamTests {
-    @Test func countsWordsThroughATopicOfItsOwn() throws {
+    @Test func countsWordsThroughRepartitionTopic() throws {
         let lines = Topic("lines", key: .utf8, value: .utf8)
         let topology = try Topology("word-count") { flow in
             flow.stream(lines)
@@ -22,7 +22,7 @@ import Testing
             ])
     }
 
-    @Test func stepsWithoutState() throws {
+    @Test func runsStatelessOperators() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
                 let (long, short) = flow.stream(input).filter { $0.value != "no" }
@@ -38,7 +38,7 @@ import Testing
         #expect(test.skipped == [.noValue: 1], "and has no key of its own")
     }
 
-    @Test func recordsMeetTheTableAsItIsThen() throws {
+    @Test func joinsStreamWithCurrentTableState() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
                 let table = flow.table(other, store: "names")
@@ -51,7 +51,7 @@ import Testing
         #expect(try test.seen(texts) == ["k=hello Ann@3"])
     }
 
-    @Test func aggregatesAndReductions() throws {
+    @Test func aggregatesAndReduces() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
                 let stream = flow.stream(input)
@@ -65,7 +65,7 @@ import Testing
         #expect(try test.seen(letters) == ["k=2@1", "k=3@1", "k=6@1"])
     }
 
-    @Test func latestValuesWithEachCommit() throws {
+    @Test func emitsLatestValuesOnCommit() throws {
         let test = TopologyTest(
             try Topology("app") { $0.stream(input).count("n", emit: .onCommit).to(counts) },
             commitsAlways: false)
@@ -75,7 +75,7 @@ import Testing
         #expect(try test.seen(counts) == ["a=2@1", "b=1@1"])
     }
 
-    @Test func goesOnAfterARestart() throws {
+    @Test func continuesAfterRestart() throws {
         let topic = windowed(100)
         let topology = try Topology("app") { flow in
             let stream = flow.stream(input)
@@ -100,7 +100,7 @@ import Testing
         #expect(try test.seen(all).last == "a=4@260")
     }
 
-    @Test func stepsOfOnesOwn() throws {
+    @Test func runsCustomProcessors() throws {
         let last = Store("last", key: .utf8, value: .utf8)
         let test = TopologyTest(
             try Topology("app") { flow in
@@ -131,7 +131,7 @@ import Testing
         #expect(try test.seen(texts) == [], "the store is back")
     }
 
-    @Test func timeMovesWithoutRecords() throws {
+    @Test func advancesTimeWithoutRecords() throws {
         let topic = windowed(100)
         let test = TopologyTest(
             try Topology("app") { flow in
@@ -146,7 +146,7 @@ import Testing
     }
 
     /// The record keeps its position until the format can decode it.
-    @Test func aRecordWaitsForItsFormat() throws {
+    @Test func recordWaitsForPendingFormat() throws {
         let isKnown = Mutex(false)
         let slow = Topic(
             "in", key: .utf8,
@@ -168,14 +168,14 @@ import Testing
         #expect(test.skipped == [:])
     }
 
-    @Test func messagesHaveTheFunctionsOfTheirLibrary() throws {
+    @Test func formatUsesMessageLibraryFunctions() throws {
         let number = Format<Int>.protobuf(
             write: { [8, UInt8($0)] }, read: { bytes in Int(bytes[1]) })
         #expect(try number.bytes(5) == [8, 5])
         #expect(try number.value([8, 7]) == 7)
     }
 
-    @Test func versionsAreCompared() throws {
+    @Test func comparesTopologyVersions() throws {
         func version(_ state: String) throws -> Topology {
             try Topology("app") {
                 $0.stream(input).rekey("r", as: .utf8) { $0.value }.count(state).to(counts)
@@ -200,7 +200,7 @@ import Testing
         #expect(old.mermaid.contains("s2 -.-> s3"))
     }
 
-    @Test func everyInstanceHasAGlobalTable() throws {
+    @Test func everyInstanceHasGlobalTable() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
                 let names = flow.globalTable(other, store: "names")
@@ -216,7 +216,7 @@ import Testing
             try test.seen(Topic("left", key: .utf8, value: .utf8)) == ["k=Ann@2", "k=nobody@2"])
     }
 
-    @Test func severalStreamsMakeOneTable() throws {
+    @Test func cogroupsStreamsIntoOneTable() throws {
         let numbers = Topic("numbers", key: .utf8, value: .int64)
         let test = TopologyTest(
             try Topology("app") { flow in
@@ -231,7 +231,7 @@ import Testing
         #expect(try test.seen(counts) == ["k=3@1", "k=13@2"])
     }
 
-    @Test func changesComeOutOnceTheyHaveSettled() throws {
+    @Test func emitsSuppressedUpdatesOnceSettled() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
                 flow.table(input, store: "t").settled("calm", after: .milliseconds(10)).to(texts)
@@ -249,7 +249,7 @@ import Testing
 
     // MARK: Errors
 
-    @Test func problemsAreNamedAllAtOnce() throws {
+    @Test func reportsAllTopologyProblemsTogether() throws {
         let error = #expect(throws: TopologyError.self) {
             _ = try Topology("app") { flow in
                 let stream = flow.stream(input)
@@ -269,7 +269,7 @@ import Testing
     }
 
     @Test(arguments: [FaultDecision.stop, .skip, .send(to: "letters")])
-    func recordsThatCannotBeRead(decision: FaultDecision) throws {
+    func handlesUnreadableRecords(decision: FaultDecision) throws {
         let numbers = Topic("in", key: .utf8, value: .int64)
         let test = TopologyTest(
             try Topology("app") { $0.stream(numbers).to(counts) }, faults: decision)

@@ -31,7 +31,7 @@ import Testing
         _ = try task.process(upTo: .max)
     }
 
-    @Test(arguments: Kind.allCases) func nothingComesOfIt(_ kind: Kind) throws {
+    @Test(arguments: Kind.allCases) func failedStoreReadEmitsNoResult(_ kind: Kind) throws {
         let storage = MemoryStorage()
         let old = try task(kind, .int64, storage)
         try process([UInt8](repeating: 0, count: 8), old)

@@ -10,7 +10,7 @@ import Testing
         }
     }
 
-    @Test func recordsMeetTheTableAsItWasAtTheirTime() throws {
+    @Test func joinsTableAsOfRecordTimestamp() throws {
         let test = TopologyTest(try joining(history: .milliseconds(100)))
         for (value, time) in [("a", 10), ("c", 30), ("b", 20)] {
             try test.send(value, key: "k", at: Int64(time), to: other)
@@ -26,7 +26,7 @@ import Testing
         #expect(try test.seen(texts) == ["k=t b@24", "k=t -@25", "k=t c@30"])
     }
 
-    @Test func whatIsOlderThanTheHistoryIsForgotten() throws {
+    @Test func dropsVersionsOlderThanHistory() throws {
         let test = TopologyTest(try joining(history: .milliseconds(100)))
         for (key, time) in [("k", 10), ("k", 50), ("old", 60), ("new", 160)] {
             try test.send("\(time)", key: key, at: Int64(time), to: other)
@@ -41,7 +41,7 @@ import Testing
     }
 
     /// A late update changes the history but not the table's current value.
-    @Test func lateChangesDoNotReachJoinsAndAggregates() throws {
+    @Test func lateUpdatesSkipJoinsAndAggregates() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
                 let left = flow.table(input, store: "left", history: .seconds(1))
@@ -65,7 +65,7 @@ import Testing
 
     /// The changelog has plain keys and values with the time in the record timestamp, and its topic
     /// retains the data that a restart needs.
-    @Test func theChangelogIsThatOfKafkaStreams() throws {
+    @Test func changelogMatchesKafkaStreams() throws {
         let topology = try joining(history: .seconds(3600))
         let changelog = try #require(topology.parts.first?.changelogs.first)
         #expect(
@@ -80,7 +80,7 @@ import Testing
         #expect(try test.seen(records) == ["k=b@20", "k=a@10", "k=b@20", "k=-@30"])
     }
 
-    @Test func changesOfAVersionedTableCannotBeHeldBack() throws {
+    @Test func rejectsSuppressionOfVersionedTable() throws {
         let error = #expect(throws: TopologyError.self) {
             try Topology("app") { flow in
                 flow.table(input, store: "t", history: .seconds(1))
@@ -90,7 +90,7 @@ import Testing
         #expect(error?.problems.first?.contains("versioned") == true)
     }
 
-    @Test func stepsKeepEarlierValues() throws {
+    @Test func processorsUseVersionedStores() throws {
         let prices = VersionedStore("prices", key: .utf8, value: .utf8, history: .seconds(1))
         let test = TopologyTest(
             try Topology("app") { flow in

@@ -18,12 +18,12 @@ import Testing
     ]
 
     @Test(arguments: cases)
-    func ticketsStandForUsers(rules: [String], name: String, user: String?) throws {
+    func mapsPrincipalsToUsers(rules: [String], name: String, user: String?) throws {
         #expect(try KerberosNames(rules, realm: "BIRDS").user(of: name) == user)
     }
 
     @Test(arguments: ["default", "RULE:", "RULE:[x:$1]", "RULE:[1:$1](()", "RULE:[1:$1]s/(/x/"])
-    func whatIsNoRuleIsNamed(text: String) {
+    func rejectsInvalidRule(text: String) {
         #expect {
             _ = try KerberosNames([text], realm: "BIRDS")
         } throws: {

@@ -79,7 +79,7 @@ import Testing
         return reason
     }
 
-    @Test func aTokenNamesItsUser() async throws {
+    @Test func validTokenYieldsItsUser() async throws {
         try publish([ES256PrivateKey(), key])
         defer { try? FileManager.default.removeItem(at: file) }
         let claims = Claims()
@@ -101,7 +101,7 @@ import Testing
         #expect(found.principal.name == "https://birds")
     }
 
-    @Test func othersAreRefused() async throws {
+    @Test func rejectsInvalidTokens() async throws {
         try publish([key])
         defer { try? FileManager.default.removeItem(at: file) }
         #expect(try await reason(Claims()) == nil)
@@ -154,7 +154,7 @@ import Testing
 
     /// Covers unsigned tokens, and a token that a client signed itself with the public keys as the
     /// secret.
-    @Test func cve_2026_33557_anyTokenWouldDo() async throws {
+    @Test func cve_2026_33557_rejectsUnverifiedTokens() async throws {
         try publish([key])
         defer { try? FileManager.default.removeItem(at: file) }
         let signer = JWTKeyCollection()
@@ -172,7 +172,7 @@ import Testing
     }
 
     /// Without verification keys, every token is rejected.
-    @Test func cve_2026_110985_noKeys() async throws {
+    @Test func cve_2026_110985_missingKeys() async throws {
         let token = try await sign(Claims(), key)
         for keys in [nil, "", "{}", #"{"keys":[]}"#] {
             if let keys { try Data(keys.utf8).write(to: file) }
@@ -190,7 +190,7 @@ import Testing
         ("sasl.oauthbearer.expected.audience=", "allow.unverified.audience=true"),
         ("sasl.oauthbearer.expected.issuer=", "allow.unverified.issuer=true"),
     ])
-    func rulesThatLetTooManyInAreRefused(line: String, words: String) throws {
+    func rejectsOverlyPermissiveSettings(line: String, words: String) throws {
         #expect {
             _ = try verifier(line + "\n")
         } throws: {

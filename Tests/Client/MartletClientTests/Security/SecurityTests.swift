@@ -61,7 +61,7 @@ import Testing
     }
 
     @Test(arguments: SaslMechanism.allCases.map(\.rawValue))
-    func recordsGoThereAndBack(mechanism: String) async throws {
+    func recordsRoundTrip(mechanism: String) async throws {
         try await SecureListener.with(policy(mechanism)) { listener in
             let properties = self.properties(mechanism)
             let producer = try producer(listener, properties)
@@ -89,7 +89,7 @@ import Testing
     }
 
     @Test(arguments: ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"])
-    func aWrongPasswordIsToldToAll(mechanism: String) async throws {
+    func reportsWrongPasswordToAllClientTypes(mechanism: String) async throws {
         try await SecureListener.with(policy(mechanism)) { listener in
             let wrong = properties(mechanism, password: "guess")
             let refused = ClientError.broker(
@@ -113,7 +113,7 @@ import Testing
         }
     }
 
-    @Test func aMechanismThatIsNotOfferedIsTold() async throws {
+    @Test func reportsUnsupportedMechanism() async throws {
         try await SecureListener.with(policy("SCRAM-SHA-512")) { listener in
             let admin = try listener.admin { try $0.apply(properties("PLAIN")) }
             let error = await #expect(throws: ClientError.self) {
@@ -126,7 +126,7 @@ import Testing
     }
 
     /// Covers a broker that does not know the password, and one that demands excessive hashing.
-    @Test func aBrokerThatIsNotProvenIsTold() async throws {
+    @Test func reportsInvalidServerSignature() async throws {
         var policy = policy("SCRAM-SHA-256")
         policy.isImpostor = true
         try await SecureListener.with(policy) { listener in
@@ -156,7 +156,7 @@ import Testing
         }
     }
 
-    @Test func tokensThatDoNotComeOrAreRefusedAreTold() async throws {
+    @Test func reportsMissingOrRejectedTokens() async throws {
         struct NoToken: Error {}
         try await SecureListener.with(policy("OAUTHBEARER")) { listener in
             let none = try listener.admin { $0.sasl = .oauthBearer { throw NoToken() } }
@@ -172,7 +172,7 @@ import Testing
     }
 
     /// One-second sessions are re-authenticated on the same connections, under load (KIP-368).
-    @Test func sessionsAreRenewedInTime() async throws {
+    @Test func reauthenticatesBeforeSessionExpires() async throws {
         var policy = policy("SCRAM-SHA-256")
         policy.lifetime = .seconds(1)
         policy.grace = .seconds(60)
@@ -192,7 +192,7 @@ import Testing
     }
 
     /// A password is revoked under load and later restored.
-    @Test func recordsOutliveExpiredCredentials() async throws {
+    @Test func recordsSurviveCredentialExpiry() async throws {
         var policy = policy("PLAIN")
         // Long enough for a session to be usable on a busy machine.
         policy.lifetime = .seconds(3)

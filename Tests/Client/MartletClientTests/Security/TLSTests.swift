@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test(arguments: [nil, SaslMechanism.scramSHA256])
-    func recordsGoThereAndBack(mechanism: SaslMechanism?) async throws {
+    func recordsRoundTrip(mechanism: SaslMechanism?) async throws {
         let certificates = try TestCertificates()
         try certificates.sign("broker", for: "DNS:localhost")
         var policy = ListenerPolicy()
@@ -68,7 +68,7 @@ import Testing
         }
     }
 
-    @Test func certificatesAreChecked() async throws {
+    @Test func verifiesCertificates() async throws {
         let certificates = try TestCertificates()
         try certificates.sign("elsewhere", for: "DNS:elsewhere.example")
         let tls = try serverContext(certificates, "elsewhere")
@@ -104,7 +104,7 @@ import Testing
         }
     }
 
-    @Test func aBrokerMayAskForACertificate() async throws {
+    @Test func sendsClientCertificate() async throws {
         let certificates = try TestCertificates()
         try certificates.sign("broker", for: "DNS:localhost,IP:127.0.0.1")
         try certificates.sign("client", for: "DNS:client")
@@ -131,7 +131,7 @@ import Testing
         }
     }
 
-    @Test func whoDoesNotSpeakTLSIsTold() async throws {
+    @Test func reportsPeerWithoutTLS() async throws {
         let certificates = try TestCertificates()
         try certificates.sign("broker", for: "DNS:localhost")
         let tls = try serverContext(certificates, "broker")
