@@ -40,7 +40,7 @@ final class Acceptor: @unchecked Sendable {
     private let acceptGroup: MultiThreadedEventLoopGroup
     private let group: MultiThreadedEventLoopGroup
     private let frameLimit: Int
-    private let logins: LoginOptions
+    private let logins: SaslOptions
     private let settings: ConnectionSettings
     private let certificates: NodeCertificates
     private let log: EventLog
@@ -61,7 +61,7 @@ final class Acceptor: @unchecked Sendable {
     /// - Parameter acceptGroup: one thread, which outlives the event loops of `group`.
     init(
         group: MultiThreadedEventLoopGroup, acceptGroup: MultiThreadedEventLoopGroup,
-        brokerListeners: [String], frameLimit: Int, logins: LoginOptions,
+        brokerListeners: [String], frameLimit: Int, logins: SaslOptions,
         settings: ConnectionSettings, certificates: NodeCertificates, log: EventLog
     ) {
         self.acceptGroup = acceptGroup
@@ -72,7 +72,7 @@ final class Acceptor: @unchecked Sendable {
         self.group = group
         self.frameLimit = frameLimit
         self.logins = logins
-        acceptGroup.next().askForScheduling(nicerBy: Self.niceness, log: log)
+        acceptGroup.next().requestScheduling(nicerBy: Self.niceness, log: log)
     }
 
     /// Attaches the acceptor to the node's event loops. Connections may be accepted from then on.

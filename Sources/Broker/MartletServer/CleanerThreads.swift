@@ -11,7 +11,7 @@ final class CleanerThreads: @unchecked Sendable {
     private let surroundings: NodeSurroundings
     private let eventLoop: any EventLoop
     private let threads = IOThreads(count: 1)
-    private let pace: CleanerPace
+    private let pace: CleanerThrottle
     private let clock = Clock()
     private var cleaners: [NodeCleaner] = []
     private var busy: Set<Int> = []
@@ -20,7 +20,7 @@ final class CleanerThreads: @unchecked Sendable {
         self.shell = shell
         self.surroundings = surroundings
         self.eventLoop = eventLoop
-        pace = CleanerPace {
+        pace = CleanerThrottle {
             shell.view.controller.brokerConfigs.real("log.cleaner.io.max.bytes.per.second")
         }
     }

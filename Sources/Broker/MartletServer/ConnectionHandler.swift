@@ -26,28 +26,28 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     private var hasUnflushed = false
     /// Coalesces small responses into one write. The buffer is reused once they have been sent.
     private var joined = ByteBuffer()
-    private static let mostJoined = 65_536
+    private static let maxJoinedBytes = 65_536
     /// Record slices up to this size in bytes are copied into the response, because `sendfile`
-    /// would cost two more system calls and a packet. `mostCopied` limits the bytes copied per
+    /// would cost two more system calls and a packet. `maxCopiedBytes` limits the bytes copied per
     /// response, since they stay in memory.
-    private static let largestCopy = 16_384
-    private static let mostCopied = 262_144
+    private static let maxCopiedSliceBytes = 16_384
+    private static let maxCopiedBytes = 262_144
     /// The number of writes queued in the channel that the socket has not accepted yet.
     private var queued = 0
     private var isClosing = false
     /// The memory last reported to the budget, and the parts held by requests and large responses,
     /// in bytes.
-    private var toldBytes = 0
+    private var reportedBytes = 0
     private var requestBytes = 0
-    private var answerBytes = 0
+    private var responseBytes = 0
     private var usedSinceSweep = true
     private var isAwaitingSweep = false
     /// A response buffer up to this size is not worth a sweep.
-    private static let keptJoined = 1024
+    private static let maxRetainedJoinedBytes = 1024
     private var slices = SlicesInFlight()
     /// Whether frames are being delivered, during which `buffer` must not be accessed otherwise.
     private var isReading = false
-    private var hasLoggedIn = false
+    private var hasAuthenticated = false
 
     /// - Parameter firstFrameLimit: the maximum frame size in bytes until the client has
     ///   authenticated.
@@ -78,8 +78,8 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
 
     func channelInactive(context: ChannelHandlerContext) {
         isClosing = true
-        if toldBytes > 0 { loop.holds(id, 0) }
-        toldBytes = 0
+        if reportedBytes > 0 { loop.holds(id, 0) }
+        reportedBytes = 0
         loop.closed(self)
         context.fireChannelInactive()
     }
@@ -105,7 +105,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         let bytes = unwrapInboundIn(data)
         loop.heard(from: self)
         usedSinceSweep = true
-        if hasLoggedIn { buffer.limit = frameLimit }
+        if hasAuthenticated { buffer.limit = frameLimit }
         isReading = true
         do {
             try bytes.withUnsafeReadableBytes { raw throws(FrameBuffer.Fault) in
@@ -123,7 +123,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
             close()
         }
         isReading = false
-        tellMemory()
+        reportMemory()
         if buffer.capacity > 0 { awaitSweep() }
     }
 
@@ -139,7 +139,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     struct Pauses: OptionSet {
         let rawValue: UInt8
         /// The client is not reading its responses fast enough.
-        static let unsentAnswers = Pauses(rawValue: 1)
+        static let unsentResponses = Pauses(rawValue: 1)
         /// The client has too many requests in flight.
         static let outstanding = Pauses(rawValue: 2)
         /// The memory budget is exhausted.
@@ -163,7 +163,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     /// Stops reading until `resume` is called, which applies TCP back-pressure to the client.
     func pause(_ reason: Pauses) {
         pauses.insert(reason)
-        if reason == .memory { tellMemory() }
+        if reason == .memory { reportMemory() }
     }
 
     func resume(_ reason: Pauses) {
@@ -174,28 +174,28 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
-        if context.channel.isWritable { resume(.unsentAnswers) } else { pause(.unsentAnswers) }
+        if context.channel.isWritable { resume(.unsentResponses) } else { pause(.unsentResponses) }
         context.fireChannelWritabilityChanged()
     }
 
     /// Raises the frame size limit to the normal maximum after authentication.
-    func loggedIn() { hasLoggedIn = true }
+    func loggedIn() { hasAuthenticated = true }
 
     // MARK: Memory
 
     /// Records the bytes held by the connection's in-flight requests.
     func requestsHold(_ bytes: Int) {
         requestBytes = bytes
-        tellMemory()
+        reportMemory()
     }
 
-    private func tellMemory() {
+    private func reportMemory() {
         guard !isClosing, !isReading else { return }
         if buffer.capacity > 0, loop.isMemoryShort { buffer.release() }
         let frame = buffer.capacity > MemoryBudget.smallBytes ? buffer.capacity : 0
-        let bytes = frame + requestBytes + answerBytes
-        guard bytes != toldBytes else { return }
-        toldBytes = bytes
+        let bytes = frame + requestBytes + responseBytes
+        guard bytes != reportedBytes else { return }
+        reportedBytes = bytes
         loop.holds(id, bytes)
     }
 
@@ -216,7 +216,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         }
         buffer.release()
         joined = ByteBuffer()
-        tellMemory()
+        reportMemory()
     }
 
     // MARK: Outbound
@@ -231,7 +231,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
             for (splice, slice) in zip(response.splices, response.slices) {
                 write(bytes[position..<splice.position], context)
                 position = splice.position
-                if slice.count <= Self.largestCopy, copied < Self.mostCopied {
+                if slice.count <= Self.maxCopiedSliceBytes, copied < Self.maxCopiedBytes {
                     copied += slice.count
                     join(slice, context)
                 } else {
@@ -251,18 +251,18 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         }
         if joined.readableBytes == 0 { joined.clear() }
         joined.writeBytes(bytes)
-        if joined.readableBytes > Self.mostJoined { writeJoined(context) }
+        if joined.readableBytes > Self.maxJoinedBytes { writeJoined(context) }
     }
 
     private func join(_ slice: FileSlice, _ context: ChannelHandlerContext) {
         if joined.readableBytes == 0 { joined.clear() }
         do {
-            guard try slice.append(to: &joined) else { return breakOff() }
+            guard try slice.append(to: &joined) else { return abortConnection() }
         } catch {
             loop.log.connectionError(id, "cannot read the records for a response: \(error.reason)")
             return close()
         }
-        if joined.readableBytes > Self.mostJoined { writeJoined(context) }
+        if joined.readableBytes > Self.maxJoinedBytes { writeJoined(context) }
     }
 
     private func writeJoined(_ context: ChannelHandlerContext) {
@@ -287,11 +287,11 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         guard count > 0 || socket != nil else {
             return context.write(wrapOutboundOut(.byteBuffer(out)), promise: nil)
         }
-        answerBytes += count
-        tellMemory()
+        responseBytes += count
+        reportMemory()
         enqueue(.byteBuffer(out), context) { [self] in
-            answerBytes -= count
-            tellMemory()
+            responseBytes -= count
+            reportMemory()
         }
     }
 
@@ -304,7 +304,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
             sent = socket.write(file: descriptor, at: slice.position, count: slice.count)
             if sent == slice.count { return }
         }
-        guard slice.isWhole else { return breakOff() }
+        guard slice.isWhole else { return abortConnection() }
         writeJoined(context)
         let handle = NIOFileHandle(_deprecatedTakingOwnershipOfDescriptor: descriptor)
         let region = FileRegion(
@@ -338,15 +338,15 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     /// Returns whether record slices are still waiting to be sent. Closes the connection if they
     /// have been truncated.
     func checkSlices() -> Bool {
-        if slices.isCut { breakOff() }
+        if slices.isCut { abortConnection() }
         return !slices.isEmpty
     }
 
     /// Closes the connection immediately, because a partly sent response cannot be completed.
-    private func breakOff() {
+    private func abortConnection() {
         guard !isClosing, let context else { return }
         isClosing = true
-        loop.log.connectionError(id, "\(LogCutOff())")
+        loop.log.connectionError(id, "\(LogTruncatedError())")
         context.close(mode: .all, promise: nil)
     }
 
@@ -354,7 +354,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     func flush() {
         guard hasUnflushed, let context else { return }
         hasUnflushed = false
-        if joined.capacity > Self.keptJoined { awaitSweep() }
+        if joined.capacity > Self.maxRetainedJoinedBytes { awaitSweep() }
         if let socket, queued == 0, sendJoined(to: socket) { return }
         writeJoined(context)
         context.flush()

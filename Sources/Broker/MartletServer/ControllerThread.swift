@@ -58,16 +58,16 @@ final class ControllerThread: @unchecked Sendable {
     }
 
     private static let departureMs: Int64 = 30_000
-    private static let lonelyMs: Int64 = 3000
+    private static let noQuorumTimeoutMs: Int64 = 3000
 
     /// Wakes the caller of `leave` if controlled shutdown has completed or timed out.
     private func checkDeparture() {
         guard let departure else { return }
         let now = clock.monotonicMs
-        let isHopeless =
+        let isUnrecoverable =
             now >= departure.begun + Self.departureMs
-            || now >= max(departure.begun, controller.lastHeardMs) + Self.lonelyMs
-        guard controller.hasLeft || isHopeless else { return }
+            || now >= max(departure.begun, controller.lastHeardMs) + Self.noQuorumTimeoutMs
+        guard controller.hasLeft || isUnrecoverable else { return }
         self.departure = nil
         departure.done.signal()
     }

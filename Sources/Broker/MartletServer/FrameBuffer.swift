@@ -10,7 +10,7 @@ struct FrameBuffer: ~Copyable {
     /// The maximum capacity kept between frames. A larger buffer is freed once it is empty.
     private static let keptBytes = 2 << 20
     /// Below this size, copying is cheaper than a separate `read` call.
-    private static let leastRead = 16_384
+    private static let minDirectReadBytes = 16_384
 
     init(limit: Int) {
         self.limit = limit
@@ -34,10 +34,10 @@ struct FrameBuffer: ~Copyable {
 
     /// Receives a frame, which it may modify in place, and whether more bytes followed it. Returns
     /// whether to continue.
-    typealias Taker = (inout MutableRawSpan, _ isFollowed: Bool) -> Bool
+    typealias FrameConsumer = (inout MutableRawSpan, _ isFollowed: Bool) -> Bool
 
     /// Calls `body` with every frame that `bytes` contains or completes.
-    mutating func add(_ bytes: UnsafeMutableRawBufferPointer, _ body: Taker) throws(Fault) {
+    mutating func add(_ bytes: UnsafeMutableRawBufferPointer, _ body: FrameConsumer) throws(Fault) {
         var rest = bytes
         while !rest.isEmpty {
             if used == 0, rest.count >= 4, case let size = try size(of: rest), size <= rest.count {
@@ -57,10 +57,10 @@ struct FrameBuffer: ~Copyable {
     /// Calls `read` to read more of a large frame directly into the buffer, which saves a copy.
     /// `read` returns the number of bytes read. The buffer does not grow.
     mutating func complete(
-        by read: (UnsafeMutableRawBufferPointer) -> Int, _ body: Taker
+        by read: (UnsafeMutableRawBufferPointer) -> Int, _ body: FrameConsumer
     ) throws(Fault) {
         let count = min(try missing, memory.count - used)
-        guard count >= Self.leastRead else { return }
+        guard count >= Self.minDirectReadBytes else { return }
         _ = try took(read(room(count)), isFollowed: false, body)
     }
 
@@ -83,15 +83,15 @@ struct FrameBuffer: ~Copyable {
     /// Records that `count` bytes were written to `room`, and delivers the frame if it is complete.
     /// Returns whether to continue.
     private mutating func took(
-        _ count: Int, isFollowed: Bool, _ body: Taker
+        _ count: Int, isFollowed: Bool, _ body: FrameConsumer
     ) throws(Fault) -> Bool {
         used += count
         guard try missing == 0 else { return true }
         var frame = UnsafeMutableRawBufferPointer(rebasing: memory[4..<used]).mutableBytes
-        let goesOn = body(&frame, isFollowed)
+        let shouldContinue = body(&frame, isFollowed)
         used = 0
         if memory.count > Self.keptBytes { release() }
-        return goesOn
+        return shouldContinue
     }
 
     /// Frees the memory if the buffer is empty.

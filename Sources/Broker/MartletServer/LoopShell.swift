@@ -30,8 +30,8 @@ final class LoopShell: @unchecked Sendable {
     private var isArrivalFresh = false
     private var lastReader: ConnectionID?
     /// When this wakeup started to batch responses (monotonic ns).
-    private var gatheringSince: Int64?
-    private static let longestGatheringNs: Int64 = 500_000
+    private var batchingSince: Int64?
+    private static let maxBatchingNs: Int64 = 500_000
     private var isWatchingSlices = false
     private let peers: PeerShell
     /// A short scheduler time slice lets a waking loop preempt a thread with a longer slice (ADR
@@ -54,7 +54,7 @@ final class LoopShell: @unchecked Sendable {
             core.peerAnswered(id, outcome, now: clock.now)
             drain()
         }
-        eventLoop.askForScheduling(sliceNs: Self.sliceNs, log: log)
+        eventLoop.requestScheduling(sliceNs: Self.sliceNs, log: log)
     }
 
     // MARK: Connection events
@@ -94,7 +94,7 @@ final class LoopShell: @unchecked Sendable {
         if !isArrivalFresh, core.wantsInstant { arrival.monotonicNs = clock.monotonicNs }
         isArrivalFresh = false
         core.received(
-            &frame, on: handler.id, isFollowed: isFollowed || gatheringSince != nil, now: arrival)
+            &frame, on: handler.id, isFollowed: isFollowed || batchingSince != nil, now: arrival)
         if !core.awaitsNextFrame { carryOut() }
     }
 
@@ -105,19 +105,19 @@ final class LoopShell: @unchecked Sendable {
         // connection, or is about to close.
         guard handler.id != lastReader else { return drain() }
         lastReader = handler.id
-        if let since = gatheringSince {
-            guard arrival.monotonicNs - since >= Self.longestGatheringNs else {
+        if let since = batchingSince {
+            guard arrival.monotonicNs - since >= Self.maxBatchingNs else {
                 if core.isTiming { core.worked(until: clock.monotonicNs) }
                 return
             }
         } else {
             // Tasks run after all ready sockets have been read.
             eventLoop.execute { [self] in
-                gatheringSince = nil
+                batchingSince = nil
                 drain()
             }
         }
-        gatheringSince = arrival.monotonicNs
+        batchingSince = arrival.monotonicNs
         drain()
     }
 
@@ -133,7 +133,7 @@ final class LoopShell: @unchecked Sendable {
     }
 
     /// Switches new connections, incoming and outgoing, to `logins`; from any thread.
-    func use(_ logins: LoginOptions) {
+    func use(_ logins: SaslOptions) {
         execute { [self] in
             core.logins = logins.listeners
             peers.use(logins)
@@ -150,7 +150,7 @@ final class LoopShell: @unchecked Sendable {
     }
 
     /// Executes an order of the memory budget. May be called from any thread.
-    func obey(_ order: MemoryBudget.Order) {
+    func applyBudgetOrder(_ order: MemoryBudget.Order) {
         switch order {
         case .pause(let id):
             // A pause results from the connection's own `holds` call and must apply synchronously.
@@ -183,7 +183,7 @@ final class LoopShell: @unchecked Sendable {
     }
 
     /// Reports the loop's metrics to `fold`. May be called from any thread.
-    func report(to fold: NodeFold) {
+    func report(to fold: MetricsAggregator) {
         execute { [self] in fold.take(core.report(now: clock.monotonicNs)) }
     }
 
@@ -204,13 +204,13 @@ final class LoopShell: @unchecked Sendable {
     private func flush() {
         let worked = core.isTiming ? clock.monotonicNs : nil
         if let worked { core.worked(until: worked) }
-        let hasAnswers = !unflushed.isEmpty
+        let hasResponses = !unflushed.isEmpty
         for handler in unflushed {
             handler.flush()
             if handler.checkSlices() { watchSlices() }
         }
         unflushed.clear()
-        if let worked { core.sent(now: hasAnswers ? clock.monotonicNs : worked) }
+        if let worked { core.sent(now: hasResponses ? clock.monotonicNs : worked) }
     }
 
     private func carryOut() {

@@ -61,6 +61,6 @@ final class MemoryGate: @unchecked Sendable {
     }
 
     private func deliver(_ orders: Addressed) {
-        for (loop, order) in orders { loop.obey(order) }
+        for (loop, order) in orders { loop.applyBudgetOrder(order) }
     }
 }

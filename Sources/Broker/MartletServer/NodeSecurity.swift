@@ -10,7 +10,7 @@ import Synchronization
 /// A change is applied completely or not at all, and a node that cannot apply one stops.
 final class NodeSecurity: Sendable {
     let certificates: NodeCertificates
-    let checks: LoginChecks
+    let checks: CredentialVerifiers
     /// `nil` for a node that was configured in code, and so has neither TLS nor SASL.
     private let file: BrokerConfig?
     private let isAlone: Bool
@@ -18,7 +18,7 @@ final class NodeSecurity: Sendable {
     private let state: Mutex<State>
 
     private struct State {
-        var logins: LoginOptions
+        var logins: SaslOptions
         /// The configs that were last tried, and the error if they could not be applied.
         var attempted = DynamicSecurityConfigs()
         var failure: NodeError?
@@ -37,7 +37,7 @@ final class NodeSecurity: Sendable {
         _ configuration: ServerConfiguration, _ pool: IOThreads, _ log: EventLog
     ) throws(NodeError) {
         certificates = try NodeCertificates(configuration)
-        checks = try LoginChecks(configuration.logins, pool, log)
+        checks = try CredentialVerifiers(configuration.logins, pool, log)
         file = configuration.source
         isAlone = configuration.node.isAlone
         self.log = log
@@ -46,7 +46,7 @@ final class NodeSecurity: Sendable {
     }
 
     /// The SASL settings in effect.
-    var logins: LoginOptions { state.withLock { $0.logins } }
+    var logins: SaslOptions { state.withLock { $0.logins } }
 
     /// Applies the configs of the local metadata log. Call it before any connection is accepted or
     /// opened.
@@ -68,7 +68,7 @@ final class NodeSecurity: Sendable {
     enum Outcome {
         case unchanged
         /// Event loops must switch to these SASL settings.
-        case changed(LoginOptions)
+        case changed(SaslOptions)
         /// The node must stop. Returned once.
         case failed(NodeError)
     }

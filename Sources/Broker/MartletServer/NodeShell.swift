@@ -30,9 +30,9 @@ final class NodeShell: @unchecked Sendable {
     private var controllerPeers: PeerShell?
     private var limits = LoopLimits()
     let memory: MemoryGate
-    var logins: LoginChecks { security.checks }
+    var logins: CredentialVerifiers { security.checks }
     /// The metrics that the node's threads report.
-    let fold = NodeFold()
+    let fold = MetricsAggregator()
     /// Called at most once, when the node is ready to accept clients.
     private let nodeServes: @Sendable () throws -> Void
     /// Called at most once, when the node fails fatally.
@@ -113,7 +113,7 @@ final class NodeShell: @unchecked Sendable {
         files.closeIdleFilesIfScarce()
         for loop in loops { loop.sweep() }
         report()
-        if fold.isWatched { lookAtGroups() }
+        if fold.isWatched { sampleGroupLag() }
     }
 
     /// Makes all threads report their metrics.
@@ -124,10 +124,10 @@ final class NodeShell: @unchecked Sendable {
     }
 
     /// Records the end offsets of the partitions that groups consume, on this and other brokers.
-    private func lookAtGroups() {
+    private func sampleGroupLag() {
         pool.submit { [self] state in
             guard case .active = state else { return }
-            for question in fold.lookAtGroups(view) {
+            for question in fold.sampleGroupLag(view) {
                 loops[0].submit { [fold] core, now in
                     core.ask(question, now: now) { fold.take($0, now: $1) }
                 }
@@ -256,7 +256,7 @@ final class NodeShell: @unchecked Sendable {
             pool.resize(to: Int(view.controller.brokerConfigs.number("num.io.threads")))
             for loop in loops { loop.submit { core, _ in core.published(view) } }
         }
-        if effects.serves, isSecured { letClientsIn() }
+        if effects.serves, isSecured { startAcceptingClients() }
         wake(effects.wakes, except: nil)
         // Complete requests only after publishing the view that their responses reflect.
         for (ticket, message) in effects.completions { complete(ticket, message) }
@@ -292,7 +292,7 @@ final class NodeShell: @unchecked Sendable {
         }
     }
 
-    private func letClientsIn() {
+    private func startAcceptingClients() {
         report()
         do {
             try nodeServes()

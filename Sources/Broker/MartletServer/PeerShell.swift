@@ -56,14 +56,14 @@ final class PeerShell: @unchecked Sendable {
     }
 
     /// Sets the SASL credentials for new connections; from any thread.
-    func use(_ logins: LoginOptions) {
+    func use(_ logins: SaslOptions) {
         eventLoop.execute { [self] in
             core.setLogins(broker: logins.broker, controller: logins.controller)
         }
     }
 
     /// Reports the traffic counters of the quorum's connections. May be called from any thread.
-    func report(to fold: NodeFold) {
+    func report(to fold: MetricsAggregator) {
         eventLoop.execute { [self] in fold.take(core.quorumTraffic) }
     }
 
@@ -142,13 +142,13 @@ final class PeerShell: @unchecked Sendable {
                 switch result {
                 case .success(let channel): connected(id, channel)
                 case .failure(let error):
-                    closed(id, error.reason, wasRefused: Self.isRefusal(error))
+                    closed(id, error.reason, wasRefused: Self.isRejection(error))
                 }
             }
     }
 
     /// Returns whether connecting failed with `ECONNREFUSED` on every address of the host.
-    private static func isRefusal(_ error: any Error) -> Bool {
+    private static func isRejection(_ error: any Error) -> Bool {
         guard let failure = error as? NIOConnectionError else {
             return (error as? IOError)?.errnoCode == ECONNREFUSED
         }

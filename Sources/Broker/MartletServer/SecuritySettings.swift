@@ -4,7 +4,7 @@ import KafkaConfig
 /// The TLS and SASL settings of a configuration, checked but with no store read yet.
 struct SecuritySettings {
     let tls: [TLSOptions]
-    let logins: LoginOptions
+    let logins: SaslOptions
 
     /// Reads the settings of `file` with the dynamic configs overriding it.
     ///
@@ -27,7 +27,7 @@ struct SecuritySettings {
             throw NodeError(error.description)
         }
         tls = try TLSOptions.all(served)
-        logins = try LoginOptions(served, isAlone: isAlone)
+        logins = try SaslOptions(served, isAlone: isAlone)
     }
 
     /// The node binds the listeners of its file, so none of them may have been removed or changed.

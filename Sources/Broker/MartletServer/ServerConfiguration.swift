@@ -26,7 +26,7 @@ public struct ServerConfiguration: Sendable {
     /// The listeners that use TLS, including those of other nodes that this node connects to.
     public var tls: [TLSOptions] = []
     /// The SASL settings of the listeners, and this node's credentials for other nodes.
-    public var logins = LoginOptions()
+    public var logins = SaslOptions()
     /// The configuration that `tls` and `logins` were read from; dynamic configs override it.
     var source: BrokerConfig?
     /// `inter.broker.listener.name`
@@ -141,7 +141,7 @@ extension ServerConfiguration {
         connections = ConnectionSettings(config)
         interBrokerListener = config.interBrokerListenerName
         (source, tls) = (config, try TLSOptions.all(config))
-        logins = try LoginOptions(config, isAlone: node.isAlone)
+        logins = try SaslOptions(config, isAlone: node.isAlone)
         authorization = try Authorizer.Settings(config)
         delegationTokens = DelegationTokenSettings(config)
         auditLog = config.text("martlet.audit.log").map(absolute)

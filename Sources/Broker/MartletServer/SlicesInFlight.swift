@@ -19,7 +19,7 @@ struct SlicesInFlight {
 }
 
 /// A response's records were truncated before they were completely sent.
-struct LogCutOff: Error, CustomStringConvertible {
+struct LogTruncatedError: Error, CustomStringConvertible {
     let description =
         "the log was truncated while its records were being sent; the client can fetch again"
 }

@@ -6,7 +6,7 @@ extension EventLoop {
     /// system denies it, the thread keeps the default scheduling.
     ///
     /// - Parameter sliceNs: 0 for the system's default.
-    func askForScheduling(nicerBy steps: Int32 = 0, sliceNs: UInt64 = 0, log: EventLog) {
+    func requestScheduling(nicerBy steps: Int32 = 0, sliceNs: UInt64 = 0, log: EventLog) {
         execute {
             let error = mt_schedule_thread(steps, sliceNs)
             guard error != 0 else { return }

@@ -36,7 +36,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         [UInt64: CheckedContinuation<Result<KafkaUUID, ClientError>, Never>] = [:]
     private var nextInstanceWait: UInt64 = 1
     /// The promise that `stop` awaits while the final metrics push is in flight.
-    private var farewell: EventLoopPromise<Void>?
+    private var finalPush: EventLoopPromise<Void>?
     /// When the next metrics report is due.
     private var reportAt = ClientInstant(nanoseconds: 0)
 
@@ -97,7 +97,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
 
     /// Advances the core and performs its effects.
     private func pump(_ events: [ConnectionEvent] = []) {
-        guard !isStopped else { return tellLast() }
+        guard !isStopped else { return deliverLateOutputs() }
         let now = Self.now
         let work = lock.withLock { _ in
             isPumpDue = false
@@ -111,15 +111,15 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
             return UncheckedBox(
                 Advance(
                     effects: machine.takeEffects(), outputs: machine.takeOutputs(),
-                    instanceIDs: machine.telemetry.takeAnswers(),
-                    measures: reports ? takeMeasures(now) : nil, wake: machine.nextWake,
+                    instanceIDs: machine.telemetry.takeFinishedWaits(),
+                    statistics: reports ? takeStatistics(now) : nil, wake: machine.nextWake,
                     isFinishing: machine.telemetry.isFinishing))
         }.value
         for effect in done.effects { perform(effect) }
-        schedule(report(done.measures, now, or: done.wake), now)
+        schedule(report(done.statistics, now, or: done.wake), now)
         if !done.outputs.isEmpty { tell(done.outputs) }
         endInstanceWaits(done.instanceIDs)
-        if !done.isFinishing { farewell.take()?.succeed() }
+        if !done.isFinishing { finalPush.take()?.succeed() }
     }
 
     /// The results of advancing the core.
@@ -127,31 +127,31 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         var effects: [ConnectionEffect]
         var outputs: [Machine.Output]
         var instanceIDs: [(id: UInt64, result: Result<KafkaUUID, ClientError>)]
-        var measures: ClientMeasures?
+        var statistics: ClientStatistics?
         var wake: ClientInstant?
         var isFinishing: Bool
     }
 
-    private func takeMeasures(_ now: ClientInstant) -> ClientMeasures {
-        machine.takeMeasures(now: now, timestamp: WallClock.milliseconds)
+    private func takeStatistics(_ now: ClientInstant) -> ClientStatistics {
+        machine.takeStatistics(now: now, timestamp: WallClock.milliseconds)
     }
 
-    /// Reports `measures` if a report was due. Returns the next time to wake up.
+    /// Reports `statistics` if a report was due. Returns the next time to wake up.
     private func report(
-        _ measures: ClientMeasures?, _ now: ClientInstant, or wake: ClientInstant?
+        _ statistics: ClientStatistics?, _ now: ClientInstant, or wake: ClientInstant?
     ) -> ClientInstant? {
-        guard let measures else {
+        guard let statistics else {
             // Wake up for the next report, so that recent activity is reported even if the client
             // becomes idle.
             return wake.map { min($0, reportAt) } ?? reportAt
         }
-        metrics.report(measures)
+        metrics.report(statistics)
         reportAt = now + ClientMetrics.interval
         return wake
     }
 
     /// Delivers the outputs that a stopped core produces for late calls.
-    private func tellLast() {
+    private func deliverLateOutputs() {
         let outputs = lock.withLock { _ in
             isPumpDue = false
             return UncheckedBox(machine.takeOutputs())
@@ -232,10 +232,10 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
             channels[id] = nil
             log.debug("connection closed", metadata: ["reason": "\(reason)"])
             pump([.closed(id, reason: reason)])
-        case .distrusted(let failure):
+        case .securityFailed(let failure):
             channels[id] = nil
             log.warning("cannot establish a secure connection", metadata: ["reason": "\(failure)"])
-            pump([.distrusted(id, failure)])
+            pump([.securityFailed(id, failure)])
         }
     }
 
@@ -308,15 +308,15 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
 
     private func pushLast() -> EventLoopFuture<Void> {
         guard !isStopped else { return eventLoop.makeSucceededVoidFuture() }
-        let (measures, mustWait) = lock.withLock { _ in
-            UncheckedBox((takeMeasures(Self.now), machine.telemetry.finish(now: Self.now)))
+        let (statistics, mustWait) = lock.withLock { _ in
+            UncheckedBox((takeStatistics(Self.now), machine.telemetry.finish(now: Self.now)))
         }.value
-        metrics.report(measures)
+        metrics.report(statistics)
         guard mustWait else { return eventLoop.makeSucceededVoidFuture() }
-        let promise = farewell ?? eventLoop.makePromise()
-        farewell = promise
+        let promise = finalPush ?? eventLoop.makePromise()
+        finalPush = promise
         // Bound the wait for the final push.
-        eventLoop.scheduleTask(in: .seconds(5)) { self.farewell.take()?.succeed() }
+        eventLoop.scheduleTask(in: .seconds(5)) { self.finalPush.take()?.succeed() }
         pump()
         return promise.futureResult
     }
@@ -326,7 +326,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         lock.withLock { _ in last(&machine, Self.now) }
         pump()
         isStopped = true
-        metrics.report(lock.withLock { _ in UncheckedBox(takeMeasures(Self.now)) }.value)
+        metrics.report(lock.withLock { _ in UncheckedBox(takeStatistics(Self.now)) }.value)
         timer?.cancel()
         for channel in channels.values { channel.close(promise: nil) }
         channels = [:]

@@ -26,44 +26,44 @@ package final class ClientMetrics {
         self.factory = factory
     }
 
-    func report(_ measures: ClientMeasures) {
-        count("request.total", measures.requests)
-        count("outgoing.byte.total", measures.sentBytes)
-        count("incoming.byte.total", measures.receivedBytes)
-        count("connection.creation.total", measures.connectionsMade)
-        count("connection.close.total", measures.connectionsLost)
-        count("failed.authentication.total", measures.refusals)
-        set("connection.count", measures.connections)
-        set("requests.in.flight", measures.requestsInFlight)
-        for latency in measures.latencies {
+    func report(_ statistics: ClientStatistics) {
+        count("request.total", statistics.requests)
+        count("outgoing.byte.total", statistics.sentBytes)
+        count("incoming.byte.total", statistics.receivedBytes)
+        count("connection.creation.total", statistics.connectionsCreated)
+        count("connection.close.total", statistics.connectionsLost)
+        count("failed.authentication.total", statistics.securityFailures)
+        set("connection.count", statistics.connections)
+        set("requests.in.flight", statistics.requestsInFlight)
+        for latency in statistics.latencies {
             time("request.latency", latency.duration, request: latency.api.name)
         }
         switch kind {
-        case .producer: reportProducing(measures)
-        case .consumer: reportConsuming(measures)
+        case .producer: reportProducing(statistics)
+        case .consumer: reportConsuming(statistics)
         case .admin: break
         }
     }
 
-    private func reportProducing(_ measures: ClientMeasures) {
-        count("record.send.total", measures.recordsSent)
-        count("record.error.total", measures.recordsFailed)
-        count("record.retry.total", measures.recordsRetried)
-        set("buffer.total.bytes", measures.bufferBytes)
-        set("buffer.available.bytes", measures.bufferBytes - measures.bufferedBytes)
-        for batch in measures.batches {
+    private func reportProducing(_ statistics: ClientStatistics) {
+        count("record.send.total", statistics.recordsSent)
+        count("record.error.total", statistics.recordsFailed)
+        count("record.retry.total", statistics.recordsRetried)
+        set("buffer.total.bytes", statistics.bufferBytes)
+        set("buffer.available.bytes", statistics.bufferBytes - statistics.bufferedBytes)
+        for batch in statistics.batches {
             record("batch.size", batch.bytes)
             time("record.queue.time", batch.waited)
         }
     }
 
-    private func reportConsuming(_ measures: ClientMeasures) {
-        count("fetch.manager.records.consumed.total", measures.recordsConsumed)
-        count("fetch.manager.bytes.consumed.total", measures.consumedBytes)
-        for bytes in measures.fetches { record("fetch.manager.fetch.size", bytes) }
-        if let lag = measures.greatestLag { set("fetch.manager.records.lag.max", Int(lag)) }
-        set("fetch.manager.buffered.bytes", measures.bufferedBytes)
-        set("coordinator.assigned.partitions", measures.assignedPartitions)
+    private func reportConsuming(_ statistics: ClientStatistics) {
+        count("fetch.manager.records.consumed.total", statistics.recordsConsumed)
+        count("fetch.manager.bytes.consumed.total", statistics.consumedBytes)
+        for bytes in statistics.fetches { record("fetch.manager.fetch.size", bytes) }
+        if let lag = statistics.greatestLag { set("fetch.manager.records.lag.max", Int(lag)) }
+        set("fetch.manager.buffered.bytes", statistics.bufferedBytes)
+        set("coordinator.assigned.partitions", statistics.assignedPartitions)
     }
 
     // MARK: Metric types

@@ -19,7 +19,7 @@ public import Tracing
 /// methods may be called from any task or thread.
 public final class Consumer: Sendable {
     let loop: ClientLoop<ConsumerCore>
-    let endings: ConsumerEndings
+    let waiters: ConsumerWaiters
     let reader: ConsumerReader
 
     /// Creates a consumer with Kafka's default settings, as modified by `configure`.
@@ -53,8 +53,8 @@ public final class Consumer: Sendable {
             interceptors,
             ClientTracing(
                 tracer, clientID: settings.network.clientID, groupID: settings.group?.id))
-        let endings = ConsumerEndings(interceptors)
-        self.endings = endings
+        let waiters = ConsumerWaiters(interceptors)
+        self.waiters = waiters
         var seeds = SystemRandomNumberGenerator()
         loop = try ClientLoop(
             ConsumerCore(settings, seed: seeds.next()), eventLoop: group.next(), log: logger,
@@ -62,19 +62,19 @@ public final class Consumer: Sendable {
             metrics: ClientMetrics(
                 .consumer, clientID: settings.network.clientID, factory: metrics)
         ) { outputs in
-            for output in outputs { endings.tell(output) }
+            for output in outputs { waiters.tell(output) }
         }
-        reader = ConsumerReader(loop, endings, settings, hooks)
+        reader = ConsumerReader(loop, waiters, settings, hooks)
         let loop = loop
         let reader = reader
-        endings.handleRevocations(
+        waiters.handleRevocations(
             finish: { ticket in
                 loop.enter { core, now in (core.finishRebalance(ticket, now: now), true) }
-                reader.noteChange()
+                reader.invalidateBatch()
             },
             before: {
-                reader.noteProgress()
-                reader.noteChange()
+                reader.reportProgress()
+                reader.invalidateBatch()
             })
     }
 
@@ -141,14 +141,14 @@ public final class Consumer: Sendable {
     /// Returns the offset after the last processed record. A record counts as processed once the
     /// next one is requested. Returns `nil` while the initial position is being looked up.
     public func position(of partition: TopicPartition) throws(ClientError) -> Offset? {
-        reader.noteProgress()
+        reader.reportProgress()
         return try change { core throws(ClientError) in try core.position(partition) }
     }
 
     /// Returns the number of records after the position, or `nil` before the broker's first
     /// response.
     public func lag(of partition: TopicPartition) -> Int64? {
-        reader.noteProgress()
+        reader.reportProgress()
         return loop.enter { core, _ in (core.lag(partition), false) }
     }
 
@@ -159,7 +159,7 @@ public final class Consumer: Sendable {
         _ body: (inout ConsumerCore) throws(ClientError) -> Void
     ) throws(ClientError) {
         try change(body)
-        reader.noteChange()
+        reader.invalidateBatch()
     }
 
     func change<R>(
@@ -179,7 +179,7 @@ public final class Consumer: Sendable {
     ///   `default.api.timeout.ms`.
     public func partitions(of topic: String) async throws(ClientError) -> [TopicPartition] {
         let found = await withCheckedContinuation { continuation in
-            let id = endings.add(.partitions(continuation))
+            let id = waiters.add(.partitions(continuation))
             loop.enter { core, now in
                 (core.findPartitions(of: topic, waiter: id, now: now), true)
             }
@@ -218,7 +218,7 @@ public final class Consumer: Sendable {
         for timestamps: [TopicPartition: Int64]
     ) async throws(ClientError) -> [TopicPartition: FoundOffset] {
         let found = await withCheckedContinuation { continuation in
-            let id = endings.add(.offsets(continuation))
+            let id = waiters.add(.offsets(continuation))
             loop.enter { core, now in (core.lookUp(timestamps, waiter: id, now: now), true) }
         }
         return try found.get()
@@ -262,15 +262,15 @@ public final class Consumer: Sendable {
 
     /// Makes a waiting `poll` return `nil` immediately. If none is waiting, it applies to the next
     /// `poll` that would wait.
-    package func interrupt() { endings.interrupt() }
+    package func interrupt() { waiters.interrupt() }
 
     /// Closes the consumer. It revokes the group's partitions (notifying the rebalance handler),
     /// commits if auto-commit is enabled, leaves the group, and closes the fetch sessions and
     /// connections. Any iteration over the records ends.
     public func close() async {
         reader.close()
-        endings.close()
-        await endings.waitLeft(loop, atMost: .seconds(30)) {
+        waiters.close()
+        await waiters.waitLeft(loop, atMost: .seconds(30)) {
             loop.enter { core, now in (core.leave(now: now), true) }
         }
         await loop.stop { core, now in core.shutDown(now: now) }

@@ -31,7 +31,7 @@ extension Consumer {
     private func subscribe(
         _ subscription: Subscription, _ handler: (@Sendable (RebalanceEvent) async -> Void)?
     ) throws(ClientError) {
-        endings.setHandler(handler)
+        waiters.setHandler(handler)
         try change { core throws(ClientError) in
             try core.subscribe(subscription, now: ClientLoop<ConsumerCore>.now)
         }
@@ -45,16 +45,16 @@ extension Consumer {
     public func commit(
         _ offsets: [TopicPartition: CommittedOffset]? = nil
     ) async throws(ClientError) {
-        reader.noteProgress()
+        reader.reportProgress()
         let error: ClientError? = await withCheckedContinuation { continuation in
-            let id = endings.add(.commit(continuation))
+            let id = waiters.add(.commit(continuation))
             let refused = loop.enter { core, now -> (result: ClientError?, wakes: Bool) in
                 do throws(ClientError) {
                     try core.commit(offsets, waiter: id, now: now)
                     return (nil, true)
                 } catch { return (error, false) }
             }
-            if let refused { endings.tell(.committed(id, refused)) }
+            if let refused { waiters.tell(.committed(id, refused)) }
         }
         if let error { throw error }
     }
@@ -66,14 +66,14 @@ extension Consumer {
         _ partitions: [TopicPartition]
     ) async throws(ClientError) -> [TopicPartition: CommittedOffset] {
         let found = await withCheckedContinuation { continuation in
-            let id = endings.add(.committed(continuation))
+            let id = waiters.add(.committed(continuation))
             let refused = loop.enter { core, now -> (result: ClientError?, wakes: Bool) in
                 do throws(ClientError) {
                     try core.fetchCommitted(partitions, waiter: id, now: now)
                     return (nil, true)
                 } catch { return (error, false) }
             }
-            if let refused { endings.tell(.fetched(id, .failure(refused))) }
+            if let refused { waiters.tell(.fetched(id, .failure(refused))) }
         }
         return try found.get()
     }
@@ -87,7 +87,7 @@ extension Consumer {
     /// The position of each assigned partition: the offset after the last record that the
     /// application has processed.
     public var positions: [TopicPartition: CommittedOffset] {
-        reader.noteProgress()
+        reader.reportProgress()
         return loop.enter { core, _ in (core.positions, false) }
     }
 }

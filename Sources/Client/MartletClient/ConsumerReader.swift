@@ -8,7 +8,7 @@ final class ConsumerReader: @unchecked Sendable {
     // Sendable: the properties marked below are accessed only by the reading task, and `isReading`
     // ensures that there is only one.
     private let loop: ClientLoop<ConsumerCore>
-    private let endings: ConsumerEndings
+    private let waiters: ConsumerWaiters
     private let settings: ConsumerSettings
     private let isReading = Atomic(false)
     // Accessed only by the reading task.
@@ -35,12 +35,12 @@ final class ConsumerReader: @unchecked Sendable {
     private let isClosed = Atomic(false)
 
     init(
-        _ loop: ClientLoop<ConsumerCore>, _ endings: ConsumerEndings,
+        _ loop: ClientLoop<ConsumerCore>, _ waiters: ConsumerWaiters,
         _ settings: ConsumerSettings, _ hooks: ConsumerHooks?
     ) {
         self.hooks = hooks
         self.loop = loop
-        self.endings = endings
+        self.waiters = waiters
         self.settings = settings
     }
 
@@ -121,8 +121,8 @@ final class ConsumerReader: @unchecked Sendable {
                 continue
             }
             loop.enter { core, now in (core.readerWaits(now), false) }
-            let isReadable = await endings.waitReadable(loop, until: deadline)
-            loop.enter { core, now in (core.readerGoesOn(now), false) }
+            let isReadable = await waiters.waitReadable(loop, until: deadline)
+            loop.enter { core, now in (core.readerStoppedWaiting(now), false) }
             guard isReadable else { return false }
         }
     }
@@ -193,7 +193,7 @@ final class ConsumerReader: @unchecked Sendable {
     }
 
     /// Reports the reader's position within the current batch to the core.
-    func noteProgress() {
+    func reportProgress() {
         let progress = progress.withLock { $0 }
         guard let batch = progress.batch else { return }
         // If `place` still refers to the previous batch, this one has only just started.
@@ -205,10 +205,10 @@ final class ConsumerReader: @unchecked Sendable {
 
     /// Reports the final position and stops returning records.
     func close() {
-        noteProgress()
+        reportProgress()
         isClosed.store(true, ordering: .releasing)
     }
 
     /// Records a seek or revocation, which may invalidate the current batch.
-    func noteChange() { changes.add(1, ordering: .acquiringAndReleasing) }
+    func invalidateBatch() { changes.add(1, ordering: .acquiringAndReleasing) }
 }

@@ -1,7 +1,7 @@
 import ClientCore
 
 /// Delivers rebalance events, and waits for the consumer to leave its group.
-extension ConsumerEndings {
+extension ConsumerWaiters {
     /// - Parameters:
     ///   - finish: notifies the core that a revocation has been handled.
     ///   - before: called before an event is handled.

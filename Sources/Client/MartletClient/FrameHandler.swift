@@ -14,10 +14,10 @@ final class FrameHandler: ChannelInboundHandler {
         case frames([[UInt8]])
         /// The TLS handshake has completed. Never emitted on a plaintext connection.
         case encrypted
-        /// The connection has closed. Exactly one of `closed` and `distrusted` is emitted, as the
-        /// last event.
+        /// The connection has closed. Exactly one of `closed` and `securityFailed` is emitted, as
+        /// the last event.
         case closed(String)
-        case distrusted(SecurityFailure)
+        case securityFailed(SecurityFailure)
     }
 
     private let limit: Int
@@ -114,6 +114,6 @@ final class FrameHandler: ChannelInboundHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        tell(failure.map { .distrusted($0) } ?? .closed(reason))
+        tell(failure.map { .securityFailed($0) } ?? .closed(reason))
     }
 }

@@ -18,7 +18,7 @@ public import Tracing
 /// lock, with no intermediate task or actor.
 public final class Producer: Sendable {
     let loop: ClientLoop<ProducerCore>
-    let endings: ProducerEndings
+    let waiters: ProducerWaiters
     private let log: Logger
     /// The interceptors and tracing; `nil` if there are none.
     private let hooks: ProducerHooks?
@@ -51,8 +51,8 @@ public final class Producer: Sendable {
     ) throws(ClientError) {
         hooks = ProducerHooks(
             interceptors, ClientTracing(tracer, clientID: settings.network.clientID))
-        let endings = ProducerEndings()
-        self.endings = endings
+        let waiters = ProducerWaiters()
+        self.waiters = waiters
         log = logger
         var seeds = SystemRandomNumberGenerator()
         loop = try ClientLoop(
@@ -69,7 +69,7 @@ public final class Producer: Sendable {
                             "partition": "\(id)", "count": "\(count)", "error": "\(error)",
                         ])
                 }
-                endings.tell(output)
+                waiters.tell(output)
             }
         }
     }
@@ -83,11 +83,11 @@ public final class Producer: Sendable {
     nonisolated(nonsending)
         public func send(_ record: ProducerRecord) async throws(ClientError) -> RecordMetadata
     {
-        guard let hooks else { return try await sendAsItIs(record) }
+        guard let hooks else { return try await sendWithoutHooks(record) }
         var record = record
         let end = hooks.begin(&record)
         do throws(ClientError) {
-            let place = try await sendAsItIs(record)
+            let place = try await sendWithoutHooks(record)
             end(.success(place))
             return place
         } catch {
@@ -97,7 +97,7 @@ public final class Producer: Sendable {
     }
 
     nonisolated(nonsending)
-        private func sendAsItIs(
+        private func sendWithoutHooks(
             _ record: ProducerRecord
         ) async throws(ClientError) -> RecordMetadata
     {
@@ -138,11 +138,11 @@ public final class Producer: Sendable {
         ) async throws(ClientError)
     {
         // Without hooks, avoid making a mutable copy of the record.
-        guard let hooks else { return try await enqueueAsItIs(record, whenDone) }
+        guard let hooks else { return try await enqueueWithoutHooks(record, whenDone) }
         var record = record
         let end = hooks.begin(&record)
         do throws(ClientError) {
-            try await enqueueAsItIs(record, note(end, before: whenDone))
+            try await enqueueWithoutHooks(record, note(end, before: whenDone))
         } catch {
             end(.failure(error))
             throw error
@@ -150,8 +150,8 @@ public final class Producer: Sendable {
     }
 
     nonisolated(nonsending)
-        private func enqueueAsItIs(
-            _ record: ProducerRecord, _ whenDone: Ending?
+        private func enqueueWithoutHooks(
+            _ record: ProducerRecord, _ whenDone: SendCallback?
         ) async throws(ClientError)
     {
         let handler: RecordHandler? = if let whenDone { RecordHandler(whenDone) } else { nil }
@@ -162,19 +162,19 @@ public final class Producer: Sendable {
         }
     }
 
-    private typealias Ending = @Sendable (Result<RecordMetadata, ClientError>) -> Void
+    private typealias SendCallback = @Sendable (Result<RecordMetadata, ClientError>) -> Void
 
     /// Returns a callback that passes a record's result to the interceptors and the tracer before
     /// `whenDone`.
     private func note(
-        _ end: @escaping ProducerHooks.End, before whenDone: Ending?
-    ) -> Ending {
-        { [endings] result in
+        _ end: @escaping ProducerHooks.End, before whenDone: SendCallback?
+    ) -> SendCallback {
+        { [waiters] result in
             end(result)
             if let whenDone {
                 whenDone(result)
             } else if case .failure(let error) = result {
-                endings.noteFailure(error)
+                waiters.recordFailure(error)
             }
         }
     }
@@ -188,11 +188,11 @@ public final class Producer: Sendable {
         _ record: ProducerRecord,
         whenDone: (@Sendable (Result<RecordMetadata, ClientError>) -> Void)? = nil
     ) throws(ClientError) -> Bool {
-        guard let hooks else { return try tryAsItIs(record, whenDone) }
+        guard let hooks else { return try tryEnqueueWithoutHooks(record, whenDone) }
         var record = record
         let end = hooks.begin(&record)
         do throws(ClientError) {
-            if try tryAsItIs(record, note(end, before: whenDone)) { return true }
+            if try tryEnqueueWithoutHooks(record, note(end, before: whenDone)) { return true }
         } catch {
             end(.failure(error))
             throw error
@@ -201,8 +201,8 @@ public final class Producer: Sendable {
         return false
     }
 
-    private func tryAsItIs(
-        _ record: ProducerRecord, _ whenDone: Ending?
+    private func tryEnqueueWithoutHooks(
+        _ record: ProducerRecord, _ whenDone: SendCallback?
     ) throws(ClientError) -> Bool {
         let handler: RecordHandler? = if let whenDone { RecordHandler(whenDone) } else { nil }
         switch append(record, handler) {
@@ -236,7 +236,7 @@ public final class Producer: Sendable {
     {
         if case .refused(let error) = outcome { throw error }
         let error: ClientError? = await withCheckedContinuation { continuation in
-            let id = endings.add(.resumption(continuation))
+            let id = waiters.add(.resumption(continuation))
             loop.enter { core, now in
                 switch outcome {
                 case .full: core.waitForRoom(record, waiter: id, now: now)
@@ -276,13 +276,13 @@ public final class Producer: Sendable {
     /// - Throws: the first error, since the last `flush`, of a record enqueued without `whenDone`.
     public func flush() async throws(ClientError) {
         await withCheckedContinuation { continuation in
-            let id = endings.add(.flush(continuation))
+            let id = waiters.add(.flush(continuation))
             loop.enter { core, _ in
                 core.flush(waiter: id)
                 return ((), true)
             }
         }
-        if let error = endings.takeFailure() { throw error }
+        if let error = waiters.takeFailure() { throw error }
     }
 
     /// Flushes the buffered records, then closes the connections. An open transaction is aborted.

@@ -139,7 +139,7 @@ extension Producer {
         }
         // After an abort the caller expects enqueued records to have failed, so `flush` must not
         // throw for them.
-        _ = endings.takeFailure()
+        _ = waiters.takeFailure()
     }
 
     /// Whether a transaction is open.
@@ -149,7 +149,7 @@ extension Producer {
         _ call: (inout ProducerCore, UInt64, ClientInstant) -> Void
     ) async throws(ClientError) {
         let error: ClientError? = await withCheckedContinuation { continuation in
-            let id = endings.add(.resumption(continuation))
+            let id = waiters.add(.resumption(continuation))
             loop.enter { core, now in
                 call(&core, id, now)
                 return ((), true)

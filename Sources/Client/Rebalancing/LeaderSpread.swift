@@ -54,7 +54,7 @@ struct LeaderSpread {
         to target: Int, in state: ReplicaDistribution, _ isWanted: (Int) -> Bool
     ) -> [Step]? {
         let allowed = Set(state.participants)
-        var goesBy: [Int: Step] = [:]
+        var firstSteps: [Int: Step] = [:]
         var queue = [target]
         var next = 0
         while next < queue.count {
@@ -62,21 +62,21 @@ struct LeaderSpread {
             next += 1
             for partition in state.hosted[broker] {
                 guard let leader = state.replicas[partition].first, leader != broker,
-                    leader != target, goesBy[leader] == nil, allowed.contains(leader),
+                    leader != target, firstSteps[leader] == nil, allowed.contains(leader),
                     state.partitions[partition].isMovable
                 else { continue }
-                goesBy[leader] = (partition, broker)
-                if isWanted(leader) { return steps(from: leader, to: target, goesBy) }
+                firstSteps[leader] = (partition, broker)
+                if isWanted(leader) { return steps(from: leader, to: target, firstSteps) }
                 queue.append(leader)
             }
         }
         return nil
     }
 
-    private func steps(from start: Int, to end: Int, _ goesBy: [Int: Step]) -> [Step] {
+    private func steps(from start: Int, to end: Int, _ firstSteps: [Int: Step]) -> [Step] {
         var steps: [Step] = []
         var broker = start
-        while broker != end, let step = goesBy[broker] {
+        while broker != end, let step = firstSteps[broker] {
             steps.append(step)
             broker = step.broker
         }
@@ -88,7 +88,7 @@ struct LeaderSpread {
         from source: Int, in state: ReplicaDistribution, _ isWanted: (Int) -> Bool
     ) -> [Step]? {
         let allowed = Set(state.participants)
-        var cameBy: [Int: (broker: Int, partition: Int)] = [:]
+        var predecessors: [Int: (broker: Int, partition: Int)] = [:]
         var queue = [source]
         var next = 0
         while next < queue.count {
@@ -100,9 +100,9 @@ struct LeaderSpread {
                     continue
                 }
                 for other in replicas.dropFirst()
-                where other != source && cameBy[other] == nil && allowed.contains(other) {
-                    cameBy[other] = (broker, partition)
-                    if isWanted(other) { return steps(to: other, from: source, cameBy) }
+                where other != source && predecessors[other] == nil && allowed.contains(other) {
+                    predecessors[other] = (broker, partition)
+                    if isWanted(other) { return steps(to: other, from: source, predecessors) }
                     queue.append(other)
                 }
             }
@@ -111,11 +111,11 @@ struct LeaderSpread {
     }
 
     private func steps(
-        to end: Int, from source: Int, _ cameBy: [Int: (broker: Int, partition: Int)]
+        to end: Int, from source: Int, _ predecessors: [Int: (broker: Int, partition: Int)]
     ) -> [Step] {
         var steps: [Step] = []
         var broker = end
-        while broker != source, let step = cameBy[broker] {
+        while broker != source, let step = predecessors[broker] {
             steps.append((step.partition, broker))
             broker = step.broker
         }

@@ -70,13 +70,13 @@ package struct RebalancePlanner {
     /// Returns the candidate that gives the partition the best rack spread, breaking ties by lowest
     /// load.
     private func best(_ candidates: [Int], for partition: Int, _ source: Int) -> Int? {
-        let bytes = LoadMeasure(.bytes, of: state, goals)
-        let replicas = LoadMeasure(.replicas, of: state, goals)
-        func rank(_ broker: Int) -> (crowding: Int, load: Double) {
+        let bytes = LoadDimension(.bytes, of: state, goals)
+        let replicas = LoadDimension(.replicas, of: state, goals)
+        func rank(_ broker: Int) -> (rackImbalance: Int, load: Double) {
             let load =
                 bytes.load(of: broker, state) / (bytes.mean + Double(goals.slackBytes) + 1)
                 + replicas.load(of: broker, state) / (replicas.mean + 1)
-            return (state.crowding(state.replacing(partition, source, by: broker)), load)
+            return (state.rackImbalance(state.replacing(partition, source, by: broker)), load)
         }
         return candidates.filter { !state.replicas[partition].contains($0) }
             .map { (broker: $0, rank: rank($0)) }.min { $0.rank < $1.rank }?.broker
@@ -98,12 +98,12 @@ package struct RebalancePlanner {
     }
 
     private func repair(_ partition: Int) -> (source: Int, target: Int)? {
-        let now = state.crowding(state.replicas[partition])
-        guard now > state.leastCrowding(state.replicas[partition].count) else { return nil }
+        let now = state.rackImbalance(state.replicas[partition])
+        guard now > state.minRackImbalance(state.replicas[partition].count) else { return nil }
         for source in state.replicas[partition].reversed() where state.participants.contains(source)
         {
             guard let target = best(state.receivers, for: partition, source) else { continue }
-            if state.crowding(state.replacing(partition, source, by: target)) < now {
+            if state.rackImbalance(state.replacing(partition, source, by: target)) < now {
                 return (source, target)
             }
         }
@@ -115,9 +115,9 @@ package struct RebalancePlanner {
     /// Moves replicas until all participants are within the band or no move helps. Returns whether
     /// any moved. A later move may unblock a broker that was stuck, so the caller repeats this
     /// until it returns false.
-    private mutating func even(_ kind: LoadMeasure.Kind) -> Bool {
-        let measure = LoadMeasure(kind, of: state, goals)
-        let bytes = kind == .bytes ? nil : LoadMeasure(.bytes, of: state, goals)
+    private mutating func even(_ kind: LoadDimension.Kind) -> Bool {
+        let measure = LoadDimension(kind, of: state, goals)
+        let bytes = kind == .bytes ? nil : LoadDimension(.bytes, of: state, goals)
         var stuck: Set<Int> = []
         var hasMoved = false
         while let broker = worst(measure, except: stuck) {
@@ -131,7 +131,7 @@ package struct RebalancePlanner {
         return hasMoved
     }
 
-    private func worst(_ measure: LoadMeasure, except stuck: Set<Int>) -> Int? {
+    private func worst(_ measure: LoadDimension, except stuck: Set<Int>) -> Int? {
         var worst: (broker: Int, violation: Double)?
         for broker in state.participants where !stuck.contains(broker) {
             let violation = measure.violation(measure.load(of: broker, state))
@@ -145,7 +145,7 @@ package struct RebalancePlanner {
     /// Returns a move that helps a broker outside the band: from it to the least loaded brokers, or
     /// to it from the most loaded.
     private func move(
-        for broker: Int, _ measure: LoadMeasure, keeping bytes: LoadMeasure?
+        for broker: Int, _ measure: LoadDimension, keeping bytes: LoadDimension?
     ) -> Move? {
         func load(_ broker: Int) -> Double { measure.load(of: broker, state) }
         let isHigh = load(broker) > measure.upper
@@ -166,7 +166,7 @@ package struct RebalancePlanner {
     /// Selects the replica to move: the smallest that brings the brokers into the band; otherwise
     /// the largest that takes neither broker past the mean; otherwise the smallest that helps.
     private func replica(
-        from source: Int, to target: Int, _ measure: LoadMeasure, keeping bytes: LoadMeasure?
+        from source: Int, to target: Int, _ measure: LoadDimension, keeping bytes: LoadDimension?
     ) -> Int? {
         let hosted = state.hosted[source]
         func helps(_ partition: Int) -> Bool {

@@ -38,8 +38,8 @@ struct ReplicaDistribution {
             (layout.brokers + gone.map { LayoutBroker(id: $0, takesReplicas: false) })
             .sorted { $0.id < $1.id }
         partitions = layout.partitions.sorted { ($1.size, $0.id) < ($0.size, $1.id) }
-        let places = Dictionary(uniqueKeysWithValues: brokers.enumerated().map { ($1.id, $0) })
-        replicas = partitions.map { $0.replicas.compactMap { places[$0] } }
+        let layouts = Dictionary(uniqueKeysWithValues: brokers.enumerated().map { ($1.id, $0) })
+        replicas = partitions.map { $0.replicas.compactMap { layouts[$0] } }
         hosted = Array(repeating: [], count: brokers.count)
         bytes = Array(repeating: 0, count: brokers.count)
         leaders = Array(repeating: 0, count: brokers.count)
@@ -95,7 +95,7 @@ struct ReplicaDistribution {
 
     /// Returns a score for how unevenly these brokers are spread over racks. It is lowest for the
     /// most even spread, and always 0 without racks.
-    func crowding(_ list: [Int]) -> Int {
+    func rackImbalance(_ list: [Int]) -> Int {
         guard rackCount > 1 else { return 0 }
         var counts: [Int: Int] = [:]
         for broker in list { counts[racks[broker], default: 0] += 1 }
@@ -103,7 +103,7 @@ struct ReplicaDistribution {
     }
 
     /// Returns the lowest possible crowding for `count` replicas.
-    func leastCrowding(_ count: Int) -> Int {
+    func minRackImbalance(_ count: Int) -> Int {
         guard rackCount > 1 else { return 0 }
         let (each, rest) = count.quotientAndRemainder(dividingBy: rackCount)
         return rest * (each + 1) * (each + 1) + (rackCount - rest) * each * each
@@ -121,8 +121,8 @@ struct ReplicaDistribution {
             return false
         }
         guard rackCount > 1, racks[source] != racks[target] else { return true }
-        return crowding(replacing(partition, source, by: target))
-            <= crowding(replicas[partition])
+        return rackImbalance(replacing(partition, source, by: target))
+            <= rackImbalance(replicas[partition])
     }
 
     // MARK: Changes

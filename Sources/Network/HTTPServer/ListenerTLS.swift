@@ -53,7 +53,7 @@ public final class ListenerTLS: Sendable {
         let trusted: StoreSource?
         let trustedPassword: String?
         let clients: ClientCertificates
-        let choice: TLSChoice
+        let choice: TLSPolicy
 
         init(_ given: (String) -> String?) throws(ListenerTLSFailure) {
             func text(_ key: String) -> String? { given(key).flatMap { $0.isEmpty ? nil : $0 } }
@@ -83,7 +83,7 @@ public final class ListenerTLS: Sendable {
             self.clients = clients
             do throws(StoreError) {
                 try JavaTLSPlugIns.check(text)
-                choice = try TLSChoice(
+                choice = try TLSPolicy(
                     protocols: list("ssl.enabled.protocols"), suites: list("ssl.cipher.suites"),
                     contextProtocol: text("ssl.protocol"))
             } catch { throw ListenerTLSFailure(error.description) }

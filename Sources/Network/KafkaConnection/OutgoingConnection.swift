@@ -79,19 +79,19 @@ package struct OutgoingConnection<Purpose> {
         // A peer that does not support the version responds in version 0, with its supported
         // versions.
         let refusal = [UInt8(0), UInt8(KafkaError.unsupportedVersion.rawValue)]
-        let isRefusal = version > 0 && body.starts(with: refusal)
-        let answer = try decode(ApiVersionsResponse.self, body, isRefusal ? 0 : version)
-        if isRefusal {
-            let known = answer.apiKeys.first { $0.apiKey == APIKey.apiVersions.rawValue }
+        let isRejection = version > 0 && body.starts(with: refusal)
+        let response = try decode(ApiVersionsResponse.self, body, isRejection ? 0 : version)
+        if isRejection {
+            let known = response.apiKeys.first { $0.apiKey == APIKey.apiVersions.rawValue }
             return .ask(question(aboutVersionsIn: max(0, min(known?.maxVersion ?? 0, version - 1))))
         }
-        guard answer.errorCode == 0 else {
-            throw .refused(.apiVersions, code: answer.errorCode, message: nil)
+        guard response.errorCode == 0 else {
+            throw .refused(.apiVersions, code: response.errorCode, message: nil)
         }
-        for api in answer.apiKeys where api.minVersion <= api.maxVersion {
+        for api in response.apiKeys where api.minVersion <= api.maxVersion {
             versions[api.apiKey] = api.minVersion...api.maxVersion
         }
-        return .negotiated(answer)
+        return .negotiated(response)
     }
 
     // MARK: Authentication
@@ -122,23 +122,23 @@ package struct OutgoingConnection<Purpose> {
     ) throws(ConnectionFault) -> Step {
         switch login {
         case .agreeing(let client):
-            let answer = try decode(SaslHandshakeResponse.self, body, version)
-            if answer.errorCode == KafkaError.unsupportedSaslMechanism.rawValue {
-                throw .mechanismRefused(client.mechanism, offered: answer.mechanisms.sorted())
+            let response = try decode(SaslHandshakeResponse.self, body, version)
+            if response.errorCode == KafkaError.unsupportedSaslMechanism.rawValue {
+                throw .mechanismRefused(client.mechanism, offered: response.mechanisms.sorted())
             }
-            guard answer.errorCode == 0 else {
-                throw .refused(.saslHandshake, code: answer.errorCode, message: nil)
+            guard response.errorCode == 0 else {
+                throw .refused(.saslHandshake, code: response.errorCode, message: nil)
             }
             login = .proving(client)
             return .ask(try token { () throws(SaslError) in try client.begin() })
         case .proving(var client):
-            let answer = try decode(SaslAuthenticateResponse.self, body, version)
-            guard answer.errorCode == 0 else {
+            let response = try decode(SaslAuthenticateResponse.self, body, version)
+            guard response.errorCode == 0 else {
                 throw .refused(
-                    .saslAuthenticate, code: answer.errorCode, message: answer.errorMessage)
+                    .saslAuthenticate, code: response.errorCode, message: response.errorMessage)
             }
             let step: SaslClient.Step
-            do throws(SaslError) { step = try client.take(answer.authBytes) } catch {
+            do throws(SaslError) { step = try client.take(response.authBytes) } catch {
                 throw .login(error)
             }
             login = .proving(client)
@@ -147,11 +147,11 @@ package struct OutgoingConnection<Purpose> {
             case .done: break
             }
             login = nil
-            if answer.sessionLifetimeMs > 0 {
+            if response.sessionLifetimeMs > 0 {
                 // Add jitter, as Kafka's clients do, so that connections do not all re-authenticate
                 // at once.
                 let percent = Int64.random(in: 85...95, using: &random)
-                let part = answer.sessionLifetimeMs.saturatingProduct(percent) / 100
+                let part = response.sessionLifetimeMs.saturatingProduct(percent) / 100
                 renewal = now.saturatingSum(part.saturatingProduct(1_000_000))
             }
             return .loggedIn

@@ -28,5 +28,5 @@ public struct JAASEntry: Equatable, Sendable {
     }
 
     /// Returns whether the module is Java's login module for a client mechanism.
-    public func isFor(_ mechanism: SaslMechanism) -> Bool { isFor(mechanism.atServers) }
+    public func isFor(_ mechanism: SaslMechanism) -> Bool { isFor(mechanism.serverMechanism) }
 }

@@ -19,10 +19,10 @@ public enum LoginMechanism: String, Sendable, CaseIterable {
 
 extension SaslMechanism {
     /// The name of Java's login module for it, without its package.
-    public var loginModule: String { atServers.loginModule }
+    public var loginModule: String { serverMechanism.loginModule }
 
     /// The corresponding server-side mechanism.
-    public var atServers: LoginMechanism {
+    public var serverMechanism: LoginMechanism {
         switch self {
         case .plain: .plain
         case .scramSHA256: .scramSHA256

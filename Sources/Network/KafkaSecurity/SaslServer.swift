@@ -129,8 +129,8 @@ public struct SaslServer: Sendable {
         let user = String(parts[1])
         let known = accounts.password(of: user)
         // Compare even for an unknown user, so that the timing is the same.
-        let isRight = areEqual(Array(parts[2].utf8), Array((known?.text ?? "").utf8))
-        guard known != nil, isRight else { throw .wrongCredentials(user: user) }
+        let isCorrect = areEqual(Array(parts[2].utf8), Array((known?.text ?? "").utf8))
+        guard known != nil, isCorrect else { throw .wrongCredentials(user: user) }
         guard parts[0].isEmpty || parts[0].hasSameBytes(as: user) else {
             throw .otherIdentity(user: user)
         }

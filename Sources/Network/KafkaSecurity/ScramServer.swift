@@ -73,13 +73,13 @@ struct ScramServer: Sendable {
         let salt = credential?.salt ?? Array(nonces.bytes(of: name).prefix(16))
         let iterations = credential?.iterations ?? ScramHash.iterations.lowerBound
         let all = clientNonce + nonce
-        let answer = "r=\(all),s=\(Base64.encode(salt)),i=\(iterations)"
+        let response = "r=\(all),s=\(Base64.encode(salt)),i=\(iterations)"
         state = .challenged(
             Challenge(
                 name: name, client: token?.owner ?? LoggedIn(Principal(user: name)),
                 credential: credential, header: "\(parts[0]),\(parts[1]),",
-                nonce: String(all), messages: "\(parts[2]),\(answer)"))
-        return Array(answer.utf8)
+                nonce: String(all), messages: "\(parts[2]),\(response)"))
+        return Array(response.utf8)
     }
 
     /// Takes `client-final-message`, returns `server-final-message`.

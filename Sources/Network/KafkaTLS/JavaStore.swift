@@ -26,7 +26,7 @@ struct JavaStore {
     ///   without one.
     init(_ bytes: [UInt8], password: String?, name: String) throws(StoreError) {
         self.name = name
-        if let password, !Self.isWhole(bytes, password) {
+        if let password, !Self.hasValidDigest(bytes, password) {
             throw StoreError("cannot open \(name): the password is wrong or the file is corrupt")
         }
         var reader = Reader(rest: bytes.dropFirst(Self.magic.count), name: name)
@@ -47,7 +47,7 @@ struct JavaStore {
         }
     }
 
-    private static func isWhole(_ bytes: [UInt8], _ password: String) -> Bool {
+    private static func hasValidDigest(_ bytes: [UInt8], _ password: String) -> Bool {
         let (contents, digest) = (bytes.dropLast(digestBytes), bytes.suffix(digestBytes))
         let words = characters(of: password) + Array("Mighty Aphrodite".utf8) + contents
         return Insecure.SHA1.hash(data: words).elementsEqual(digest)

@@ -82,32 +82,32 @@ package struct SchemaRequests: Sendable {
 
     /// The latest schema of a subject.
     package func latest(under subject: String) async throws -> Found {
-        let answer = try await ask("GET", ["subjects", subject, "versions", "latest"])
-        return try await found(answer, id: Self.id(in: answer, subject))
+        let response = try await ask("GET", ["subjects", subject, "versions", "latest"])
+        return try await found(response, id: Self.id(in: response, subject))
     }
 
     /// Returns all schemas of a subject, oldest first.
     package func all(under subject: String) async throws -> [Found] {
         var all: [Found] = []
         for version in try await ask("GET", ["subjects", subject, "versions"]).array ?? [] {
-            let answer = try await ask("GET", ["subjects", subject, "versions", "\(version)"])
-            all.append(try await found(answer, id: Self.id(in: answer, subject)))
+            let response = try await ask("GET", ["subjects", subject, "versions", "\(version)"])
+            all.append(try await found(response, id: Self.id(in: response, subject)))
         }
         return all
     }
 
     // MARK: Responses
 
-    private static func id(in answer: JSONValue, _ subject: String) throws(DataError) -> Int32 {
-        guard let id = answer["id"]?.integer.flatMap({ Int32(exactly: $0) }) else {
+    private static func id(in response: JSONValue, _ subject: String) throws(DataError) -> Int32 {
+        guard let id = response["id"]?.integer.flatMap({ Int32(exactly: $0) }) else {
             throw DataError("the schema registry returned no schema ID for \(subject)")
         }
         return id
     }
 
-    private func found(_ answer: JSONValue, id: Int32) async throws -> Found {
+    private func found(_ response: JSONValue, id: Int32) async throws -> Found {
         Found(
-            id: id, text: answer["schema"]?.string ?? "", imports: try await imports(of: answer))
+            id: id, text: response["schema"]?.string ?? "", imports: try await imports(of: response))
     }
 
     private func imports(of schema: JSONValue) async throws -> [(name: String, text: String)] {
@@ -138,22 +138,22 @@ package struct SchemaRequests: Sendable {
             let (url, login) = Self.split(address)
             let authorization = authorization ?? login.map(Self.basic)
             do {
-                let answer = try await send(
+                let response = try await send(
                     method, "\(url)/\(path)",
                     headers + (authorization.map { [("Authorization", $0)] } ?? []),
                     body?.bytes ?? [])
-                let text = String(decoding: answer.body.prefix(1000), as: UTF8.self)
-                if answer.status >= 500 || answer.status == 429 {
+                let text = String(decoding: response.body.prefix(1000), as: UTF8.self)
+                if response.status >= 500 || response.status == 429 {
                     failure = RegistryAway(
-                        "the schema registry \(url) responded with status \(answer.status): "
+                        "the schema registry \(url) responded with status \(response.status): "
                             + "\(text)")
                     continue
                 }
-                guard (200...299).contains(answer.status) else {
+                guard (200...299).contains(response.status) else {
                     throw DataError(
                         "the schema registry \(url) rejected \(method) /\(path): \(text)")
                 }
-                return try JSONValue(parsing: answer.body)
+                return try JSONValue(parsing: response.body)
             } catch let error as RegistryAway { failure = error }
         }
         throw failure

@@ -34,7 +34,7 @@ public struct DiskStates: StateDirectory {
             throw StateStorageError(
                 "cannot create the state directory \(folder): \(error.localizedDescription)")
         }
-        let use = try FolderUse(folder, maximumAge: maximumAge)
+        let use = try DirectoryLock(folder, maximumAge: maximumAge)
         return try LMDBStorage(folder, use)
     }
 }

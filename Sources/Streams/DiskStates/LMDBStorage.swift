@@ -5,15 +5,15 @@ import StreamsCore
 /// Stores a task's state in an LMDB database.
 ///
 /// Nothing is synced before `close`. After `kill -9`, the page cache still holds all writes in
-/// order, and `FolderUse` handles power failures.
+/// order, and `DirectoryLock` handles power failures.
 final class LMDBStorage: StateStorage {
     /// LMDB's limit of 511 bytes.
-    static let longestKey = 511
+    static let maxKeyBytes = 511
     /// The initial file size and the minimum growth, in bytes.
     private static let firstSize = 4 << 20
 
     private let folder: String
-    private let use: FolderUse
+    private let use: DirectoryLock
     private var environment: OpaquePointer?
     private var database: MDB_dbi = 0
     /// The read transaction, a snapshot as of its last renewal. It is reset before each write so
@@ -22,7 +22,7 @@ final class LMDBStorage: StateStorage {
     private var isReading = false
     private var size = 0
 
-    init(_ folder: String, _ use: FolderUse) throws {
+    init(_ folder: String, _ use: DirectoryLock) throws {
         self.folder = folder
         self.use = use
         let flags = UInt32(
@@ -82,7 +82,7 @@ final class LMDBStorage: StateStorage {
     }
 
     func read(_ key: [UInt8], _ body: (Span<UInt8>) throws -> Void) throws {
-        guard key.count <= Self.longestKey else { return }
+        guard key.count <= Self.maxKeyBytes else { return }
         let transaction = try read()
         var value = MDB_val()
         let code = key.span.withValue { mdb_get(transaction, database, &$0, &value) }
@@ -98,7 +98,7 @@ final class LMDBStorage: StateStorage {
         try check(mdb_cursor_open(try read(), database, &cursor), "read")
         defer { mdb_cursor_close(cursor) }
         var value = MDB_val()
-        try first.span.extracting(first: Self.longestKey).withValue { key in
+        try first.span.extracting(first: Self.maxKeyBytes).withValue { key in
             // LMDB does not accept an empty key.
             var code = mdb_cursor_get(
                 cursor, &key, &value, first.isEmpty ? MDB_FIRST : MDB_SET_RANGE)
@@ -120,9 +120,9 @@ final class LMDBStorage: StateStorage {
     }
 
     private func put(_ key: Span<UInt8>, _ value: Span<UInt8>?, _ cursor: OpaquePointer?) throws {
-        guard key.count <= Self.longestKey else {
+        guard key.count <= Self.maxKeyBytes else {
             throw StateStorageError(
-                "a key of \(key.count) bytes exceeds the limit of \(Self.longestKey) bytes for "
+                "a key of \(key.count) bytes exceeds the limit of \(Self.maxKeyBytes) bytes for "
                     + "on-disk state stores: use shorter keys, or keep the stores in memory")
         }
         let code = key.withValue { key in
@@ -144,7 +144,7 @@ final class LMDBStorage: StateStorage {
 
     func remove(from first: [UInt8], to end: [UInt8]) throws {
         try withWritingCursor { cursor in
-            try first.span.extracting(first: Self.longestKey).withValue { key in
+            try first.span.extracting(first: Self.maxKeyBytes).withValue { key in
                 var value = MDB_val()
                 var code = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE)
                 while code == 0, key.bytes.lexicographicallyPrecedes(end) {

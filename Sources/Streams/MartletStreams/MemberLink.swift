@@ -10,7 +10,7 @@ import Synchronization
 /// Runs a `StreamsMember` and buffers its outputs until the worker takes them.
 final class MemberLink: Sendable {
     /// Membership changes that the worker must handle.
-    struct News {
+    struct MembershipChanges {
         /// The target assignment; `nil` if unchanged.
         var target: TaskShare?
         /// Whether the member was evicted and has lost its tasks.
@@ -34,7 +34,7 @@ final class MemberLink: Sendable {
     }
 
     fileprivate struct State {
-        var news = News()
+        var membershipChanges = MembershipChanges()
         var waiters: [UInt64: Waiter] = [:]
         var nextWaiter: UInt64 = 1
         var hasLeft = false
@@ -73,10 +73,10 @@ final class MemberLink: Sendable {
     }
 
     /// Returns the changes since the last call.
-    func takeNews() -> News {
+    func takeChanges() -> MembershipChanges {
         box.state.withLock { state in
-            defer { state.news = News() }
-            return state.news
+            defer { state.membershipChanges = MembershipChanges() }
+            return state.membershipChanges
         }
     }
 
@@ -138,15 +138,15 @@ final class MemberLink: Sendable {
 extension MemberLink.Box {
     fileprivate func take(_ output: StreamsMember.Output, _ log: Logger) {
         switch output {
-        case .assigned(let tasks): state.withLock { $0.news.target = tasks }
+        case .assigned(let tasks): state.withLock { $0.membershipChanges.target = tasks }
         case .evicted:
             log.warning("evicted from the group; releasing all tasks and rejoining")
-            state.withLock { $0.news = .init(isEvicted: true, endpoints: $0.news.endpoints) }
-        case .endpoints(let endpoints): state.withLock { $0.news.endpoints = endpoints }
+            state.withLock { $0.membershipChanges = .init(isEvicted: true, endpoints: $0.membershipChanges.endpoints) }
+        case .endpoints(let endpoints): state.withLock { $0.membershipChanges.endpoints = endpoints }
         case .obstacles(let obstacles):
             for obstacle in obstacles {
                 log.log(
-                    level: obstacle.passes ? .debug : .warning,
+                    level: obstacle.isTransient ? .debug : .warning,
                     "the application cannot run: \(obstacle.reason)")
             }
         case .committed(let id, let error):
@@ -155,7 +155,7 @@ extension MemberLink.Box {
             if case .offsets(let waiter)? = take(id) { waiter.resume(returning: result) }
         case .left: left()
         case .failed(let error):
-            state.withLock { $0.news.failure = error }
+            state.withLock { $0.membershipChanges.failure = error }
             left()
         }
     }

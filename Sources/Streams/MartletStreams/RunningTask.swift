@@ -4,7 +4,7 @@ import Synchronization
 
 /// A task that a worker runs. Queries access it between batches of records.
 final class RunningTask: @unchecked Sendable {
-    private struct Standing {
+    private struct StandbyProgress {
         var role = TaskStatus.Role.standby
         /// The last time at which a standby was caught up with its changelogs; `nil` if never.
         var complete: ContinuousClock.Instant?
@@ -19,7 +19,7 @@ final class RunningTask: @unchecked Sendable {
     let partitions: [TopicPartition]
     /// The task's changelog partitions.
     let changelogs: [TopicPartition]
-    private let standing = Mutex(Standing())
+    private let standing = Mutex(StandbyProgress())
     /// Guards every access to `task`. Global tables, which tasks share, change only while none of
     /// their worker's tasks is processing, and queries do not access them.
     private let lock = Mutex(())
@@ -58,7 +58,7 @@ final class RunningTask: @unchecked Sendable {
     func become(_ role: TaskStatus.Role) { standing.withLock { $0.role = role } }
 
     /// Records that the standby has all changelog records written before `time`.
-    func noteComplete(at time: ContinuousClock.Instant) { standing.withLock { $0.complete = time } }
+    func markCaughtUp(at time: ContinuousClock.Instant) { standing.withLock { $0.complete = time } }
 
     /// Returns whether the task is active here, or is a standby that lags by at most `staleness`.
     func isFresh(enough staleness: Duration?) -> Bool {

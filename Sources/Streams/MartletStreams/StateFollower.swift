@@ -15,7 +15,7 @@ final class StateFollower {
     }
 
     /// A task that starts once its stores are restored.
-    private final class Wanted: Sendable {
+    private final class PendingTask: Sendable {
         let task: RunningTask
         let start = Mutex<Result<Start, any Error>?>(nil)
         init(_ task: RunningTask) { self.task = task }
@@ -25,10 +25,10 @@ final class StateFollower {
     private let member: MemberLink
     private var tasks: [TaskID: RunningTask] = [:]
     private var owners: [TopicPartition: RunningTask] = [:]
-    private var wanted: [TaskID: Wanted] = [:]
+    private var wanted: [TaskID: PendingTask] = [:]
     private var restored = 0
     /// `nil` without a query endpoint, since only queries need the staleness of standbys.
-    private let ages: CopyAges?
+    private let ages: StandbyStaleness?
     private let metrics: StreamsMetrics
     private let log: Logger
     private var nextProgress = ContinuousClock.now
@@ -43,7 +43,7 @@ final class StateFollower {
         self.member = member
         self.metrics = metrics
         self.log = log
-        ages = settings.server == nil ? nil : CopyAges(reader)
+        ages = settings.server == nil ? nil : StandbyStaleness(reader)
     }
 
     var all: Set<TaskID> { Set(tasks.keys) }
@@ -62,7 +62,7 @@ final class StateFollower {
         guard let task = tasks[id], wanted[id] == nil else { return }
         if wanted.isEmpty { nextProgress = .now + Self.progressInterval }
         task.become(.restoring(remaining: nil))
-        let new = Wanted(task)
+        let new = PendingTask(task)
         wanted[id] = new
         let (member, reader) = (member, reader)
         Task {
@@ -113,15 +113,15 @@ final class StateFollower {
 
     /// Applies new changelog records.
     ///
-    /// - Parameter patience: how long to wait for records, and the maximum time to read.
-    func read(_ patience: Duration) async throws {
+    /// - Parameter retryInterval: how long to wait for records, and the maximum time to read.
+    func read(_ retryInterval: Duration) async throws {
         guard !owners.isEmpty else {
             // Stateless tasks only wait for their offsets, which arrive quickly.
-            if patience > .zero { try await Task.sleep(for: min(patience, .milliseconds(2))) }
+            if retryInterval > .zero { try await Task.sleep(for: min(retryInterval, .milliseconds(2))) }
             return
         }
-        let end = ContinuousClock.now + max(patience, .milliseconds(10))
-        var timeout = patience
+        let end = ContinuousClock.now + max(retryInterval, .milliseconds(10))
+        var timeout = retryInterval
         while try await readNext(timeout) > 0, ContinuousClock.now < end { timeout = .zero }
         for task in tasks.values { try task.use { try $0.writeRestored() } }
         try ages?.update(tasks.values)

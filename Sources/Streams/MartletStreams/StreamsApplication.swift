@@ -18,7 +18,7 @@ public final class StreamsApplication: Sendable {
     let settings: StreamsSettings
     let log: Logger
     let metrics: StreamsMetrics
-    let orders: Orders
+    let control: ApplicationControl
     /// The tasks on this instance.
     let registry = TaskRegistry()
     /// The locations of the other instances' tasks.
@@ -43,7 +43,7 @@ public final class StreamsApplication: Sendable {
         self.settings = settings
         self.metrics = StreamsMetrics(topology.name, metrics)
         log = logger
-        orders = Orders(workers: settings.workers)
+        control = ApplicationControl(workers: settings.workers)
     }
 
     /// Runs until `stop` is called or the task is cancelled, then commits the work in progress.
@@ -57,7 +57,7 @@ public final class StreamsApplication: Sendable {
         await setStandbys()
         try await withTaskCancellationHandler {
             try await withThrowingDiscardingTaskGroup { group in
-                for await number in orders.starts {
+                for await number in control.starts {
                     group.addTask {
                         // An unstructured task lets the worker shut down cleanly even after
                         // cancellation.
@@ -82,25 +82,25 @@ public final class StreamsApplication: Sendable {
     }
 
     /// Makes `run` commit, leave the group and return.
-    public func stop() { orders.stop() }
+    public func stop() { control.stop() }
 
     /// Makes this instance's tasks commit and suspend processing and timers until `resume`
     /// (KIP-834). They stay assigned and serve queries, and standbys keep updating.
-    public func pause() { orders.isPaused = true }
+    public func pause() { control.isPaused = true }
 
     /// Resumes processing after `pause`.
-    public func resume() { orders.isPaused = false }
+    public func resume() { control.isPaused = false }
 
     /// The target number of workers on this instance.
-    public var workers: Int { orders.workers }
+    public var workers: Int { control.workers }
 
     /// Adds a worker, which joins the group and receives a share of the tasks (KIP-663).
-    public func addWorker() { orders.addWorker() }
+    public func addWorker() { control.addWorker() }
 
     /// Makes the newest worker commit and leave the group.
     ///
     /// - Returns: `false` if it is the only worker, which is kept.
-    @discardableResult public func removeWorker() -> Bool { orders.removeWorker() }
+    @discardableResult public func removeWorker() -> Bool { control.removeWorker() }
 
     /// Sets the group's standby count, since the coordinator's default is zero.
     private func setStandbys() async {
@@ -124,7 +124,7 @@ public final class StreamsApplication: Sendable {
 
     /// Runs a worker, and replaces it after a transient failure.
     private func work(_ number: Int, _ processID: String) async throws {
-        var mustStop: Bool { !orders.wants(worker: number) }
+        var mustStop: Bool { !control.wants(worker: number) }
         while !mustStop {
             let worker = try StreamsWorker(self, processID: processID, number: number)
             do { return try await worker.run() } catch let error as ClientError {

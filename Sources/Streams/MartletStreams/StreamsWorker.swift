@@ -13,7 +13,7 @@ final class StreamsWorker {
     let settings: StreamsSettings
     let log: Logger
     let metrics: StreamsMetrics
-    private let orders: Orders
+    private let control: ApplicationControl
     private let number: Int
     let member: MemberLink
     let consumer: Consumer
@@ -41,7 +41,7 @@ final class StreamsWorker {
     private var transaction: Transaction?
     /// Whether records were sent since the last commit.
     private var hasSent = false
-    private var isResting = false
+    private var isBackingOff = false
     private var globalReader: StateReader?
     private var nextCommit = ContinuousClock.now
     private var nextReport = ContinuousClock.now
@@ -57,7 +57,7 @@ final class StreamsWorker {
 
     init(_ application: StreamsApplication, processID: String, number: Int) throws(ClientError) {
         (topology, settings, log) = (application.topology, application.settings, application.log)
-        (metrics, orders) = (application.metrics, application.orders)
+        (metrics, control) = (application.metrics, application.control)
         (registry, peers) = (application.registry, application.peers)
         self.number = number
         globals = GlobalStates(topology)
@@ -90,11 +90,11 @@ final class StreamsWorker {
     /// - Throws: `TaskFailure` for a record that cannot be processed; `ClientError`.
     func run() async throws {
         do {
-            while orders.wants(worker: number) {
+            while control.wants(worker: number) {
                 try await readGlobals()
-                try await follow(member.takeNews())
+                try await follow(member.takeChanges())
                 try await begin()
-                if orders.isPaused { try await rest() } else { try await work() }
+                if control.isPaused { try await rest() } else { try await work() }
                 if nextCommit <= .now || tasks.values.contains(where: { $0.use(\.needsCommit) }) {
                     try await commit(isPeriodic: true)
                 }
@@ -114,7 +114,7 @@ final class StreamsWorker {
     }
 
     /// How long to wait for records.
-    private var patience: Duration {
+    private var retryInterval: Duration {
         guard follower.beginning.isEmpty else { return .zero }
         return max(.zero, min(.milliseconds(25), ContinuousClock.now.duration(to: nextCommit)))
     }
@@ -133,18 +133,18 @@ final class StreamsWorker {
     }
 
     private func rest() async throws {
-        if !isResting { try await commit() }
-        isResting = true
+        if !isBackingOff { try await commit() }
+        isBackingOff = true
         for task in tasks.values { task.become(.paused) }
         // A pause does not count as idle time.
         lastActive = [:]
-        try await Task.sleep(for: patience)
+        try await Task.sleep(for: retryInterval)
     }
 
     private func work() async throws {
-        if isResting { for task in tasks.values { task.become(.running) } }
-        isResting = false
-        var timeout = patience
+        if isBackingOff { for task in tasks.values { task.become(.running) } }
+        isBackingOff = false
+        var timeout = retryInterval
         // Take the buffered batches of all partitions, so that their tasks can run in parallel.
         for _ in 0..<max(1, owners.count) {
             guard let batch = try await consumer.poll(timeout: timeout) else { break }
@@ -215,7 +215,7 @@ final class StreamsWorker {
     }
 
     /// Enqueues a record if that is possible without waiting. Returns whether it was enqueued.
-    private func sendAtOnce(_ record: ProducerRecord) throws -> Bool {
+    private func trySend(_ record: ProducerRecord) throws -> Bool {
         guard settings.guarantee == .atLeastOnce || transaction != nil else { return false }
         hasSent = true
         return try producer.tryEnqueue(record)
@@ -236,7 +236,7 @@ final class StreamsWorker {
         var offsets: [TopicPartition: CommittedOffset] = [:]
         for task in tasks.values.sorted(by: { $0.id < $1.id }) {
             let (new, outputs) = try task.use {
-                (try $0.prepareCommit(offering: sendAtOnce), $0.takeOutputs())
+                (try $0.prepareCommit(offering: trySend), $0.takeOutputs())
             }
             offsets.merge(new) { $1 }
             try await send(outputs)

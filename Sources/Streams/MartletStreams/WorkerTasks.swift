@@ -7,28 +7,28 @@ import StreamsCore
 extension StreamsWorker {
     /// Reconciles with the coordinator's assignment. Revoked tasks are released and acknowledged
     /// first; only then can other members receive them.
-    func follow(_ news: MemberLink.News) async throws {
-        if let failure = news.failure { throw failure }
-        if news.isEvicted {
+    func follow(_ membershipChanges: MemberLink.MembershipChanges) async throws {
+        if let failure = membershipChanges.failure { throw failure }
+        if membershipChanges.isEvicted {
             // Other members own the tasks now and will reprocess the uncommitted records.
             try await abort()
             await closeAll()
             try consumer.assign([])
         }
-        if let endpoints = news.endpoints { peers.learn(endpoints) }
-        if !peers.knowsPartitions, news.showsTasks { try await countPartitions() }
-        if let new = news.target {
+        if let endpoints = membershipChanges.endpoints { peers.learn(endpoints) }
+        if !peers.knowsPartitions, membershipChanges.showsTasks { try await countPartitions() }
+        if let new = membershipChanges.target {
             target = new
-            try await giveUpOthers()
+            try await releaseRevokedTasks()
         }
-        guard news.target != nil || fetches.values.contains(where: \.isDone) else { return }
+        guard membershipChanges.target != nil || fetches.values.contains(where: \.isDone) else { return }
         if limits == nil, !target.active.union(target.standby).isEmpty { await findLimits() }
-        try takeUpMissing()
+        try startMissingTasks()
         member.own(target)
     }
 
     /// Releases the tasks that are not in the target assignment.
-    private func giveUpOthers() async throws {
+    private func releaseRevokedTasks() async throws {
         let gone = Set(tasks.keys).subtracting(target.active)
         if !gone.isEmpty {
             try await commit()
@@ -43,7 +43,7 @@ extension StreamsWorker {
         }
     }
 
-    private func takeUpMissing() throws {
+    private func startMissingTasks() throws {
         let wanted = target.active.union(target.standby)
         for id in wanted.subtracting(tasks.keys).subtracting(follower.all).sorted() {
             if let task = try open(id) { try follower.follow(task) }

@@ -71,7 +71,7 @@ import Testing
         let client = try running.connect()
         // The response exceeds the socket buffers, so the rest waits until the client reads.
         try client.write(ClientSocket.frame(Self.fetch, version: 12, correlation: 1))
-        #expect(try client.peek() > 0, "the answer has begun")
+        #expect(try client.peek() > 0, "the response has started")
         try event.happen(
             to: running.directory.path + "/words-0/00000000000000000000.log")
         let answer = try client.read()

@@ -38,7 +38,7 @@ import Testing
                 met.add(1, ordering: .relaxed)
             }
         }
-        try blockUntil("all have met") { met.load(ordering: .relaxed) == 3 }
+        try blockUntil("all jobs are running") { met.load(ordering: .relaxed) == 3 }
         try threads.stop()
     }
 
@@ -57,7 +57,7 @@ import Testing
 
     @Test func cleanersRespectRateLimit() {
         let clock = Clock()
-        let pace = CleanerPace { 1_000_000 }
+        let pace = CleanerThrottle { 1_000_000 }
         let begin = clock.now.monotonicNs
         for _ in 0..<10 { pace.use(20_000) }
         // 200 kB at 1 MB/s, minus a remainder that is too short to sleep for.
@@ -66,7 +66,7 @@ import Testing
 
     @Test func rateChangeAndShutdownWakeWaiters() {
         let rate = Mutex(1.0)
-        let pace = CleanerPace { rate.withLock { $0 } }
+        let pace = CleanerThrottle { rate.withLock { $0 } }
         let threads = IOThreads(count: 2)
         let done = Atomic(0)
         threads.submit { _ in

@@ -36,7 +36,7 @@ import Testing
         try driver.run { driver.ended.count == 1 }
         #expect(driver.asked.last == 0)
         driver.describe("bird", waiter: 2)
-        driver.refusals = [.notCoordinator, .coordinatorLoadInProgress]
+        driver.securityFailures = [.notCoordinator, .coordinatorLoadInProgress]
         driver.cluster.transactions.coordinator = 1
         try driver.run { driver.ended.count == 2 }
         #expect(try driver.ended[2]?.get() == "bird")
@@ -45,14 +45,14 @@ import Testing
 
     @Test func retriesRetriableErrorsUntilTimeout() throws {
         let driver = AdminDriver()
-        driver.refusals = Array(repeating: .coordinatorLoadInProgress, count: 1000)
+        driver.securityFailures = Array(repeating: .coordinatorLoadInProgress, count: 1000)
         let before = driver.now
         driver.describe("bird", waiter: 1)
         try driver.run { driver.ended.count == 1 }
         let error = #expect(throws: ClientError.self) { try driver.ended[1]?.get() }
         #expect(error?.kafkaError == .coordinatorLoadInProgress)
         #expect(driver.now - before >= .seconds(20) && driver.now - before < .seconds(21))
-        driver.refusals = [.transactionalIDAuthorizationFailed]
+        driver.securityFailures = [.transactionalIDAuthorizationFailed]
         driver.describe("bird", waiter: 2)
         let then = driver.now
         try driver.run { driver.ended.count == 2 }
@@ -95,7 +95,7 @@ private final class AdminDriver {
     /// The brokers that received the user's calls, in order.
     var asked: [Int32] = []
     /// The errors that replace the coordinator's next responses.
-    var refusals: [KafkaError] = []
+    var securityFailures: [KafkaError] = []
     private var nodes: [ConnectionID: Int32] = [:]
     private var requests: [(id: ConnectionID, frame: [UInt8])] = []
     private var answers: [(id: ConnectionID, frame: [UInt8])] = []
@@ -117,7 +117,8 @@ private final class AdminDriver {
             read: { answer throws(ClientError) in answer.response.coordinators.first?.host ?? "" })
     }
 
-    /// Calls the coordinator of a transactional id. The results are `refusals`, followed by the id.
+    /// Calls the coordinator of a transactional id. The results are `securityFailures`, followed by
+    /// the id.
     func describe(_ id: String, waiter: UInt64) {
         called = .endTxn
         let box = Refusals(self)
@@ -135,27 +136,27 @@ private final class AdminDriver {
         private unowned let driver: AdminDriver
         init(_ driver: AdminDriver) { self.driver = driver }
         func next() -> KafkaError? {
-            driver.refusals.isEmpty ? nil : driver.refusals.removeFirst()
+            driver.securityFailures.isEmpty ? nil : driver.securityFailures.removeFirst()
         }
     }
 
     func step() throws {
-        var isNews = true
-        while isNews {
+        var isNewer = true
+        while isNewer {
             core.advance(now: now)
             for case .ended(let waiter, let result) in core.takeOutputs() {
                 ended[waiter] = result.map { $0 as? String ?? "" }
             }
-            isNews = false
+            isNewer = false
             for effect in core.takeEffects() {
                 switch effect {
                 case .connect(let id, let address):
-                    isNews = true
+                    isNewer = true
                     nodes[id] = address.host == "one" ? 1 : 0
                     core.handle(.connected(id), now: now)
                 case .send(let id, let frame): requests.append((id, frame.bytes))
                 case .fetchCredentials(let id, let sasl):
-                    isNews = true
+                    isNewer = true
                     core.handle(.credentials(id, cluster.sasl.credentials(sasl)), now: now)
                 case .close(let id): forget(id)
                 }

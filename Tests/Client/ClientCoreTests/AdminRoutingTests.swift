@@ -37,7 +37,7 @@ import Testing
             })
         try driver.run { driver.outputs.count > waiter }
         guard case .ended(waiter, let result)? = driver.outputs.last else {
-            Issue.record("no end")
+            Issue.record("the call did not complete")
             return nil
         }
         if case .failure(let error) = result { return error } else { return nil }
@@ -82,7 +82,7 @@ import Testing
         let driver = try controllers()
         #expect(try list(.controller, driver) == nil)
         cluster.brokers = [2]
-        cluster.refusals[.listGroups] = [.notController]
+        cluster.securityFailures[.listGroups] = [.notController]
         #expect(try list(.controller, driver) == nil)
         #expect(cluster.nodes(.listGroups) == [1, 1, 2])
     }
@@ -107,10 +107,10 @@ import Testing
 
     @Test func retriesTransientControllerErrors() throws {
         let driver = try controllers()
-        cluster.refusals[.describeCluster] = [.requestTimedOut, .requestTimedOut]
+        cluster.securityFailures[.describeCluster] = [.requestTimedOut, .requestTimedOut]
         #expect(try list(.any, driver) == nil)
         #expect(cluster.count(.describeCluster) == 3)
-        #expect(driver.now.nanoseconds > 200_000_000, "each time after a pause")
+        #expect(driver.now.nanoseconds > 200_000_000, "each retry follows a backoff")
     }
 
     /// The bootstrap address is a broker listener instead of a controller listener.
@@ -149,14 +149,14 @@ import Testing
         let tool = driver { $0.endsUnreachable = true }
         tool.unreachable = [0, 1]
         guard case .disconnected(let reason)? = try list(.any, tool) else {
-            Issue.record("another end")
+            Issue.record("unexpected outcome")
             return
         }
         #expect(reason.hasSuffix("refused") && tool.now.nanoseconds < 1_000_000_000)
         let patient = driver()
         patient.unreachable = [0, 1]
         guard case .timedOut(let what)? = try list(.any, patient) else {
-            Issue.record("another end")
+            Issue.record("unexpected outcome")
             return
         }
         #expect(what.contains("ListGroups") && what.contains("refused"))
@@ -175,7 +175,7 @@ import Testing
         try driver.run { cluster.count(.listGroups) == 1 }
         driver.core.advance(now: end + delay)
         guard case .ended(0, .failure(.timedOut(let what)))? = driver.core.takeOutputs().last else {
-            Issue.record("another end")
+            Issue.record("unexpected outcome")
             return
         }
         #expect(what.hasPrefix("ListGroups"))
@@ -235,7 +235,7 @@ import Testing
     @Test func reportsMetrics() throws {
         let driver = driver()
         #expect(try list(.any, driver) == nil)
-        let taken = driver.core.takeMeasures(now: driver.now, timestamp: 1_000)
+        let taken = driver.core.takeStatistics(now: driver.now, timestamp: 1_000)
         #expect(taken.requests == driver.cluster.calls.count && taken.connections > 0)
         let all = driver.core.metrics(now: driver.now)
         let requests = all.first {
@@ -245,6 +245,6 @@ import Testing
         #expect(!driver.core.telemetry.isFinishing)
         driver.core.telemetry.waitForInstanceID(1, until: driver.now)
         let off = ClientError.invalidState("enable.metrics.push is false")
-        #expect(driver.core.telemetry.takeAnswers().map(\.result) == [.failure(off)])
+        #expect(driver.core.telemetry.takeFinishedWaits().map(\.result) == [.failure(off)])
     }
 }

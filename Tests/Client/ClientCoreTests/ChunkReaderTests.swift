@@ -112,7 +112,7 @@ import Testing
     /// records.
     @Test func rejectsBatchWithTooManyRecords() throws {
         let values = Array(repeating: "", count: 100)
-        let place = MemoryLayout<RecordPlace>.stride
+        let place = MemoryLayout<RecordLayout>.stride
         let bytes = try Batches.batch(values, at: 0)
         #expect(try read(bytes, maxBatchBytes: 100 * place).values.count == 100)
         let error = #expect(throws: ClientError.self) {

@@ -140,13 +140,13 @@ import Testing
         serve(bytes, to: 1)
         let driver = try driver()
         guard case .corruptRecords(let reason) = try driver.error() else {
-            Issue.record("another error")
+            Issue.record("unexpected error")
             return
         }
         #expect(reason.contains("t-0 at 0"))
         let asked = cluster.count(.fetch)
         try driver.run(for: .seconds(3)) { false }
-        #expect(cluster.count(.fetch) == asked, "nothing is read that was told to be damaged")
+        #expect(cluster.count(.fetch) == asked, "no corrupt record is returned")
         serve(try Batches.batch(["b"], at: 1), to: 2)
         try driver.core.seek(id, to: Offset(1))
         var values: [String] = []
@@ -166,7 +166,7 @@ import Testing
     ])
     func retriesFetchAfterRetriableError(error: KafkaError) throws {
         let bytes = try Batches.batch(["a"], at: 0)
-        cluster.refusals[.fetch] = [error, error]
+        cluster.securityFailures[.fetch] = [error, error]
         cluster.read { [unowned cluster = self.cluster] part, _ in
             let code = cluster.refusal(.fetch)
             return FetchResponse.PartitionData(
@@ -182,7 +182,7 @@ import Testing
         }
         #expect(values == ["a"] && cluster.hasRefused)
         #expect(driver.core.takeError() == nil)
-        #expect(driver.now - began > .milliseconds(200), "each time after a pause")
+        #expect(driver.now - began > .milliseconds(200), "each retry follows a backoff")
     }
 
     @Test(arguments: [

@@ -24,14 +24,14 @@ import Testing
         let took = driver.now - began
         try driver.run(for: .milliseconds(100)) { false }
         let ends = driver.outputs.count { if case .offsets = $0 { true } else { false } }
-        #expect(ends == 1, "an end is told once")
+        #expect(ends == 1, "each outcome is reported once")
         return (try #require(driver.found(1)), took)
     }
 
     // MARK: ListOffsets
 
     @Test func retriesLookupAfterRetriableError() throws {
-        cluster.refusals[.listOffsets] = [.notLeaderOrFollower, .leaderNotAvailable]
+        cluster.securityFailures[.listOffsets] = [.notLeaderOrFollower, .leaderNotAvailable]
         let (result, took) = try ask()
         #expect(try result.get().mapValues(\.offset) == [ids[0]: .zero, ids[1]: .zero])
         #expect(cluster.count(.listOffsets) == 3)
@@ -39,10 +39,10 @@ import Testing
     }
 
     @Test func lookupTimesOutWithLastError() throws {
-        cluster.refusals[.listOffsets] = Array(repeating: .offsetNotAvailable, count: 99)
+        cluster.securityFailures[.listOffsets] = Array(repeating: .offsetNotAvailable, count: 99)
         let (result, took) = try ask { $0.apiTimeout = .seconds(3) }
         guard case .failure(let error) = result else {
-            Issue.record("an answer")
+            Issue.record("unexpected response")
             return
         }
         #expect(error.kafkaError == .offsetNotAvailable)
@@ -50,7 +50,7 @@ import Testing
     }
 
     @Test func nonRetriableErrorFailsLookupImmediately() throws {
-        cluster.refusals[.listOffsets] = [.topicAuthorizationFailed]
+        cluster.securityFailures[.listOffsets] = [.topicAuthorizationFailed]
         let refused = try ask()
         #expect(refused.took < .milliseconds(100))
         #expect(throws: ClientError.self) { try refused.result.get() }
@@ -150,7 +150,7 @@ import Testing
     }
 
     @Test func retriesRejectedValidation() throws {
-        cluster.refusals[.offsetForLeaderEpoch] = [.fencedLeaderEpoch, .notLeaderOrFollower]
+        cluster.securityFailures[.offsetForLeaderEpoch] = [.fencedLeaderEpoch, .notLeaderOrFollower]
         answer()
         let driver = try elected()
         try settle(driver)
@@ -179,7 +179,7 @@ import Testing
         answer(epoch: end < 0 ? -1 : 0, end: end)
         let driver = try elected(.none)
         guard case .logTruncated(let place) = try driver.error() else {
-            Issue.record("another error")
+            Issue.record("unexpected error")
             return
         }
         #expect(place == "t-0 now ends at offset \(end), but the consumer's position was 10")

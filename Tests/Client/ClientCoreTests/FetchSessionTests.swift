@@ -98,7 +98,7 @@ import Testing
         let driver = ConsumerDriver(cluster) { $0.offsetResetAge = .seconds(3_600) }
         let now: Int64 = 1_700_000_000_000
         try driver.core.assign([ids[0]], now: driver.now)
-        _ = driver.core.takeMeasures(now: driver.now, timestamp: now)
+        _ = driver.core.takeStatistics(now: driver.now, timestamp: now)
         try driver.run(for: .seconds(10)) { asked.count > 2 }
         let passed = driver.now.nanoseconds / 1_000_000
         let last = try #require(asked.last)

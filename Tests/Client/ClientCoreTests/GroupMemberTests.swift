@@ -91,7 +91,7 @@ import Testing
     // MARK: Connect workers
 
     @Test func connectWorkersExchangeMetadata() throws {
-        cluster.refusals[.joinGroup] = [.memberIDRequired]
+        cluster.securityFailures[.joinGroup] = [.memberIDRequired]
         let driver = driver(.connect)
         try driver.run { driver.core.members[0].isStable }
         #expect(received.joins.map(\.memberID) == ["", "me"])
@@ -108,13 +108,13 @@ import Testing
     @Test func workerFollowsRebalances() throws {
         let driver = driver(.connect)
         try driver.run { driver.core.members[0].isStable }
-        cluster.refusals[.heartbeat] = [.rebalanceInProgress]
+        cluster.securityFailures[.heartbeat] = [.rebalanceInProgress]
         try driver.run { received.joins.count == 2 && driver.core.members[0].isStable }
         #expect(driver.core.members[0].epoch == 2 && driver.core.work[0].evictions == 0)
-        cluster.refusals[.heartbeat] = [.unknownMemberID]
+        cluster.securityFailures[.heartbeat] = [.unknownMemberID]
         try driver.run { received.joins.count == 3 && driver.core.members[0].isStable }
         #expect(driver.core.work[0].evictions == 1 && received.joins.last?.memberID == "")
-        cluster.refusals[.heartbeat] = [.notCoordinator, .coordinatorLoadInProgress]
+        cluster.securityFailures[.heartbeat] = [.notCoordinator, .coordinatorLoadInProgress]
         let found = cluster.count(.findCoordinator)
         try driver.run {
             cluster.hasRefused && !driver.core.members[0].isHeartbeatInFlight
@@ -155,7 +155,7 @@ import Testing
     }
 
     @Test func nonRetriableErrorEndsMembership() throws {
-        cluster.refusals[.syncGroup] = [.groupAuthorizationFailed]
+        cluster.securityFailures[.syncGroup] = [.groupAuthorizationFailed]
         let driver = driver(.connect)
         try driver.run { driver.core.work[0].failure != nil }
         #expect(driver.core.work[0].failure?.kafkaError == .groupAuthorizationFailed)
@@ -173,7 +173,7 @@ import Testing
         #expect(second.topology == nil && second.activeTasks == nil)
         #expect(first.memberID == second.memberID && !first.memberID.isEmpty)
         #expect(driver.core.work[0].tasks == [1])
-        cluster.refusals[.streamsGroupHeartbeat] = [.fencedMemberEpoch]
+        cluster.securityFailures[.streamsGroupHeartbeat] = [.fencedMemberEpoch]
         try driver.run { cluster.hasRefused && driver.core.members[0].isStable }
         #expect(driver.core.work[0].evictions == 1)
         #expect(received.heartbeats.last?.memberEpoch == 0)
@@ -186,7 +186,7 @@ import Testing
     @Test func streamsMemberResendsTasksAfterFailure() throws {
         let driver = driver(.streams)
         try driver.run { driver.core.members[0].isStable }
-        cluster.refusals[.streamsGroupHeartbeat] = [.coordinatorLoadInProgress]
+        cluster.securityFailures[.streamsGroupHeartbeat] = [.coordinatorLoadInProgress]
         try driver.run { driver.core.members[0].mustRejoin }
         try driver.run { !driver.core.members[0].sendsEverything }
         try driver.run { !driver.core.members[0].isHeartbeatInFlight }
@@ -201,15 +201,15 @@ import Testing
         #expect(Set(received.heartbeats.map(\.memberID)).count == 8)
         let one = self.driver(.streams)
         try one.run { one.core.members[0].isStable }
-        let connections = one.core.takeMeasures(now: one.now, timestamp: 0).connections
-        #expect(driver.core.takeMeasures(now: driver.now, timestamp: 0).connections == connections)
+        let connections = one.core.takeStatistics(now: one.now, timestamp: 0).connections
+        #expect(driver.core.takeStatistics(now: driver.now, timestamp: 0).connections == connections)
     }
 
     @Test func streamsMemberCommitsWithItsIdentity() throws {
         let driver = driver(.streams)
         try driver.run { driver.core.members[0].isStable }
         let id = TopicPartition(topic: "t", partition: 1)
-        cluster.refusals[.offsetCommit] = [.staleMemberEpoch]
+        cluster.securityFailures[.offsetCommit] = [.staleMemberEpoch]
         let deadline = driver.now + .seconds(10)
         driver.core.members[0].commit(
             [id: CommittedOffset(Offset(5))], waiter: nil, deadline: deadline)

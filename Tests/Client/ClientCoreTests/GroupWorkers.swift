@@ -154,12 +154,12 @@ struct GroupWorkers: ClientMachine {
     }
     mutating func takeEffects() -> [ConnectionEffect] { network.takeEffects() }
     mutating func takeOutputs() -> [Never] { [] }
-    mutating func takeMeasures(now: ClientInstant, timestamp: Int64) -> ClientMeasures {
-        network.takeMeasures()
+    mutating func takeStatistics(now: ClientInstant, timestamp: Int64) -> ClientStatistics {
+        network.takeStatistics()
     }
     mutating func metrics(now: ClientInstant) -> [ClientMetric] { network.metrics(now) }
 }
 
 // Mirrors the conformances in `StreamsCore`, whose members these workers stand in for.
 extension StreamsGroupHeartbeatRequest: GroupHeartbeat {}
-extension StreamsGroupHeartbeatResponse: GroupHeartbeatAnswer {}
+extension StreamsGroupHeartbeatResponse: GroupHeartbeatResponse {}

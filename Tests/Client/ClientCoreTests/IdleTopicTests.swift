@@ -15,7 +15,7 @@ import Testing
         var created: [String] = []
         var last: [String] = []
     }
-    private let questions = Questions()
+    private let offsetQueries = Questions()
 
     init() {
         cluster.serveConsumers()
@@ -32,15 +32,15 @@ import Testing
                         })
                 })
         }
-        cluster.on(MetadataRequest.self) { [unowned cluster = self.cluster, questions] request, _ in
+        cluster.on(MetadataRequest.self) { [unowned cluster = self.cluster, offsetQueries] request, _ in
             let names = request.topics?.compactMap(\.name)
-            questions.last = names ?? []
+            offsetQueries.last = names ?? []
             for name in names ?? [] where !cluster.topics.contains(where: { $0.name == name }) {
                 guard request.allowAutoTopicCreation else { continue }
-                questions.created.append(name)
+                offsetQueries.created.append(name)
                 cluster.add(
                     name, leaders: [0],
-                    id: KafkaUUID(high: 1, low: UInt64(questions.created.count)))
+                    id: KafkaUUID(high: 1, low: UInt64(offsetQueries.created.count)))
             }
             var answer = cluster.metadata
             answer.topics.removeAll { names?.contains($0.name ?? "") == false }
@@ -98,18 +98,18 @@ import Testing
         let driver = try producer { $0.network.metadataMaxAge = .seconds(60) }
         try send(to: "t", driver)
         try send(to: "u", driver)
-        #expect(questions.created == ["t", "u"])
+        #expect(offsetQueries.created == ["t", "u"])
         cluster.topics.removeAll { $0.name == "t" }
         let asked = cluster.count(.metadata)
         try driver.run(for: .seconds(3_600)) { false }
-        #expect(questions.created == ["t", "u"] && questions.last == [])
+        #expect(offsetQueries.created == ["t", "u"] && offsetQueries.last == [])
         // Expects one request per minute, plus a few for the deleted topic.
         #expect(cluster.count(.metadata) - asked < 80)
         // Sending to the topic again recreates it.
         try send(to: "t", driver)
-        #expect(questions.created == ["t", "u", "t"] && questions.last == ["t"])
+        #expect(offsetQueries.created == ["t", "u", "t"] && offsetQueries.last == ["t"])
         try send(to: "u", driver)
-        #expect(questions.created == ["t", "u", "t"])
+        #expect(offsetQueries.created == ["t", "u", "t"])
     }
 
     @Test func keepsRefreshingTopicInUse() throws {
@@ -122,7 +122,7 @@ import Testing
             try send(to: "used", driver)
             try driver.run(for: .seconds(50)) { false }
         }
-        #expect(questions.last == ["used"])
+        #expect(offsetQueries.last == ["used"])
     }
 
     /// The broker still expects the next sequence number after the client has evicted the topic's
@@ -170,7 +170,7 @@ import Testing
         // round trip.
         driver.roundTrip = .milliseconds(200)
         try driver.run(for: .seconds(600)) { false }
-        #expect(questions.created.count { $0 == "asked" } == 1)
-        #expect(questions.last == (isMember ? ["read"] : []))
+        #expect(offsetQueries.created.count { $0 == "asked" } == 1)
+        #expect(offsetQueries.last == (isMember ? ["read"] : []))
     }
 }

@@ -43,8 +43,8 @@ struct ModelSasl {
         if !challenges.isEmpty {
             return SaslAuthenticateResponse(authBytes: Array(challenges.removeFirst().utf8))
         }
-        let isRight = request.authBytes == Array("\0alice\0\(password)".utf8)
-        guard isRight, !closed.contains(node) else {
+        let isCorrect = request.authBytes == Array("\0alice\0\(password)".utf8)
+        guard isCorrect, !closed.contains(node) else {
             return SaslAuthenticateResponse(
                 errorCode: KafkaError.saslAuthenticationFailed.code, errorMessage: "no")
         }

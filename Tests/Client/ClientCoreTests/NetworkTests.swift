@@ -67,7 +67,7 @@ import Testing
         let driver = ConsumerDriver(cluster) { $0.network.rebootstraps = rebootstraps }
         #expect(try partitions(of: "t", driver) == .success([0]))
         #expect(driver.core.network.nodes.keys.sorted() == [0, 1].map { .broker(BrokerID($0)) })
-        cluster.refusals[.metadata] = [.rebootstrapRequired]
+        cluster.securityFailures[.metadata] = [.rebootstrapRequired]
         driver.core.network.refresh.request()
         try driver.run { cluster.hasRefused }
         let bootstrap = [NodeKey.bootstrap(0), .bootstrap(1)]
@@ -114,7 +114,7 @@ import Testing
         driver.distrust = failure
         #expect(try partitions(of: "t", driver) == .failure(.security(failure)))
         #expect(driver.now.nanoseconds < 1_000_000_000 && cluster.calls.isEmpty)
-        #expect(driver.core.takeMeasures(now: driver.now, timestamp: 0).refusals >= 2)
+        #expect(driver.core.takeStatistics(now: driver.now, timestamp: 0).securityFailures >= 2)
         driver.distrust = nil
         #expect(try partitions(of: "t", driver) == .success([0]))
     }
@@ -128,13 +128,13 @@ import Testing
         let gone = ConnectionID(rawValue: 999)
         let events: [ConnectionEvent] = [
             .connected(gone), .closed(gone, reason: "late"), .received(gone, [1, 2, 3]),
-            .distrusted(gone, .tls("late")),
+            .securityFailed(gone, .tls("late")),
             .credentials(gone, .failure(.security(.noCredentials("late")))),
         ]
         for event in events { driver.core.handle(event, now: driver.now) }
         driver.core.advance(now: driver.now)
         #expect(driver.core.takeEffects().isEmpty && driver.core.takeError() == nil)
-        #expect(driver.core.takeMeasures(now: driver.now, timestamp: 0).refusals == 0)
+        #expect(driver.core.takeStatistics(now: driver.now, timestamp: 0).securityFailures == 0)
     }
 
     @Test func frameSizeIsSumOfItsPieces() throws {

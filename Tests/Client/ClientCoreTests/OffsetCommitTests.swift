@@ -49,11 +49,11 @@ import Testing
         .requestTimedOut, .unknownTopicOrPartition, .staleMemberEpoch,
     ])
     func retriesCommitAfterRetriableError(error: KafkaError) throws {
-        cluster.refusals[.offsetCommit] = [error, error]
+        cluster.securityFailures[.offsetCommit] = [error, error]
         let driver = try driver()
         #expect(try commit(driver) == nil)
         #expect(cluster.count(.offsetCommit) == 3)
-        #expect(driver.now.nanoseconds >= 200_000_000, "each time after a pause")
+        #expect(driver.now.nanoseconds >= 200_000_000, "each retry follows a backoff")
     }
 
     @Test(arguments: [
@@ -61,12 +61,12 @@ import Testing
         .topicAuthorizationFailed, .unknownMemberID, .illegalGeneration,
     ])
     func commitFailsOnNonRetriableError(error: KafkaError) throws {
-        cluster.refusals[.offsetCommit] = [error]
+        cluster.securityFailures[.offsetCommit] = [error]
         let driver = try driver()
         #expect(try commit(driver)?.kafkaError == error)
         #expect(cluster.count(.offsetCommit) == 1)
         #expect(driver.core.takeError() == nil, "who committed is told, and nobody else")
-        cluster.refusals = [:]
+        cluster.securityFailures = [:]
         try driver.core.commit([id: CommittedOffset(Offset(6))], waiter: 2, now: driver.now)
         try driver.run { driver.committed(2) != nil }
         #expect(driver.committed(2) == .some(nil))
@@ -77,7 +77,7 @@ import Testing
     func rejoinsAfterRejectedCommit(error: KafkaError) throws {
         let driver = try member()
         let joined = cluster.count(.joinGroup)
-        cluster.refusals[.offsetCommit] = [error]
+        cluster.securityFailures[.offsetCommit] = [error]
         #expect(try commit(driver)?.kafkaError == error)
         try driver.run {
             driver.isStable && cluster.count(.joinGroup) > joined
@@ -87,7 +87,7 @@ import Testing
 
     @Test func fencedCommitEndsMembership() throws {
         let driver = try member()
-        cluster.refusals[.offsetCommit] = [.fencedInstanceID]
+        cluster.securityFailures[.offsetCommit] = [.fencedInstanceID]
         #expect(try commit(driver)?.kafkaError == .fencedInstanceID)
         #expect(driver.core.takeError() == .fenced("group.instance.id is used by another member"))
         #expect(driver.hasFailed && driver.core.assignment == [])
@@ -105,7 +105,7 @@ import Testing
         let driver = try driver()
         let metadata = String(repeating: "x", count: Int(Int16.max) + 1)
         guard case .invalidRecord(let reason)? = try commit(driver, metadata: metadata) else {
-            Issue.record("another end")
+            Issue.record("unexpected outcome")
             return
         }
         #expect(reason.hasPrefix("OffsetCommit v9"))
@@ -132,16 +132,16 @@ import Testing
         .unknownMemberID, .staleMemberEpoch,
     ])
     func retriesOffsetFetchAfterRetriableError(error: KafkaError) throws {
-        cluster.refusals[.offsetFetch] = [error, error]
+        cluster.securityFailures[.offsetFetch] = [error, error]
         let driver = try driver()
         try driver.core.fetchCommitted([id], waiter: 1, now: driver.now)
         try driver.run { driver.fetched(1) != nil }
         #expect(driver.fetched(1) == .success([:]))
-        #expect(driver.now.nanoseconds >= 200_000_000, "each time after a pause")
+        #expect(driver.now.nanoseconds >= 200_000_000, "each retry follows a backoff")
     }
 
     @Test func offsetFetchFailsOnNonRetriableError() throws {
-        cluster.refusals[.offsetFetch] = [.groupAuthorizationFailed]
+        cluster.securityFailures[.offsetFetch] = [.groupAuthorizationFailed]
         let driver = try driver()
         try driver.core.fetchCommitted([id], waiter: 1, now: driver.now)
         try driver.run { driver.fetched(1) != nil }
@@ -151,7 +151,7 @@ import Testing
 
     /// An unauthorized client gets the error and does not retry FindCoordinator forever.
     @Test func groupAuthorizationFailureFailsPendingCalls() throws {
-        cluster.refusals[.findCoordinator] = Array(repeating: .groupAuthorizationFailed, count: 999)
+        cluster.securityFailures[.findCoordinator] = Array(repeating: .groupAuthorizationFailed, count: 999)
         let driver = try driver()
         try driver.core.assign([id], now: driver.now)
         try driver.core.commit([id: CommittedOffset(Offset(5))], waiter: 1, now: driver.now)
@@ -160,7 +160,7 @@ import Testing
         try driver.run(for: .seconds(3)) { false }
         #expect(driver.committed(1)??.kafkaError == .groupAuthorizationFailed)
         guard case .failure(let error)? = driver.fetched(2) else {
-            Issue.record("no end")
+            Issue.record("the call did not complete")
             return
         }
         #expect(error.kafkaError == .groupAuthorizationFailed)
@@ -169,7 +169,7 @@ import Testing
 
     /// A group member loses its partitions, but a manual assignment is kept.
     @Test func manualAssignmentSurvivesGroupFailure() throws {
-        cluster.refusals[.offsetFetch] = [.groupAuthorizationFailed]
+        cluster.securityFailures[.offsetFetch] = [.groupAuthorizationFailed]
         let other = TopicPartition(topic: "t", partition: 1)
         cluster.add("t", leaders: [0, 0])
         let driver = try driver()
@@ -179,14 +179,14 @@ import Testing
         #expect(driver.core.assignment == [id, other])
         try driver.run { cluster.count(.fetch) > 0 }
         #expect(try driver.core.position(other) == Offset(3))
-        #expect(try driver.core.position(id) == nil, "the group was to say")
+        #expect(try driver.core.position(id) == nil, "the committed offset was expected to apply")
         try driver.core.seek(id, to: Offset(9))
         #expect(try driver.core.position(id) == Offset(9))
         #expect(try commit(driver) == nil)
     }
 
     @Test func callsTimeOutWithoutCoordinator() throws {
-        cluster.refusals[.findCoordinator] = Array(repeating: .coordinatorNotAvailable, count: 999)
+        cluster.securityFailures[.findCoordinator] = Array(repeating: .coordinatorNotAvailable, count: 999)
         let driver = try driver()
         let began = driver.now
         try driver.core.commit([id: CommittedOffset(Offset(5))], waiter: 1, now: driver.now)

@@ -66,11 +66,11 @@ final class ProducerDriver {
 
     /// Performs the effects. Returns whether any of them immediately passed an event to the core.
     private func perform(_ effects: [ConnectionEffect]) throws -> Bool {
-        var isNews = false
+        var isNewer = false
         for effect in effects {
             switch effect {
             case .connect(let id, let address):
-                isNews = true
+                isNewer = true
                 guard !isUnreachable else {
                     core.handle(.closed(id, reason: "refused"), now: now)
                     continue
@@ -79,12 +79,12 @@ final class ProducerDriver {
                 core.handle(.connected(id), now: now)
             case .send(let id, let frame): requests.append((id, frame.bytes))
             case .fetchCredentials(let id, let sasl):
-                isNews = true
+                isNewer = true
                 core.handle(.credentials(id, cluster.sasl.credentials(sasl)), now: now)
             case .close(let id): forget(id)
             }
         }
-        return isNews
+        return isNewer
     }
 
     private func take(_ output: ProducerCore.Output) {

@@ -9,7 +9,7 @@ import Testing
 
     @Test func isFractionOfTimeSpentWaiting() {
         var idleness = ReaderIdleness()
-        #expect(idleness.take(at(1)) == nil, "nobody has read")
+        #expect(idleness.take(at(1)) == nil, "the application has not polled")
         idleness.beginWait(at(10))
         idleness.endWait(at(13))
         #expect(idleness.take(at(20)) == 0.3)

@@ -20,7 +20,7 @@ final class ScriptedCluster {
     /// Whether ApiVersions is rejected in any version but 0, as by brokers before 2.4.
     var isOld = false
     /// The errors for the next requests of each API, in order. Later requests succeed.
-    var refusals: [APIKey: [KafkaError]] = [:]
+    var securityFailures: [APIKey: [KafkaError]] = [:]
     private(set) var calls: [Call] = []
     private typealias Answer = (inout WireReader, Call) throws -> (any KafkaResponse)?
     private var answers: [APIKey: Answer] = [:]
@@ -64,10 +64,10 @@ final class ScriptedCluster {
 
     /// Consumes and returns the next scripted error code for an API, or 0 if there is none.
     func refusal(_ key: APIKey) -> Int16 {
-        refusals[key, default: []].isEmpty ? 0 : refusals[key, default: []].removeFirst().code
+        securityFailures[key, default: []].isEmpty ? 0 : securityFailures[key, default: []].removeFirst().code
     }
     /// Whether all scripted errors have been returned.
-    var hasRefused: Bool { refusals.values.allSatisfy(\.isEmpty) }
+    var hasRefused: Bool { securityFailures.values.allSatisfy(\.isEmpty) }
 
     func count(_ key: APIKey) -> Int { calls.count { $0.key == key } }
     /// Returns the brokers that received requests for an API, in order.
@@ -153,15 +153,15 @@ final class ScriptedDriver<Core: ClientMachine> {
 
     /// Runs all work that is due.
     private func step() {
-        var isNews = true
-        while isNews {
+        var isNewer = true
+        while isNewer {
             core.advance(now: now)
             for output in core.takeOutputs() {
                 outputs.append(output)
                 react(&core, output, now)
             }
-            isNews = false
-            for effect in core.takeEffects() { isNews = perform(effect) || isNews }
+            isNewer = false
+            for effect in core.takeEffects() { isNewer = perform(effect) || isNewer }
         }
     }
 
@@ -175,7 +175,7 @@ final class ScriptedDriver<Core: ClientMachine> {
                 return true
             }
             if let distrust {
-                core.handle(.distrusted(id, distrust), now: now)
+                core.handle(.securityFailed(id, distrust), now: now)
                 return true
             }
             nodes[id] = node

@@ -9,7 +9,7 @@ typealias ConsumerDriver = ScriptedDriver<ConsumerCore>
 
 extension ScriptedCluster {
     /// Serves the APIs that a consumer and a single-member group need. Requests succeed except for
-    /// `refusals`. Logs are empty, and no offsets are committed.
+    /// `securityFailures`. Logs are empty, and no offsets are committed.
     func serveConsumers() {
         serveReading()
         serveGroups()

@@ -23,7 +23,7 @@ import Testing
     /// Takes a metrics sample. The wall clock reads 1000 s when the model's clock starts.
     private func measure(_ driver: ProducerDriver) {
         let timestamp = 1_000_000 + driver.now.nanoseconds / 1_000_000
-        _ = driver.core.takeMeasures(now: driver.now, timestamp: timestamp)
+        _ = driver.core.takeStatistics(now: driver.now, timestamp: timestamp)
     }
 
     private func send(_ count: Int, _ driver: ProducerDriver) throws {
@@ -111,7 +111,7 @@ import Testing
         let total = try #require(third.first { $0.name.hasSuffix("record.send.total") })
         #expect(total.temporality == 1)
         #expect(total.time - total.start > 100_000_000_000)
-        #expect(telemetry.asked.count == 2, "the subscription is asked for again after an error")
+        #expect(telemetry.asked.count == 2, "the subscription is requested again after an error")
         #expect(telemetry.asked[1].clientInstanceID == telemetry.subscription.clientInstanceID)
     }
 
@@ -208,7 +208,7 @@ import Testing
         let driver = try driver { $0.transactionalID = "bird" }
         driver.core.telemetry.waitForInstanceID(1, until: driver.now + .seconds(10))
         try settle(driver)
-        let known = driver.core.telemetry.takeAnswers()
+        let known = driver.core.telemetry.takeFinishedWaits()
         #expect(known.map(\.id) == [1])
         #expect(try known.first?.result.get() == telemetry.subscription.clientInstanceID)
         _ = try pushed(1, driver)
@@ -220,19 +220,19 @@ import Testing
         driver.isUnreachable = true
         driver.core.telemetry.waitForInstanceID(1, until: driver.now + .seconds(10))
         try driver.run(for: .seconds(11)) { false }
-        let late = driver.core.telemetry.takeAnswers()
+        let late = driver.core.telemetry.takeFinishedWaits()
         #expect(late.first?.result == .failure(.timedOut("waiting for the client instance ID")))
         driver.core.telemetry.waitForInstanceID(2, until: driver.now + .seconds(30))
         driver.isUnreachable = false
         try driver.run(for: .seconds(20)) { false }
-        let refused = driver.core.telemetry.takeAnswers().first?.result
+        let refused = driver.core.telemetry.takeFinishedWaits().first?.result
         guard case .failure(.unsupportedRequest(.getTelemetrySubscriptions, _)) = refused else {
             Issue.record("\(String(describing: refused))")
             return
         }
         let off = try ProducerDriver(cluster) { $0.network.pushesMetrics = false }
         off.core.telemetry.waitForInstanceID(3, until: off.now + .seconds(10))
-        let disabled = off.core.telemetry.takeAnswers().first?.result
+        let disabled = off.core.telemetry.takeFinishedWaits().first?.result
         #expect(disabled == .failure(.invalidState("enable.metrics.push is false")))
     }
 
@@ -255,7 +255,7 @@ import Testing
         try driver.run { driver.core.telemetry.instanceID != nil }
         driver.core.telemetry.waitForInstanceID(1, until: driver.now)
         #expect(
-            driver.core.telemetry.takeAnswers().map(\.result)
+            driver.core.telemetry.takeFinishedWaits().map(\.result)
                 == [.success(telemetry.subscription.clientInstanceID)])
     }
 
@@ -284,7 +284,7 @@ import Testing
         #expect(telemetry.asked.count == 1 && telemetry.pushes.isEmpty)
         let error = ClientError.malformedResponse(
             "the GetTelemetrySubscriptions response contains no client instance ID")
-        #expect(driver.core.telemetry.takeAnswers().map(\.result) == [.failure(error)])
+        #expect(driver.core.telemetry.takeFinishedWaits().map(\.result) == [.failure(error)])
     }
 
     /// An in-flight push is not the terminating one; another push follows with the newer data.

@@ -134,12 +134,12 @@ import Testing
         try writeAndLoseAllBrokers(driver)
         let before = driver.now
         guard case .timedOut? = try driver.end(commits: true) else {
-            Issue.record("no timeout")
+            Issue.record("expected a timeout")
             return
         }
         #expect(driver.now - before >= .seconds(5))
         driver.isUnreachable = false
-        #expect(try driver.begin() == nil, "the next one waits for the one before")
+        #expect(try driver.begin() == nil, "a commit waits for the previous one")
         #expect(driver.cluster.committed[0] == ["a"])
     }
 
@@ -148,7 +148,7 @@ import Testing
         driver.cluster.transactions.faults = Array(repeating: .coordinatorNotAvailable, count: 999)
         let before = driver.now
         guard case .timedOut? = try driver.begin() else {
-            Issue.record("no timeout")
+            Issue.record("expected a timeout")
             return
         }
         #expect(driver.now - before < .milliseconds(5100))
@@ -179,7 +179,7 @@ import Testing
         let waiter = try #require(driver.append("a"))
         try driver.run { driver.failed[waiter] != nil }
         #expect(driver.failed[waiter]?.kafkaError == error)
-        #expect(driver.core.isInTransaction, "it is to be aborted")
+        #expect(driver.core.isInTransaction, "the transaction must be aborted")
         #expect(try driver.end(commits: true)?.kafkaError == error)
         #expect(try driver.end(commits: false) == nil)
         #expect(!driver.core.isInTransaction)
@@ -223,7 +223,7 @@ import Testing
         let driver = try driver(2) { $0.maxBlock = .seconds(5) }
         try writeAndLoseAllBrokers(driver)
         guard case .timedOut? = try driver.end(commits: true) else {
-            Issue.record("no timeout")
+            Issue.record("expected a timeout")
             return
         }
         driver.isUnreachable = false

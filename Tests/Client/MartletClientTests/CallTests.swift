@@ -89,7 +89,7 @@ import Testing
         let second = try member()
         do {
             _ = try await second.poll(timeout: .seconds(30))
-            Issue.record("nothing was told")
+            Issue.record("nothing was reported")
         } catch {
             #expect(error.kafkaError == .unreleasedInstanceID)
         }

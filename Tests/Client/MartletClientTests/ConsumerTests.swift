@@ -145,7 +145,7 @@ import Testing
             }
             return nil
         }
-        while consumer.endings.state.withLock({ $0.deadline }) == nil { await Task.yield() }
+        while consumer.waiters.state.withLock({ $0.deadline }) == nil { await Task.yield() }
         first.cancel()
         #expect(try await first.value == nil)
         let begun = ContinuousClock.now

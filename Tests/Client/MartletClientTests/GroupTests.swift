@@ -140,7 +140,7 @@ import Testing
         #expect(consumer.assignment.count == 6)
         let names = consumer.metrics().map(\.name)
         for name in ["avg", "max", "total"] { #expect(names.contains("rebalance-latency-\(name)")) }
-        #expect(!names.contains("poll-idle-ratio-avg"), "nobody has read")
+        #expect(!names.contains("poll-idle-ratio-avg"), "the application has not polled")
         #expect(try await consumer.poll(timeout: .milliseconds(50)) == nil)
         try await eventually {
             consumer.metrics().contains {

@@ -37,13 +37,13 @@ import Testing
     @Test func expiresWindowsOfInactiveKeys() throws {
         let task = try task(nil) { _ = $0.stream(input).windows(.tumbling(.seconds(1))).count("n") }
         try process((0..<5000).map { ("k\($0)", "v", $0 * 10) }, task)
-        let state = try #require(task.states["n"] as? TimedState<String, Int64>)
+        let state = try #require(task.states["n"] as? TimeOrderedStore<String, Int64>)
         #expect(state.series.count <= 400, "a window has 100")
         #expect(try task.windows(of: "k4999", in: windows)?.count == 1)
     }
 
     @Test func newKeyDoesNotReuseLiveEntry() {
-        let state = TimedState<String, Int64>(.utf8, .int64, .window, retention: 10)
+        let state = TimeOrderedStore<String, Int64>(.utf8, .int64, .window, retention: 10)
         let held = state.place("held")
         let free = ObjectIdentifier(state.place("free"))
         state.expire(100)
@@ -59,7 +59,7 @@ import Testing
             try process((first..<first + 300).map { ("k\($0)", "v", 0) }, task)
             try commit(task)
         }
-        let rows = try #require(task.states["n"] as? KeyedState<String, Int64>).rows
+        let rows = try #require(task.states["n"] as? KeyValueStore<String, Int64>).rows
         #expect(rows.members.count > rows.count)
         #expect(rows.members.count * rows.sizeOfEach <= 40_000)
         #expect(try (0..<3000).allSatisfy { try task.view(of: windows)?["k\($0)"] == 1 })
@@ -80,7 +80,7 @@ import Testing
     @Test func dropsKeysOfLateRecords() throws {
         let task = try task(nil) { _ = $0.stream(input).windows(.tumbling(.seconds(1))).count("n") }
         try process((0..<5000).map { ("k\($0)", "v", $0 % 10 == 0 ? 5000 + $0 * 10 : 0) }, task)
-        let state = try #require(task.states["n"] as? TimedState<String, Int64>)
+        let state = try #require(task.states["n"] as? TimeOrderedStore<String, Int64>)
         #expect(task.skipped == [.late: 4500])
         #expect(state.series.count <= 100)
     }
@@ -94,7 +94,7 @@ import Testing
             )
             try commit(task)
         }
-        let state = try #require(task.states["t"] as? KeyedState<String, String>)
+        let state = try #require(task.states["t"] as? KeyValueStore<String, String>)
         #expect(state.rows.all.map(\.key) == ["stays"])
         #expect(try task.view(of: table)?["stays"] == "v")
     }

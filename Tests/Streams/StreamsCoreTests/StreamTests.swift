@@ -34,7 +34,7 @@ import Testing
         for value in ["no", "swift", "ab"] { try test.send(value, key: "k", at: 1, to: input) }
         #expect(try test.seen(texts) == ["k=SWIFT@1", "ab=1@1", "ab=2@1"])
         try test.send(nil, key: "k", at: 2, to: input)
-        #expect(try test.seen(texts) == ["k=-@2"], "a deletion passes")
+        #expect(try test.seen(texts) == ["k=-@2"], "the tombstone is forwarded")
         #expect(test.skipped == [.noValue: 1], "and has no key of its own")
     }
 
@@ -128,7 +128,7 @@ import Testing
         #expect(try test.seen(texts) == ["time=tick@2001"])
         try test.restart()
         try test.send("b", key: "k", at: 120, to: input)
-        #expect(try test.seen(texts) == [], "the store is back")
+        #expect(try test.seen(texts) == [], "the store is restored")
     }
 
     @Test func advancesTimeWithoutRecords() throws {

@@ -20,7 +20,7 @@ final class AuditLog: @unchecked Sendable {
     private let pool: IOThreads
     private let log: EventLog
     /// The maximum number of queued entries; further ones are dropped and counted.
-    private static let mostWaiting = 100_000
+    private static let maxQueuedEntries = 100_000
 
     /// - Throws: `NodeError` if the file is not writable.
     init(_ path: String, _ pool: IOThreads, _ log: EventLog) throws(NodeError) {
@@ -38,7 +38,7 @@ final class AuditLog: @unchecked Sendable {
     /// Queues a decision for writing. May be called from any thread.
     func note(_ event: AuditEvent) {
         let isFirst = lock.withLock {
-            if waiting.count >= Self.mostWaiting {
+            if waiting.count >= Self.maxQueuedEntries {
                 leftOut += 1
             } else {
                 waiting.append(event)
@@ -85,9 +85,9 @@ final class AuditLog: @unchecked Sendable {
     private func append(_ lines: Data) throws {
         if !FileManager.default.fileExists(atPath: path) {
             // The audit log is sensitive, so only its owner may read it.
-            let isMade = FileManager.default.createFile(
+            let isCreated = FileManager.default.createFile(
                 atPath: path, contents: nil, attributes: [.posixPermissions: 0o600])
-            if !isMade { throw CocoaError(.fileWriteNoPermission) }
+            if !isCreated { throw CocoaError(.fileWriteNoPermission) }
         }
         let file = try FileHandle(forWritingTo: URL(fileURLWithPath: path))
         defer { try? file.close() }

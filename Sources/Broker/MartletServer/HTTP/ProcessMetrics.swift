@@ -32,7 +32,7 @@ enum ProcessMetrics {
         add(MetricName("process_open_fds"), .gauge, "Number of open file descriptors.", openFiles)
         add(
             MetricName("process_max_fds"), .gauge, "Maximum number of open file descriptors.",
-            mostFiles)
+            maxOpenFiles)
         add(
             MetricName("server", "KafkaServer", "linux-disk-read-bytes"), .gauge,
             "Total bytes that the process has read from disk.", disk["read_bytes"])
@@ -65,7 +65,7 @@ enum ProcessMetrics {
             .map { Double($0.count) }
     }
 
-    private static var mostFiles: Double? {
+    private static var maxOpenFiles: Double? {
         var limit = rlimit()
         guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else {
             return nil

@@ -71,7 +71,7 @@ final class KerberosServer: @unchecked Sendable {
         var minor: KerberosLibrary.Status = 0
         var source: KerberosLibrary.Handle?
         var context = exchange.context
-        let (major, answer) = library.receiving { output in
+        let (major, response) = library.receiving { output in
             library.lending(message) { input in
                 library.accept(
                     &minor, &context, nil, input, nil, &source, nil, output, nil, nil, nil)
@@ -86,11 +86,11 @@ final class KerberosServer: @unchecked Sendable {
             return .refused(
                 reason: "the Kerberos ticket was rejected: \(library.reason(major, minor))")
         }
-        if major == Self.continues { return .challenge(answer) }
+        if major == Self.continues { return .challenge(response) }
         let (_, name) = library.receiving { library.displayName(&minor, source, $0, nil) }
         exchange.client = String(decoding: name, as: UTF8.self)
         exchange.step = .offer
-        return answer.isEmpty ? offer(&exchange) : .challenge(answer)
+        return response.isEmpty ? offer(&exchange) : .challenge(response)
     }
 
     private func offer(_ exchange: inout Exchange) -> LoginVerdict {

@@ -78,7 +78,7 @@ final class FileRegionReader: ChannelDuplexHandler {
 
     /// Reads the next chunk of the region and advances it.
     ///
-    /// - Throws: `LogCutOff` if the file has been truncated; `IOError`.
+    /// - Throws: `LogTruncatedError` if the file has been truncated; `IOError`.
     private static func part(
         _ region: inout FileRegion, _ allocator: ByteBufferAllocator
     ) throws -> ByteBuffer {
@@ -92,7 +92,7 @@ final class FileRegionReader: ChannelDuplexHandler {
                 return read
             }
         }
-        guard read == count else { throw LogCutOff() }
+        guard read == count else { throw LogTruncatedError() }
         region.moveReaderIndex(forwardBy: count)
         return part
     }

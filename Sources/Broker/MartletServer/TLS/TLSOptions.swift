@@ -15,7 +15,7 @@ public struct TLSOptions: Sendable {
     private let trustStorePassword: String?
     private let clientCertificates: ClientCertificates
     private let verifiesHostName: Bool
-    private let choice: TLSChoice
+    private let choice: TLSPolicy
     let principalRules: PrincipalRules
     /// `ssl.allow.dn.changes` and `ssl.allow.san.changes`
     let allowsDNChanges: Bool
@@ -83,7 +83,7 @@ public struct TLSOptions: Sendable {
         verifiesHostName = text("ssl.endpoint.identification.algorithm") != nil
         do throws(StoreError) {
             try JavaTLSPlugIns.check(text)
-            choice = try TLSChoice(
+            choice = try TLSPolicy(
                 protocols: values.list("ssl.enabled.protocols"),
                 suites: values.list("ssl.cipher.suites"), contextProtocol: text("ssl.protocol"))
         } catch { throw NodeError("\(error) (listener \(listener))") }
@@ -139,7 +139,7 @@ public struct TLSOptions: Sendable {
     }
 
     private func context(
-        _ configuration: TLSConfiguration, _ choice: TLSChoice
+        _ configuration: TLSConfiguration, _ choice: TLSPolicy
     ) throws(NodeError) -> NIOSSLContext {
         do { return try choice.makeContext(configuration) } catch {
             throw NodeError(

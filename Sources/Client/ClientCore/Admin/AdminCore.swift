@@ -73,7 +73,7 @@ public struct AdminSettings: Sendable {
 }
 
 /// A response and the broker that sent it.
-public struct AdminAnswer<Response: Sendable>: Sendable {
+public struct AdminResponse<Response: Sendable>: Sendable {
     public var response: Response
     /// The API version of the request and the response.
     public var version: Int16
@@ -108,7 +108,7 @@ public struct AdminCore: ClientMachine {
         let deadline: ClientInstant
         /// The network's counts of security failures and failed connection attempts when the call
         /// started.
-        let refusals: Int
+        let securityFailures: Int
         let failedConnections: Int
         var coordinator: CoordinatorLookup?
         var notBefore: ClientInstant?
@@ -158,7 +158,7 @@ public struct AdminCore: ClientMachine {
     public mutating func call<R: KafkaRequest, Value: Sendable>(
         _ target: AdminTarget, versions: ClosedRange<Int16>, wait: Duration = .zero,
         waiter: UInt64, now: ClientInstant, build: @escaping @Sendable (Int16) -> R,
-        read: @escaping @Sendable (AdminAnswer<R.Response>) throws(ClientError) -> Value
+        read: @escaping @Sendable (AdminResponse<R.Response>) throws(ClientError) -> Value
     ) {
         guard !isClosed else { return outputs.append(.ended(waiter, .failure(.closed))) }
         let coordinator: CoordinatorLookup? =
@@ -175,12 +175,12 @@ public struct AdminCore: ClientMachine {
             },
             read: { network, completion, now throws(ClientError) in
                 try read(
-                    AdminAnswer(
+                    AdminResponse(
                         response: try network.answer(completion, R.self, now),
                         version: completion.version, broker: completion.node.broker,
                         frame: try completion.result.get()))
             },
-            deadline: now + settings.apiTimeout + wait, refusals: network.refusals,
+            deadline: now + settings.apiTimeout + wait, securityFailures: network.securityFailures,
             failedConnections: network.failedConnections, coordinator: coordinator)
     }
 
@@ -205,9 +205,9 @@ public struct AdminCore: ClientMachine {
             if let refusal = refusal(of: call) {
                 end(id, .failure(refusal))
             } else if settings.endsUnreachable,
-                let trouble = trouble(of: call)
+                let lastProblem = lastProblem(of: call)
             {
-                end(id, .failure(.disconnected(trouble)))
+                end(id, .failure(.disconnected(lastProblem)))
             }
             return
         }
@@ -248,13 +248,13 @@ public struct AdminCore: ClientMachine {
     /// Returns the security failure that makes every possible target of the call unusable, if any.
     private func refusal(of call: Pending) -> ClientError? {
         if case .broker(let id) = call.target, network.metadata.brokers[id] != nil {
-            return network.refusal(of: .broker(id), after: call.refusals)
+            return network.refusal(of: .broker(id), after: call.securityFailures)
         }
-        return network.refusal(after: call.refusals)
+        return network.refusal(after: call.securityFailures)
     }
 
     /// Returns the reason why every possible target of the call is unreachable, if that is so.
-    private func trouble(of call: Pending) -> String? {
+    private func lastProblem(of call: Pending) -> String? {
         if case .broker(let id) = call.target, network.metadata.brokers[id] != nil {
             return network.unreachable(.broker(id), after: call.failedConnections)
         }

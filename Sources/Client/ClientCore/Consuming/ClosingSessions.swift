@@ -6,10 +6,10 @@ import KafkaWire
 extension ConsumerCore {
     /// The timeout for closing the sessions. It is twice the default fetch wait, because a broker
     /// finishes a pending fetch before it processes the next request.
-    private static let patience = Duration.seconds(1)
+    private static let closeTimeout = Duration.seconds(1)
 
     /// Stops fetching and starts the timeout for closing the sessions.
-    mutating func endFetching(_ now: ClientInstant) { sessionsEnd = now + Self.patience }
+    mutating func endFetching(_ now: ClientInstant) { sessionsEnd = now + Self.closeTimeout }
 
     /// Closes the session with each connected broker, once its last fetch has completed.
     mutating func closeSessions(_ now: ClientInstant) {

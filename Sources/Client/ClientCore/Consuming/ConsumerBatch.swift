@@ -13,19 +13,19 @@ public struct ConsumerBatch: Sendable {
     /// The records of a batch, each created on access.
     public struct Records: RandomAccessCollection, Sendable {
         @usableFromInline var source: RecordSource
-        @usableFromInline var places: [RecordPlace]
+        @usableFromInline var layouts: [RecordLayout]
 
         @inlinable public var startIndex: Int { 0 }
-        @inlinable public var endIndex: Int { places.count }
+        @inlinable public var endIndex: Int { layouts.count }
         @inlinable public subscript(index: Int) -> ConsumerRecord {
-            ConsumerRecord(source, places[index])
+            ConsumerRecord(source, layouts[index])
         }
     }
 
     /// Returns the batch without its first `count` records.
     public func dropFirst(_ count: Int) -> ConsumerBatch {
         var rest = self
-        rest.records.places.removeFirst(count)
+        rest.records.layouts.removeFirst(count)
         return rest
     }
 }

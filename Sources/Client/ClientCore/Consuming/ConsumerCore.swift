@@ -49,8 +49,8 @@ public struct ConsumerCore: ClientMachine {
         var waiter: UInt64
         var topic: String
         var deadline: ClientInstant
-        /// The value of `Network.refusals` when the wait started.
-        var refusals: Int
+        /// The value of `Network.securityFailures` when the wait started.
+        var securityFailures: Int
     }
 
     public let settings: ConsumerSettings
@@ -72,15 +72,15 @@ public struct ConsumerCore: ClientMachine {
     private var errors: [ClientError] = []
     /// The size in bytes of the chunks that have not been fully consumed.
     public private(set) var bufferedBytes = 0
-    var questions: [UInt64: OffsetQuestion] = [:]
+    var offsetQueries: [UInt64: OffsetQuery] = [:]
     var topicWaits: [TopicWait] = []
     var group: ConsumerGroup?
-    private var hasToldLeft = false
+    private var hasReportedLeft = false
     var nextGeneration: UInt64 = 1
     var outputs: [Output] = []
     var checkedMetadata = 0
     /// The number of security failures that were already reported to the reader or need no report.
-    var toldRefusals = 0
+    var reportedSecurityFailures = 0
     var isClosed = false
     public internal(set) var nextWake: ClientInstant?
 
@@ -202,7 +202,7 @@ public struct ConsumerCore: ClientMachine {
     /// Releases the buffer space of a chunk that was fully consumed or dropped.
     public mutating func release(_ chunk: FetchedChunk) {
         bufferedBytes -= chunk.size
-        network.measures.consumedBytes += chunk.size
+        network.statistics.consumedBytes += chunk.size
         if let partition = partitions[chunk.partition], partition.generation == chunk.generation {
             partition.bufferedBytes -= chunk.size
         }
@@ -212,7 +212,7 @@ public struct ConsumerCore: ClientMachine {
     public mutating func readerWaits(_ now: ClientInstant) { idleness.beginWait(now) }
 
     /// Records that the reader has stopped waiting.
-    public mutating func readerGoesOn(_ now: ClientInstant) { idleness.endWait(now) }
+    public mutating func readerStoppedWaiting(_ now: ClientInstant) { idleness.endWait(now) }
 
     /// Returns whether a batch or chunk of this generation is still valid for the partition.
     public func isCurrent(_ id: TopicPartition, generation: UInt64) -> Bool {
@@ -225,16 +225,16 @@ public struct ConsumerCore: ClientMachine {
         _ id: TopicPartition, generation: UInt64, to offset: Offset, epoch: LeaderEpoch,
         count: Int = 0
     ) {
-        network.measures.recordsConsumed += count
+        network.statistics.recordsConsumed += count
         guard let partition = partitions[id], partition.generation == generation else { return }
         partition.position = offset
         partition.positionEpoch = epoch
     }
 
     /// Emits `left` once, after `leave` has left the group and closed the fetch sessions.
-    mutating func tellIfLeft() {
-        guard sessionsEnd != nil, sessions.isEmpty, hasLeft, !hasToldLeft else { return }
-        hasToldLeft = true
+    mutating func reportIfLeft() {
+        guard sessionsEnd != nil, sessions.isEmpty, hasLeft, !hasReportedLeft else { return }
+        hasReportedLeft = true
         outputs.append(.left)
     }
 
@@ -264,8 +264,8 @@ public struct ConsumerCore: ClientMachine {
     public mutating func lookUp(
         _ timestamps: [TopicPartition: Int64], waiter: UInt64, now: ClientInstant
     ) {
-        questions[waiter] = OffsetQuestion(
-            deadline: now + settings.apiTimeout, refusals: network.refusals, open: timestamps)
+        offsetQueries[waiter] = OffsetQuery(
+            deadline: now + settings.apiTimeout, securityFailures: network.securityFailures, open: timestamps)
         for id in timestamps.keys.sorted() { network.refresh.add(id.topic) }
     }
 
@@ -275,15 +275,15 @@ public struct ConsumerCore: ClientMachine {
         topicWaits.append(
             .init(
                 waiter: waiter, topic: topic, deadline: now + settings.apiTimeout,
-                refusals: network.refusals))
+                securityFailures: network.securityFailures))
     }
 
     /// Stops consuming, fails pending calls with `closed`, and closes the connections.
     public mutating func shutDown(now: ClientInstant) {
         isClosed = true
-        for id in questions.keys.sorted() { outputs.append(.offsets(id, .failure(.closed))) }
+        for id in offsetQueries.keys.sorted() { outputs.append(.offsets(id, .failure(.closed))) }
         for wait in topicWaits { outputs.append(.partitions(wait.waiter, .failure(.closed))) }
-        questions = [:]
+        offsetQueries = [:]
         topicWaits = []
         dropCommits(.closed, all: true)
         dropOffsetFetches(.closed)

@@ -17,11 +17,11 @@ extension ConsumerCore {
             for completion in network.takeCompletions() { take(completion, now) }
             advanceGroup(now)
             checkEpochs(now)
-            askOffsets(now)
+            requestOffsets(now)
             if sessionsEnd == nil { fetch(now) } else { closeSessions(now) }
         } while !network.completions.isEmpty
-        tellIfLeft()
-        tellRefusal()
+        reportIfLeft()
+        reportSecurityFailure()
         endWaits(now)
         scheduleWake(now)
     }
@@ -105,7 +105,7 @@ extension ConsumerCore {
                 let known = network.metadata.partition(id)
             else { continue }
             generations[id] = partition.generation
-            if partition.highWatermark == nil { sessions[broker]?.askForEnds(of: id) }
+            if partition.highWatermark == nil { sessions[broker]?.requestEndOffsets(of: id) }
             wanted.append(
                 (
                     id,
@@ -144,7 +144,7 @@ extension ConsumerCore {
             if case .malformedResponse = error { tell(error) }
             return
         }
-        network.measures.noteFetch(bytes: frame.count)
+        network.statistics.recordFetch(bytes: frame.count)
         if asked.usesSession { sessions[broker]?.succeeded(sessionID: answer.sessionID) }
         for topic in answer.responses {
             let name =
@@ -244,7 +244,7 @@ extension ConsumerCore {
             return tell(.broker(error, message: "cannot fetch from \(partition.id)"))
         }
         let endpoint = answer.nodeEndpoints.first { $0.nodeID == part.currentLeader.leaderID }
-        let isNews = network.metadata.adopt(
+        let isNewer = network.metadata.adopt(
             leader: BrokerID(part.currentLeader.leaderID),
             epoch: LeaderEpoch(part.currentLeader.leaderEpoch), of: partition.id,
             at: endpoint.flatMap { endpoint in
@@ -252,7 +252,7 @@ extension ConsumerCore {
                     BrokerAddress(host: endpoint.host, port: $0)
                 }
             })
-        if isNews { return network.adoptBrokers(now: now) }
+        if isNewer { return network.adoptBrokers(now: now) }
         network.refresh.request()
         delay(partition, now)
     }
@@ -271,7 +271,7 @@ extension ConsumerCore {
             guard let partition = partitions[id] else { continue }
             if let retryAt = partition.retryAt, retryAt > now { wake = earlier(wake, retryAt) }
         }
-        for question in questions.values {
+        for question in offsetQueries.values {
             wake = earlier(wake, question.deadline)
             if let notBefore = question.notBefore, notBefore > now {
                 wake = earlier(wake, notBefore)

@@ -6,25 +6,25 @@ extension ConsumerCore {
     // MARK: ListOffsets
 
     /// Sends ListOffsets requests to the leaders, for missing positions and pending offset lookups.
-    mutating func askOffsets(_ now: ClientInstant) {
+    mutating func requestOffsets(_ now: ClientInstant) {
         var items: [OffsetRequest.Item] = []
         for id in order {
             guard let partition = partitions[id], case .unknown(let search) = partition.state,
                 partition.retryAt.map({ $0 <= now }) ?? true,
                 let timestamp = timestamp(of: search, now)
             else { continue }
-            let asker = OffsetRequest.Asker.position(partition.generation, search)
-            items.append(.init(partition: id, timestamp: timestamp, asker: asker))
+            let origin = OffsetRequest.Origin.position(partition.generation, search)
+            items.append(.init(partition: id, timestamp: timestamp, origin: origin))
         }
         ask(items, now)
-        for number in questions.keys.sorted() {
-            guard let question = questions[number],
+        for number in offsetQueries.keys.sorted() {
+            guard let question = offsetQueries[number],
                 question.notBefore.map({ $0 <= now }) ?? true
             else { continue }
             let waiting = question.open.filter { !question.asking.contains($0.key) }
             ask(
                 waiting.sorted { $0.key < $1.key }.map {
-                    .init(partition: $0.key, timestamp: $0.value, asker: .question(number))
+                    .init(partition: $0.key, timestamp: $0.value, origin: .question(number))
                 }, now)
         }
     }
@@ -72,16 +72,16 @@ extension ConsumerCore {
     }
 
     private mutating func mark(_ item: OffsetRequest.Item, isAsking: Bool) {
-        switch item.asker {
+        switch item.origin {
         case .position(let generation, let search):
             guard let partition = partitions[item.partition], partition.generation == generation
             else { return }
             partition.state = isAsking ? .asking : .unknown(search)
         case .question(let number):
             if isAsking {
-                questions[number]?.asking.insert(item.partition)
+                offsetQueries[number]?.asking.insert(item.partition)
             } else {
-                questions[number]?.asking.remove(item.partition)
+                offsetQueries[number]?.asking.remove(item.partition)
             }
         }
     }
@@ -119,7 +119,7 @@ extension ConsumerCore {
         _ item: OffsetRequest.Item, _ part: ListOffsetsResponse.ListOffsetsPartitionResponse,
         _ now: ClientInstant
     ) {
-        switch item.asker {
+        switch item.origin {
         case .position(let generation, let search):
             guard let partition = partitions[item.partition], partition.generation == generation
             else { return }
@@ -132,9 +132,9 @@ extension ConsumerCore {
                 to: Offset(part.offset), epoch: LeaderEpoch(part.leaderEpoch),
                 generation: generation)
         case .question(let number):
-            questions[number]?.asking.remove(item.partition)
-            questions[number]?.open[item.partition] = nil
-            questions[number]?.found[item.partition] = FoundOffset(
+            offsetQueries[number]?.asking.remove(item.partition)
+            offsetQueries[number]?.open[item.partition] = nil
+            offsetQueries[number]?.found[item.partition] = FoundOffset(
                 offset: part.offset < 0 ? nil : Offset(part.offset), timestamp: part.timestamp,
                 leaderEpoch: LeaderEpoch(part.leaderEpoch))
         }
@@ -145,7 +145,7 @@ extension ConsumerCore {
     ) {
         mark(item, isAsking: false)
         network.refresh.request()
-        switch item.asker {
+        switch item.origin {
         case .position(let generation, _):
             guard let partition = partitions[item.partition], partition.generation == generation
             else { return }
@@ -153,41 +153,41 @@ extension ConsumerCore {
             partition.state = .failed
             tell(error)
         case .question(let number):
-            guard questions[number] != nil else { return }
-            questions[number]?.lastError = error
-            questions[number]?.notBefore = now + settings.network.retryBackoff
+            guard offsetQueries[number] != nil else { return }
+            offsetQueries[number]?.lastError = error
+            offsetQueries[number]?.notBefore = now + settings.network.retryBackoff
             if !error.isRetriable {
-                questions[number] = nil
+                offsetQueries[number] = nil
                 outputs.append(.offsets(number, .failure(error)))
             }
         }
     }
 
     /// Reports each new security failure to the reader, once no usable broker is left.
-    mutating func tellRefusal() {
-        guard network.refusals > toldRefusals, let refusal = network.refusal else { return }
-        toldRefusals = network.refusals
+    mutating func reportSecurityFailure() {
+        guard network.securityFailures > reportedSecurityFailures, let refusal = network.refusal else { return }
+        reportedSecurityFailures = network.securityFailures
         tell(refusal)
     }
 
     mutating func endWaits(_ now: ClientInstant) {
-        for number in questions.keys.sorted() {
-            guard let question = questions[number] else { continue }
-            let refusal = network.refusal(after: question.refusals)
+        for number in offsetQueries.keys.sorted() {
+            guard let question = offsetQueries[number] else { continue }
+            let refusal = network.refusal(after: question.securityFailures)
             if question.open.isEmpty {
                 outputs.append(.offsets(number, .success(question.found)))
-                questions[number] = nil
+                offsetQueries[number] = nil
             } else if question.deadline <= now || refusal != nil {
                 let error =
                     refusal ?? question.lastError ?? network.timedOut("looking up offsets")
                 outputs.append(.offsets(number, .failure(error)))
-                questions[number] = nil
+                offsetQueries[number] = nil
             }
         }
         guard !topicWaits.isEmpty else { return }
         let network = network
         topicWaits.removeAll { wait in
-            let refusal = network.refusal(after: wait.refusals)
+            let refusal = network.refusal(after: wait.securityFailures)
             guard let end = Self.end(of: wait, network, refusal, now) else { return false }
             outputs.append(.partitions(wait.waiter, end))
             return true

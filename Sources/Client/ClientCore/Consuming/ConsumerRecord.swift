@@ -8,21 +8,21 @@ public import KafkaWire
 /// fields you need if you retain them for long.
 public struct ConsumerRecord: Sendable {
     @usableFromInline let source: RecordSource
-    @usableFromInline let place: RecordPlace
+    @usableFromInline let layout: RecordLayout
 
-    @inlinable init(_ source: RecordSource, _ place: RecordPlace) {
+    @inlinable init(_ source: RecordSource, _ layout: RecordLayout) {
         self.source = source
-        self.place = place
+        self.layout = layout
     }
 
     @inlinable public var topic: String { source.partition.topic }
     @inlinable public var partition: Int32 { source.partition.partition }
-    @inlinable public var offset: Offset { place.offset }
+    @inlinable public var offset: Offset { layout.offset }
     /// The epoch of the leader that appended the record; `nil` for message formats before Kafka
     /// 0.11.
     @inlinable public var leaderEpoch: Int32? { source.leaderEpoch }
     /// Milliseconds since the epoch, -1 for none.
-    @inlinable public var timestamp: Int64 { place.timestamp }
+    @inlinable public var timestamp: Int64 { layout.timestamp }
     @inlinable public var timestampType: TimestampType { source.timestampType }
 
     /// A copy of the key.
@@ -31,12 +31,12 @@ public struct ConsumerRecord: Sendable {
     public var value: [UInt8]? { withValue { $0.copy() } }
     /// A copy of the headers.
     public var headers: [RecordHeader] {
-        guard place.headerCount > 0 else { return [] }
+        guard layout.headerCount > 0 else { return [] }
         do throws(BatchError) {
-            let range = Int(place.headersStart)..<Int(place.headersEnd)
+            let range = Int(layout.headersStart)..<Int(layout.headersEnd)
             return try source.with(range) { span throws(BatchError) in
                 // Safe because `UInt8` has no padding.
-                try RecordCursor.headers(unsafe span.bytes, count: Int(place.headerCount))
+                try RecordCursor.headers(unsafe span.bytes, count: Int(layout.headerCount))
             }
         } catch {
             preconditionFailure(
@@ -45,16 +45,16 @@ public struct ConsumerRecord: Sendable {
     }
 
     /// The key's size in bytes; `nil` for a null key.
-    @inlinable public var keySize: Int? { place.keySize < 0 ? nil : Int(place.keySize) }
+    @inlinable public var keySize: Int? { layout.keySize < 0 ? nil : Int(layout.keySize) }
     /// The value's size in bytes; `nil` for a null value.
-    @inlinable public var valueSize: Int? { place.valueSize < 0 ? nil : Int(place.valueSize) }
+    @inlinable public var valueSize: Int? { layout.valueSize < 0 ? nil : Int(layout.valueSize) }
 
     /// Calls `body` with the key, without copying it. Returns `nil` for a null key.
     @inlinable public func withKey<Result, Failure: Error>(
         _ body: (Span<UInt8>) throws(Failure) -> Result
     ) throws(Failure) -> Result? {
         guard let size = keySize else { return nil }
-        return try source.with(Int(place.keyStart)..<Int(place.keyStart) + size, body)
+        return try source.with(Int(layout.keyStart)..<Int(layout.keyStart) + size, body)
     }
 
     /// Calls `body` with the value, without copying it. Returns `nil` for a null value.
@@ -62,7 +62,7 @@ public struct ConsumerRecord: Sendable {
         _ body: (Span<UInt8>) throws(Failure) -> Result
     ) throws(Failure) -> Result? {
         guard let size = valueSize else { return nil }
-        return try source.with(Int(place.valueStart)..<Int(place.valueStart) + size, body)
+        return try source.with(Int(layout.valueStart)..<Int(layout.valueStart) + size, body)
     }
 }
 
@@ -107,7 +107,7 @@ extension ConsumerRecord: Hashable {
 
 /// The positions of a record's fields in its source. They fit in 32 bits, because a batch is
 /// smaller than 2 GiB.
-@usableFromInline struct RecordPlace: Sendable {
+@usableFromInline struct RecordLayout: Sendable {
     @usableFromInline var offset: Offset
     @usableFromInline var timestamp: Int64
     @usableFromInline var keyStart: Int32 = 0

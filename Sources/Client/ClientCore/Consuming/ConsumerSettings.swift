@@ -74,7 +74,7 @@ public struct ConsumerSettings: Sendable {
         try given.take("check.crcs", into: &checksCRCs)
         try given.take("default.api.timeout.ms", into: &apiTimeout)
         if let text = given["client.rack"] { rack = text }
-        noteUnused(given)
+        recordUnusedProperties(given)
     }
 
     private mutating func applyOffsetReset(_ given: ClientProperties) throws(ClientError) {
@@ -98,7 +98,7 @@ public struct ConsumerSettings: Sendable {
 
     /// Records the properties that the Java consumer would reject or honor, but that have no effect
     /// here.
-    private mutating func noteUnused(_ given: ClientProperties) {
+    private mutating func recordUnusedProperties(_ given: ClientProperties) {
         var unused = ["max.poll.records": "this client delivers single records or whole batches"]
         switch group?.groupProtocol {
         case nil: unused["enable.auto.commit"] = "group.id is not set"

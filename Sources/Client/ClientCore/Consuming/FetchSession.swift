@@ -67,7 +67,7 @@ struct ClientFetchSession {
 
     /// Ensures that the next response includes a partition's end offsets. An incremental response
     /// omits an unchanged partition, so a new session replaces this one.
-    mutating func askForEnds(of partition: TopicPartition) {
+    mutating func requestEndOffsets(of partition: TopicPartition) {
         if known[partition] != nil { epoch = 0 }
     }
 

@@ -98,53 +98,53 @@ public struct ChunkReader: Sendable {
         let isPlain = header.compression == .none
         let base = isPlain ? position + RecordBatchHeader.byteCount : 0
         let first = chunk.fetchOffset
-        var places: [RecordPlace] = []
+        var layouts: [RecordLayout] = []
         var inflated: [UInt8] = []
         try BatchReader.withPayload(bytes, header: header, limit: limit) {
             payload throws(BatchError) in
             var cursor = try RecordCursor(payload, header: header)
-            // A `RecordPlace` is larger than the smallest record, so it counts against the limit.
+            // A `RecordLayout` is larger than the smallest record, so it counts against the limit.
             let room = limit - (isPlain ? 0 : payload.byteCount)
-            guard cursor.remainingCount <= room / MemoryLayout<RecordPlace>.stride else {
+            guard cursor.remainingCount <= room / MemoryLayout<RecordLayout>.stride else {
                 throw .invalid(
                     "decoding the batch's \(cursor.remainingCount) records would need more than "
                         + "\(limit) bytes")
             }
-            places.reserveCapacity(cursor.remainingCount)
+            layouts.reserveCapacity(cursor.remainingCount)
             while let fields = try cursor.next() {
                 guard fields.offset(in: header) >= first else { continue }
-                places.append(RecordPlace(fields, header, at: base))
+                layouts.append(RecordLayout(fields, header, at: base))
             }
             if !isPlain { inflated = unsafe payload.withUnsafeBytes { unsafe [UInt8]($0) } }
         }
         return ConsumerBatch.Records(
-            source: source(header, isPlain ? chunk.frame : inflated), places: places)
+            source: source(header, isPlain ? chunk.frame : inflated), layouts: layouts)
     }
 
     /// Decodes records of message formats 0 and 1 into one contiguous buffer.
     private func legacyRecords(
         _ bytes: RawSpan, _ header: RecordBatchHeader, _ limit: Int
     ) throws(BatchError) -> ConsumerBatch.Records {
-        var places: [RecordPlace] = []
+        var layouts: [RecordLayout] = []
         var all: [UInt8] = []
         for record in try BatchReader.records(bytes, limit: limit)
         where record.offset >= chunk.fetchOffset {
-            var place = RecordPlace(offset: record.offset, timestamp: record.timestamp)
+            var layout = RecordLayout(offset: record.offset, timestamp: record.timestamp)
             if let key = record.key {
-                (place.keyStart, place.keySize) = (Int32(all.count), Int32(key.count))
+                (layout.keyStart, layout.keySize) = (Int32(all.count), Int32(key.count))
                 all += key
             }
             if let value = record.value {
-                (place.valueStart, place.valueSize) = (Int32(all.count), Int32(value.count))
+                (layout.valueStart, layout.valueSize) = (Int32(all.count), Int32(value.count))
                 all += value
             }
-            places.append(place)
+            layouts.append(layout)
         }
-        return ConsumerBatch.Records(source: source(header, all), places: places)
+        return ConsumerBatch.Records(source: source(header, all), layouts: layouts)
     }
 
     private func none(_ header: RecordBatchHeader) -> ConsumerBatch.Records {
-        ConsumerBatch.Records(source: source(header, []), places: [])
+        ConsumerBatch.Records(source: source(header, []), layouts: [])
     }
 
     private func source(_ header: RecordBatchHeader, _ bytes: [UInt8]) -> RecordSource {

@@ -19,10 +19,10 @@ public struct FoundOffset: Sendable, Hashable {
 }
 
 /// An application's offset lookup, which completes when every partition has a result.
-struct OffsetQuestion {
+struct OffsetQuery {
     var deadline: ClientInstant
-    /// The value of `Network.refusals` when the lookup started.
-    let refusals: Int
+    /// The value of `Network.securityFailures` when the lookup started.
+    let securityFailures: Int
     /// The partitions without a result, with their requested timestamps.
     var open: [TopicPartition: Int64]
     var found: [TopicPartition: FoundOffset] = [:]
@@ -35,14 +35,14 @@ struct OffsetQuestion {
 
 /// The lookups in one ListOffsets request to one leader.
 struct OffsetRequest {
-    enum Asker {
+    enum Origin {
         case position(_ generation: UInt64, OffsetSearch)
         case question(UInt64)
     }
     struct Item {
         var partition: TopicPartition
         var timestamp: Int64
-        var asker: Asker
+        var origin: Origin
     }
     var items: [Item]
 }

@@ -3,7 +3,7 @@ import KafkaText
 import KafkaWire
 
 /// A consumer's state for the current generation of its classic group.
-struct ClassicShares {
+struct ClassicGenerationState {
     var assignor: Assignor?
     /// The subscriptions of all members, if this member is the leader.
     var members: [MemberSubscription] = []
@@ -150,7 +150,7 @@ extension ConsumerCore {
         do throws(WireError) { assigned = Set(try MemberAssignment.decoded(assignment)) } catch {
             return failGroup(.malformedResponse("cannot decode the assignment: \(error)"))
         }
-        if let began = group?.rebalancing.take() { network.measures.noteRebalance(now - began) }
+        if let began = group?.rebalancing.take() { network.statistics.recordRebalance(now - began) }
         let generation = group?.member.epoch ?? -1
         group?.shares.lastOwned = assigned.sorted()
         group?.shares.lastGeneration = generation

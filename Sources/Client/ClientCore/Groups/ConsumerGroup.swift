@@ -37,7 +37,7 @@ struct ConsumerGroup {
     var subscription: Subscription?
     var revocation: Revocation?
     /// The state for the `classic` protocol.
-    var shares = ClassicShares()
+    var shares = ClassicGenerationState()
     /// The state for the `consumer` protocol.
     var target = ConsumerTarget()
     var nextCommit: ClientInstant?
@@ -154,7 +154,7 @@ extension ConsumerCore {
         var topics = UTF8Set(order.map(\.topic))
         if case .topics(let names)? = group?.subscription { topics.formUnion(names) }
         for member in group?.shares.members ?? [] { topics.formUnion(member.topics) }
-        for question in questions.values { topics.formUnion(question.open.keys.map(\.topic)) }
+        for question in offsetQueries.values { topics.formUnion(question.open.keys.map(\.topic)) }
         for wait in topicWaits { topics.insert(wait.topic) }
         for fetch in group?.member.offsetFetches ?? [] {
             topics.formUnion(fetch.partitions.map(\.topic))
@@ -194,7 +194,7 @@ extension ConsumerCore {
         } catch {
             switch error {
             case .retrying(let error): if let error { tell(error) }
-            case .evicted: fallOut(now)
+            case .evicted: handleEviction(now)
             case .fatal(let error): failGroup(error)
             }
         }
@@ -238,7 +238,7 @@ extension ConsumerCore {
     }
 
     /// Resets the membership after the group has evicted this member, so that it rejoins.
-    private mutating func fallOut(_ now: ClientInstant) {
+    private mutating func handleEviction(_ now: ClientInstant) {
         lose(order)
         group?.revocation = nil
         // Other members may own the partitions by now and have committed later offsets.

@@ -15,26 +15,26 @@ struct ConsumerTarget {
 extension ConsumerCore {
     mutating func advanceConsumerProtocol(_ now: ClientInstant) {
         reconcile(now)
-        guard let group, group.member.isHeartbeatDue(now, hasChanged: hasNews(group)),
+        guard let group, group.member.isHeartbeatDue(now, hasChanged: hasOwnershipChange(group)),
             let node = self.group?.member.readyCoordinator(&network, now)
         else { return }
         do throws(ClientError) {
             let version = try network.servedVersion(of: .consumerGroupHeartbeat, node)
             let request = try heartbeat(group, version)
-            if tellsOwned(group) { self.group?.target.told = order }
+            if reportsOwnedPartitions(group) { self.group?.target.told = order }
             self.group?.member.sendHeartbeat(request, version: version, at: node, &network, now)
         } catch { failGroup(error) }
     }
 
     /// Returns whether an ownership change must be reported promptly, because other members may be
     /// waiting for it.
-    private func hasNews(_ group: ConsumerGroup) -> Bool {
-        group.revocation == nil && tellsOwned(group)
+    private func hasOwnershipChange(_ group: ConsumerGroup) -> Bool {
+        group.revocation == nil && reportsOwnedPartitions(group)
     }
 
     /// Returns whether the next heartbeat includes the owned partitions, which lets the coordinator
     /// reassign the revoked ones.
-    private func tellsOwned(_ group: ConsumerGroup) -> Bool {
+    private func reportsOwnedPartitions(_ group: ConsumerGroup) -> Bool {
         group.member.sendsEverything || (group.target.told != order && !hasCommitsOfRevoked)
     }
 
@@ -56,7 +56,7 @@ extension ConsumerCore {
                 request.subscribedTopicNames = group.topics(network.metadata)
             }
         }
-        if tellsOwned(group) {
+        if reportsOwnedPartitions(group) {
             let owned = group.member.epoch < 0 ? [] : order
             request.topicPartitions = owned.byTopic.map { topic, partitions in
                 .init(
@@ -70,9 +70,9 @@ extension ConsumerCore {
         _ completion: Completion<Tag>, _ now: ClientInstant
     ) throws(Member.Failure) {
         do throws(Member.Failure) {
-            let answer = try group?.member.takeHeartbeat(
+            let response = try group?.member.takeHeartbeat(
                 of: ConsumerGroupHeartbeatRequest.self, completion, &network, now)
-            guard let assignment = answer?.assignment else { return }
+            guard let assignment = response?.assignment else { return }
             group?.target.wanted = assignment.topicPartitions
             if group?.rebalancing == nil { group?.rebalancing = now }
         } catch {
@@ -103,7 +103,7 @@ extension ConsumerCore {
         guard gone.isEmpty else { return revoke(gone.sorted(), now) }
         add(target.subtracting(owned).sorted(), now)
         guard knowsAll, let began = group.rebalancing else { return }
-        network.measures.noteRebalance(now - began)
+        network.statistics.recordRebalance(now - began)
         self.group?.rebalancing = nil
     }
 }

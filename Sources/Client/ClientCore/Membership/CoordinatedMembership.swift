@@ -3,7 +3,7 @@ import KafkaWire
 
 /// The heartbeat request of a group with server-side assignment: a consumer group (KIP-848) or a
 /// streams group (KIP-1071). The member's owner sets all other fields.
-package protocol GroupHeartbeat: KafkaRequest where Response: GroupHeartbeatAnswer {
+package protocol GroupHeartbeat: KafkaRequest where Response: GroupHeartbeatResponse {
     var groupID: String { get set }
     var memberID: String { get set }
     /// 0 to join, -1 to leave, or -2 to leave temporarily as a static member.
@@ -12,7 +12,7 @@ package protocol GroupHeartbeat: KafkaRequest where Response: GroupHeartbeatAnsw
     var rebalanceTimeoutMs: Int32 { get set }
 }
 
-package protocol GroupHeartbeatAnswer {
+package protocol GroupHeartbeatResponse {
     var errorCode: Int16 { get }
     var errorMessage: String? { get }
     var memberEpoch: Int32 { get }
@@ -20,7 +20,7 @@ package protocol GroupHeartbeatAnswer {
 }
 
 extension ConsumerGroupHeartbeatRequest: GroupHeartbeat {}
-extension ConsumerGroupHeartbeatResponse: GroupHeartbeatAnswer {}
+extension ConsumerGroupHeartbeatResponse: GroupHeartbeatResponse {}
 
 /// The group protocols with server-side assignment, which use only heartbeats.
 extension GroupMember {
@@ -86,7 +86,7 @@ extension GroupMember {
             return answer
         } catch {
             guard !hasEnded else { throw .retrying(nil) }
-            throw refusedHeartbeat(error, &network, now)
+            throw handleHeartbeatError(error, &network, now)
         }
     }
 
@@ -96,7 +96,7 @@ extension GroupMember {
         nextHeartbeat = earlier(nextHeartbeat, moment)
     }
 
-    private mutating func refusedHeartbeat(
+    private mutating func handleHeartbeatError(
         _ error: ClientError, _ network: inout Network<Tag>, _ now: ClientInstant
     ) -> Failure {
         // The heartbeat or its response may have been lost. A full heartbeat makes the coordinator

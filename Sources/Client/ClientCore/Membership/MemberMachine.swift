@@ -24,8 +24,8 @@ extension MemberMachine {
         return outputs
     }
 
-    package mutating func takeMeasures(now: ClientInstant, timestamp: Int64) -> ClientMeasures {
-        network.takeMeasures()
+    package mutating func takeStatistics(now: ClientInstant, timestamp: Int64) -> ClientStatistics {
+        network.takeStatistics()
     }
 
     package mutating func metrics(now: ClientInstant) -> [ClientMetric] { network.metrics(now) }

@@ -7,8 +7,8 @@ import KafkaWire
 /// the credentials. No other request is sent during re-authentication (KIP-368).
 extension Network {
     /// Handles the response to a setup request.
-    mutating func takeOwn(
-        _ frame: [UInt8], to question: NetworkNode<Tag>.Dialogue.InFlight,
+    mutating func takeSetupResponse(
+        _ frame: [UInt8], to question: NetworkNode<Tag>.ConnectionState.InFlight,
         from key: NodeKey, _ now: ClientInstant
     ) {
         do {
@@ -19,7 +19,7 @@ extension Network {
                 version: question.apiKey.responseHeaderVersion(for: question.version))
             let body = Array(frame[reader.offset...])
             guard
-                let step = try nodes[key]?.dialogue?.take(
+                let step = try nodes[key]?.connectionState?.take(
                     body, to: question, now: now.nanoseconds, using: &random)
             else { return }
             follow(step, of: key, now)
@@ -32,7 +32,7 @@ extension Network {
 
     /// Performs the next step of the connection's setup.
     mutating func follow(
-        _ step: NetworkNode<Tag>.Dialogue.Step, of key: NodeKey,
+        _ step: NetworkNode<Tag>.ConnectionState.Step, of key: NodeKey,
         _ now: ClientInstant
     ) {
         switch step {
@@ -51,13 +51,13 @@ extension Network {
                         reason: "\(error)")
                     : .security(.noCredentials("\(question.apiKey.name): \(error)"))
                 if isOpening {
-                    decline(key, refusal, now: now)
+                    markUnusable(key, refusal, now: now)
                 } else {
                     refuse(key, refusal, now: now)
                 }
             }
-        case .negotiated(let answer):
-            learn(ClusterFeatures(answer))
+        case .negotiated(let response):
+            learn(ClusterFeatures(response))
             nodes[key]?.lastUsed = now
             if settings.sasl == nil { becomeReady(key) } else { authenticate(key, now) }
         case .loggedIn: becomeReady(key)
@@ -86,7 +86,7 @@ extension Network {
         guard case .authenticating(let id, .some) = nodes[key]?.state else { return }
         nodes[key]?.state = .authenticating(id, deadline: nil)
         do {
-            guard let question = try nodes[key]?.dialogue?.logIn(as: try credentials.get()) else {
+            guard let question = try nodes[key]?.connectionState?.logIn(as: try credentials.get()) else {
                 return
             }
             follow(.ask(question), of: key, now)
@@ -115,27 +115,27 @@ extension Network {
     /// still reconnects, because credentials and certificates change, but waiting callers can fail
     /// immediately.
     mutating func refuse(_ key: NodeKey, _ error: ClientError, now: ClientInstant) {
-        decline(key, error, now: now)
-        measures.refusals += 1
+        markUnusable(key, error, now: now)
+        statistics.securityFailures += 1
     }
 
     /// Like `refuse`, for a node that the client cannot use at all. It does not count as a failed
     /// authentication.
-    mutating func decline(_ key: NodeKey, _ error: ClientError, now: ClientInstant) {
+    mutating func markUnusable(_ key: NodeKey, _ error: ClientError, now: ClientInstant) {
         fail(key, reason: "\(error)", now: now)
         nodes[key]?.refusal = error
-        refusals += 1
+        securityFailures += 1
     }
 
     /// Returns why the node is unusable, or `nil` if it is usable or no attempt on any node was
     /// rejected after the first `count` rejections.
     func refusal(of key: NodeKey, after count: Int) -> ClientError? {
-        refusals > count ? nodes[key]?.refusal : nil
+        securityFailures > count ? nodes[key]?.refusal : nil
     }
 
     /// Like `refusal(of:after:)`, but only if all brokers are unusable, so that callers can stop
     /// waiting for any of them.
-    func refusal(after count: Int) -> ClientError? { refusals > count ? refusal : nil }
+    func refusal(after count: Int) -> ClientError? { securityFailures > count ? refusal : nil }
 
     /// The first broker's error, if the last attempt to every broker found it unusable.
     var refusal: ClientError? {

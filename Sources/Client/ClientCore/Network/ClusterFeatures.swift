@@ -8,9 +8,9 @@ struct ClusterFeatures: Sendable, Equatable {
 
     init() {}
 
-    init(_ answer: ApiVersionsResponse) {
-        epoch = answer.finalizedFeaturesEpoch
-        for feature in answer.finalizedFeatures { levels[feature.name] = feature.maxVersionLevel }
+    init(_ response: ApiVersionsResponse) {
+        epoch = response.finalizedFeaturesEpoch
+        for feature in response.finalizedFeatures { levels[feature.name] = feature.maxVersionLevel }
     }
 
     /// Whether brokers add partitions to transactions implicitly, and bump the producer epoch at

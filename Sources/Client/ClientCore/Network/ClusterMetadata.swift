@@ -78,9 +78,9 @@ public struct ClusterMetadata: Sendable {
         clusterID = response.clusterID ?? clusterID
         controller = BrokerID(response.controllerID)
         var fresh: UTF8Dictionary<Topic> = [:]
-        for answer in response.topics {
-            guard let name = answer.name else { continue }
-            fresh[name] = topic(name, answer)
+        for reply in response.topics {
+            guard let name = reply.name else { continue }
+            fresh[name] = topic(name, reply)
         }
         for name in asked ?? [] where !Self.canName(name) {
             fresh[name] = Topic(
@@ -116,12 +116,12 @@ public struct ClusterMetadata: Sendable {
         version += 1
     }
 
-    private func topic(_ name: String, _ answer: MetadataResponse.MetadataResponseTopic) -> Topic {
+    private func topic(_ name: String, _ reply: MetadataResponse.MetadataResponseTopic) -> Topic {
         var topic = Topic(
-            name: name, id: answer.topicID, partitions: [], isInternal: answer.isInternal,
-            error: answer.errorCode == 0 ? nil : KafkaError(code: answer.errorCode))
-        let known = topics[name].flatMap { $0.id == answer.topicID ? $0 : nil }
-        for (index, partition) in answer.partitions.sorted(by: {
+            name: name, id: reply.topicID, partitions: [], isInternal: reply.isInternal,
+            error: reply.errorCode == 0 ? nil : KafkaError(code: reply.errorCode))
+        let known = topics[name].flatMap { $0.id == reply.topicID ? $0 : nil }
+        for (index, partition) in reply.partitions.sorted(by: {
             $0.partitionIndex < $1.partitionIndex
         }).enumerated() {
             guard Int(partition.partitionIndex) == index else {

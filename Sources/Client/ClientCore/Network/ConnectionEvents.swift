@@ -15,7 +15,7 @@ public enum ConnectionEvent: Sendable {
     /// The connection failed or closed. It is reported once, even after a `close` effect.
     case closed(ConnectionID, reason: String)
     /// Like `closed`, for a security failure that a retry is unlikely to fix.
-    case distrusted(ConnectionID, SecurityFailure)
+    case securityFailed(ConnectionID, SecurityFailure)
     /// The result of `fetchCredentials`.
     case credentials(ConnectionID, Result<SaslCredentials, ClientError>)
     /// A frame has arrived, without its length prefix.
@@ -81,7 +81,7 @@ public protocol ClientMachine: SendableMetatype {
     /// Returns the measures since the last call.
     ///
     /// - Parameter timestamp: the wall-clock time, in ms since the epoch.
-    mutating func takeMeasures(now: ClientInstant, timestamp: Int64) -> ClientMeasures
+    mutating func takeStatistics(now: ClientInstant, timestamp: Int64) -> ClientStatistics
     /// Returns the current metrics. Averages and maxima are tracked from the first call on.
     mutating func metrics(now: ClientInstant) -> [ClientMetric]
     /// The state of pushing metrics to the cluster (KIP-714).

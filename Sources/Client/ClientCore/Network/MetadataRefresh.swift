@@ -18,7 +18,7 @@ struct MetadataRefresh {
     private(set) var staleAt: ClientInstant?
     private var failures = 0
     /// Since when a refresh has been due without succeeding.
-    private(set) var wantingSince: ClientInstant?
+    private(set) var refreshDueSince: ClientInstant?
 
     /// Requests a refresh, subject to the backoff.
     mutating func request() { isRequested = true }
@@ -39,7 +39,7 @@ struct MetadataRefresh {
 
     mutating func succeeded(_ settings: NetworkSettings, isComplete: Bool, now: ClientInstant) {
         isInFlight = false
-        wantingSince = nil
+        refreshDueSince = nil
         isRequested = !isComplete
         failures = isComplete ? 0 : failures + 1
         // Back off even after a successful response, because missing metadata takes time to appear.
@@ -60,12 +60,12 @@ struct MetadataRefresh {
 
     /// Returns whether a due refresh has not succeeded for `limit`, and if so restarts the count.
     mutating func isStuck(_ limit: Duration, _ now: ClientInstant) -> Bool {
-        guard let since = wantingSince else {
-            wantingSince = now
+        guard let since = refreshDueSince else {
+            refreshDueSince = now
             return false
         }
         guard now - since >= limit else { return false }
-        wantingSince = now
+        refreshDueSince = now
         return true
     }
 
@@ -84,15 +84,15 @@ struct MetadataRefresh {
 extension Network {
     // MARK: Metadata
 
-    mutating func askMetadata(_ now: ClientInstant) {
+    mutating func requestMetadata(_ now: ClientInstant) {
         guard refresh.isDue(now) else { return }
         if refresh.isStuck(settings.rebootstrapTrigger, now), settings.rebootstraps {
-            bootstrapAgain(now: now)
+            rebootstrap(now: now)
         }
         guard let key = anyReady(now: now) else { return }
-        if settings.asksControllers { return askControllers(at: key, now) }
+        if settings.asksControllers { return requestControllers(at: key, now) }
         guard let version = version(of: .metadata, key) else {
-            return decline(key, .unsupportedRequest(.metadata, broker: "\(key)"), now: now)
+            return markUnusable(key, .unsupportedRequest(.metadata, broker: "\(key)"), now: now)
         }
         let asked = refresh.wantsAll ? nil : refresh.topics
         let names = asked?.filter { ClusterMetadata.canName($0) }.sortedByBytes()
@@ -115,25 +115,25 @@ extension Network {
         _ frame: [UInt8], from key: NodeKey, version: Int16, asked: UTF8Set?,
         _ now: ClientInstant
     ) {
-        let answer: MetadataResponse
+        let response: MetadataResponse
         do {
-            answer = try Completion(
+            response = try Completion(
                 tag: (), node: key, apiKey: .metadata, version: version, result: .success(frame)
             ).decode(MetadataRequest.self)
         } catch {
             refresh.failed(settings, now: now, using: &random)
             return fail(key, reason: "\(error)", now: now)
         }
-        honourThrottle(answer, of: key, now)
-        guard answer.errorCode == 0, !answer.brokers.isEmpty else {
+        applyThrottle(response, of: key, now)
+        guard response.errorCode == 0, !response.brokers.isEmpty else {
             refresh.failed(settings, now: now, using: &random)
-            if settings.rebootstraps, KafkaError(code: answer.errorCode) == .rebootstrapRequired {
-                bootstrapAgain(now: now)
+            if settings.rebootstraps, KafkaError(code: response.errorCode) == .rebootstrapRequired {
+                rebootstrap(now: now)
             }
             return
         }
-        metadata.update(answer, asked: asked)
-        let isComplete = metadata.isComplete(answer.topics.lazy.compactMap(\.name))
+        metadata.update(response, asked: asked)
+        let isComplete = metadata.isComplete(response.topics.lazy.compactMap(\.name))
         let coversAll = asked == nil || refresh.topics.isSubset(of: asked ?? [])
         refresh.succeeded(settings, isComplete: isComplete && coversAll, now: now)
         adoptBrokers(now: now)
@@ -142,9 +142,9 @@ extension Network {
     // MARK: Controllers
 
     /// Requests the list of controllers (KIP-919).
-    private mutating func askControllers(at key: NodeKey, _ now: ClientInstant) {
+    private mutating func requestControllers(at key: NodeKey, _ now: ClientInstant) {
         guard let version = version(of: .describeCluster, key), version >= 1 else {
-            return decline(key, .unsupportedRequest(.describeCluster, broker: "\(key)"), now: now)
+            return markUnusable(key, .unsupportedRequest(.describeCluster, broker: "\(key)"), now: now)
         }
         do throws(WireError) {
             try write(
@@ -160,20 +160,20 @@ extension Network {
         _ frame: [UInt8], from key: NodeKey, version: Int16, _ now: ClientInstant
     ) {
         do throws(ClientError) {
-            let answer = try Completion(
+            let response = try Completion(
                 tag: (), node: key, apiKey: .describeCluster, version: version,
                 result: .success(frame)
             ).decode(DescribeClusterRequest.self)
-            honourThrottle(answer, of: key, now)
-            try ClientError.check(answer.errorCode, answer.errorMessage)
-            metadata.update(answer)
+            applyThrottle(response, of: key, now)
+            try ClientError.check(response.errorCode, response.errorMessage)
+            metadata.update(response)
             let isComplete = metadata.brokers[metadata.controller] != nil
             refresh.succeeded(settings, isComplete: isComplete, now: now)
             adoptBrokers(now: now)
         } catch {
             refresh.failed(settings, now: now, using: &random)
             if error.isRetriable { return }
-            decline(key, error, now: now)
+            markUnusable(key, error, now: now)
         }
     }
 }

@@ -22,12 +22,12 @@ package struct Network<Tag> {
     private var owners: [ConnectionID: NodeKey] = [:]
     private var nextConnection: UInt64 = 1
     var effects: [ConnectionEffect] = []
-    /// The measures accumulated for `takeMeasures`.
-    var measures = ClientMeasures()
+    /// The measures accumulated for `takeStatistics`.
+    var statistics = ClientStatistics()
     /// The number of connections that failed, or closed before their setup completed.
     private(set) var failedConnections = 0
     /// The number of connections closed because of a security failure or an unusable node.
-    var refusals = 0
+    var securityFailures = 0
     /// The completed requests that the role has not taken yet.
     package private(set) var completions: [Completion<Tag>] = []
 
@@ -108,7 +108,7 @@ package struct Network<Tag> {
     package func version(of api: APIKey, _ key: NodeKey, atMost limit: Int16 = .max) -> Int16? {
         let versions = api.validVersions
         guard limit >= versions.lowerBound else { return nil }
-        return nodes[key]?.dialogue?.version(
+        return nodes[key]?.connectionState?.version(
             of: api, in: versions.lowerBound...min(limit, versions.upperBound))
     }
 
@@ -144,11 +144,11 @@ package struct Network<Tag> {
     }
 
     /// The reason why no broker is available, if known.
-    var trouble: String? {
+    var lastProblem: String? {
         let keys = generalNodes
-        guard !keys.contains(where: { nodes[$0]?.isSound == true }) else { return nil }
+        guard !keys.contains(where: { nodes[$0]?.isHealthy == true }) else { return nil }
         for key in keys {
-            if let trouble = nodes[key]?.trouble { return "\(key): \(trouble)" }
+            if let lastProblem = nodes[key]?.lastProblem { return "\(key): \(lastProblem)" }
         }
         return nil
     }
@@ -159,18 +159,18 @@ package struct Network<Tag> {
         guard failedConnections > count, generalNodes.allSatisfy({ isFailing($0) }) else {
             return nil
         }
-        return trouble
+        return lastProblem
     }
 
     /// Like `unreachable(after:)`, for one node.
     func unreachable(_ key: NodeKey, after count: Int) -> String? {
         guard failedConnections > count, isFailing(key) else { return nil }
-        return nodes[key]?.trouble
+        return nodes[key]?.lastProblem
     }
 
     /// Returns a timeout error for `what`, including any known connection problem.
     func timedOut(_ what: String) -> ClientError {
-        .timedOut(trouble.map { "\(what); \($0)" } ?? what)
+        .timedOut(lastProblem.map { "\(what); \($0)" } ?? what)
     }
 
     /// Records a coordinator's address.
@@ -199,12 +199,12 @@ package struct Network<Tag> {
     }
 
     /// Stops sending to `key` for the throttle time in its response (KIP-219).
-    mutating func honourThrottle<R: KafkaResponse>(
+    mutating func applyThrottle<R: KafkaResponse>(
         _ answer: R, of key: NodeKey, _ now: ClientInstant
     ) {
         guard let told = answer as? any ThrottledResponse else { return }
         let pause = Duration.milliseconds(Int64(told.throttleTimeMs))
-        measures.note(ClientMeasures.Throttle(api: R.apiKey, duration: max(.zero, pause)))
+        statistics.note(ClientStatistics.Throttle(api: R.apiKey, duration: max(.zero, pause)))
         guard pause > .zero else { return }
         nodes[key]?.throttledUntil = now + pause
     }
@@ -214,7 +214,7 @@ package struct Network<Tag> {
         _ completion: Completion<Tag>, _: R.Type, _ now: ClientInstant
     ) throws(ClientError) -> R.Response {
         let answer = try completion.decode(R.self)
-        honourThrottle(answer, of: completion.node, now)
+        applyThrottle(answer, of: completion.node, now)
         return answer
     }
 
@@ -269,7 +269,7 @@ package struct Network<Tag> {
 
     /// Sends one of the connection's setup requests.
     mutating func ask(
-        _ question: NetworkNode<Tag>.Dialogue.Question, of key: NodeKey,
+        _ question: NetworkNode<Tag>.ConnectionState.Question, of key: NodeKey,
         timeout: Duration, _ now: ClientInstant
     ) throws(WireError) {
         try write(
@@ -283,12 +283,12 @@ package struct Network<Tag> {
         _ now: ClientInstant
     ) throws(WireError) {
         guard let connection = nodes[key]?.connection,
-            let writer = try nodes[key]?.dialogue?.write(
+            let writer = try nodes[key]?.connectionState?.write(
                 message, of: api, version: version, for: purpose, now: now.nanoseconds,
                 deadline: deadline?.nanoseconds)
         else { preconditionFailure("\(key) has no connection") }
-        measures.requests += 1
-        measures.sentBytes += writer.count + writer.splicedByteCount
+        statistics.requests += 1
+        statistics.sentBytes += writer.count + writer.splicedByteCount
         effects.append(
             .send(
                 connection,
@@ -307,7 +307,7 @@ package struct Network<Tag> {
         case .received(let id, let frame):
             guard let key = owners[id] else { return }
             received(frame, from: key, now)
-        case .distrusted(let id, let failure):
+        case .securityFailed(let id, let failure):
             guard let key = owners[id] else { return }
             refuse(key, .security(failure), now: now)
         case .credentials(let id, let credentials):
@@ -318,12 +318,12 @@ package struct Network<Tag> {
 
     private mutating func connected(_ id: ConnectionID, _ now: ClientInstant) {
         guard let key = owners[id], case .connecting = nodes[key]?.state else { return }
-        let dialogue = NetworkNode<Tag>.Dialogue(clientID: settings.clientID)
+        let connectionState = NetworkNode<Tag>.ConnectionState(clientID: settings.clientID)
         nodes[key]?.state = .negotiating(id)
-        nodes[key]?.dialogue = dialogue
+        nodes[key]?.connectionState = connectionState
         nodes[key]?.lastUsed = now
-        measures.connectionsMade += 1
-        follow(.ask(dialogue.opening), of: key, now)
+        statistics.connectionsCreated += 1
+        follow(.ask(connectionState.opening), of: key, now)
     }
 
     private mutating func received(_ frame: [UInt8], from key: NodeKey, _ now: ClientInstant) {
@@ -332,13 +332,13 @@ package struct Network<Tag> {
         else {
             return fail(key, reason: "\(key) sent a response that matches no request", now: now)
         }
-        _ = nodes[key]?.dialogue?.takeAnswered()
-        measures.receivedBytes += 4 + frame.count
-        measures.note(
-            ClientMeasures.Latency(
+        _ = nodes[key]?.connectionState?.takeAnswered()
+        statistics.receivedBytes += 4 + frame.count
+        statistics.note(
+            ClientStatistics.Latency(
                 api: first.apiKey, duration: .nanoseconds(now.nanoseconds &- first.sent),
                 node: key.broker))
-        guard let purpose = first.purpose else { return takeOwn(frame, to: first, from: key, now) }
+        guard let purpose = first.purpose else { return takeSetupResponse(frame, to: first, from: key, now) }
         nodes[key]?.answered(now)
         switch purpose {
         case .metadata(let asked):
@@ -362,7 +362,7 @@ package struct Network<Tag> {
         if !wasReady { failedConnections += 1 }
         let setupFailures = wasReady ? 0 : (nodes[key]?.setupFailures ?? 0) + 1
         nodes[key]?.setupFailures = setupFailures
-        if case .connecting = nodes[key]?.state {} else { measures.connectionsLost += 1 }
+        if case .connecting = nodes[key]?.state {} else { statistics.connectionsLost += 1 }
         let waiting = nodes[key]?.inFlight ?? []
         let failures = (nodes[key]?.failures ?? 0) + 1
         let pause = NetworkSettings.backoff(
@@ -370,7 +370,7 @@ package struct Network<Tag> {
             using: &random)
         nodes[key]?.disconnect()
         nodes[key]?.refusal = nil
-        nodes[key]?.trouble = reason
+        nodes[key]?.lastProblem = reason
         nodes[key]?.failures = failures
         nodes[key]?.retryAt = now + pause
         refresh.request()
@@ -387,7 +387,7 @@ package struct Network<Tag> {
     }
 
     private mutating func finish(
-        _ request: NetworkNode<Tag>.Dialogue.InFlight, _ key: NodeKey, _ reason: String,
+        _ request: NetworkNode<Tag>.ConnectionState.InFlight, _ key: NodeKey, _ reason: String,
         _ now: ClientInstant
     ) {
         switch request.purpose {
@@ -411,14 +411,14 @@ package struct Network<Tag> {
         }
         for key in idle.sorted() {
             end(key, reason: "the connection was idle for connections.max.idle.ms", now: now)
-            measures.connectionsLost += 1
+            statistics.connectionsLost += 1
         }
         for key in late.sorted() {
             let what = nodes[key]?.inFlight.first.map { "the \($0.apiKey.name) request timed out" }
             fail(key, reason: what ?? "the connection attempt timed out", now: now)
         }
         renewSessions(now)
-        askMetadata(now)
+        requestMetadata(now)
         advanceTelemetry(now)
     }
 
@@ -458,7 +458,7 @@ package struct Network<Tag> {
     }
 
     /// Discards all brokers and restarts from the bootstrap servers (KIP-1102).
-    mutating func bootstrapAgain(now: ClientInstant) {
+    mutating func rebootstrap(now: ClientInstant) {
         for key in nodes.keys.sorted() {
             remove(key, "the client is reconnecting to its bootstrap servers", now)
         }

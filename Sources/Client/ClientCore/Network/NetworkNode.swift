@@ -25,12 +25,12 @@ struct NetworkNode<Tag> {
         case role(Tag)
     }
 
-    typealias Dialogue = OutgoingConnection<Purpose>
+    typealias ConnectionState = OutgoingConnection<Purpose>
 
     var address: BrokerAddress
     var state = State.idle
     /// The connection's protocol state; `nil` while there is no connection.
-    var dialogue: Dialogue?
+    var connectionState: ConnectionState?
     /// The number of consecutive failed or lost connections.
     var failures = 0
     /// The number of consecutive connections that failed before their setup completed.
@@ -40,7 +40,7 @@ struct NetworkNode<Tag> {
     /// When the connection was established or last used.
     var lastUsed: ClientInstant?
     /// Why the last connection failed or closed. Cleared by the next response.
-    var trouble: String?
+    var lastProblem: String?
     /// The end of the reconnect backoff.
     var retryAt: ClientInstant?
     /// The error of the last attempt, if it was a security failure or the node is unusable.
@@ -59,15 +59,15 @@ struct NetworkNode<Tag> {
     var isReady: Bool { if case .ready = state { true } else { false } }
     /// Whether the node is ready and has responded since its last failure. A broker that fails
     /// every request is briefly ready between failures.
-    var isSound: Bool { isReady && trouble == nil }
+    var isHealthy: Bool { isReady && lastProblem == nil }
     /// The in-flight requests, in the order in which their responses arrive.
-    var inFlight: [Dialogue.InFlight] { dialogue?.inFlight ?? [] }
-    private var answerDeadline: ClientInstant? {
+    var inFlight: [ConnectionState.InFlight] { connectionState?.inFlight ?? [] }
+    private var responseDeadline: ClientInstant? {
         inFlight.first.map { ClientInstant(nanoseconds: $0.deadline) }
     }
     /// When the connection must be re-authenticated (KIP-368).
     var sessionEnd: ClientInstant? {
-        isReady ? dialogue?.renewal.map { ClientInstant(nanoseconds: $0) } : nil
+        isReady ? connectionState?.renewal.map { ClientInstant(nanoseconds: $0) } : nil
     }
     /// Since when the connection has been idle; `nil` if it is in use or not ready.
     var idleSince: ClientInstant? { isReady && inFlight.isEmpty ? lastUsed : nil }
@@ -76,20 +76,20 @@ struct NetworkNode<Tag> {
     var deadline: ClientInstant? {
         switch state {
         case .connecting(_, let deadline): deadline
-        case .authenticating(_, let deadline): earlier(deadline, answerDeadline)
-        case .idle, .negotiating, .ready: answerDeadline
+        case .authenticating(_, let deadline): earlier(deadline, responseDeadline)
+        case .idle, .negotiating, .ready: responseDeadline
         }
     }
 
     /// Records a response to a request other than a setup request.
     mutating func answered(_ now: ClientInstant) {
         lastUsed = now
-        trouble = nil
+        lastProblem = nil
     }
 
     /// Clears the connection and its protocol state.
     mutating func disconnect() {
         state = .idle
-        dialogue = nil
+        connectionState = nil
     }
 }

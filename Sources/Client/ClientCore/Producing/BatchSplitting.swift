@@ -57,13 +57,13 @@ extension ProducerBatch {
     private func part(
         _ records: ArraySlice<Record>, _ settings: ProducerSettings
     ) throws -> ProducerBatch {
-        let places = Int32(records.startIndex)..<Int32(records.endIndex)
+        let layouts = Int32(records.startIndex)..<Int32(records.endIndex)
         let part = ProducerBatch(
             number: number, created: created, settings,
-            waiters: waiters.filter { places.contains($0.place) }.map {
+            waiters: waiters.filter { layouts.contains($0.place) }.map {
                 RecordWaiter(
                     handler: $0.handler, timestamp: $0.timestamp,
-                    place: $0.place - places.lowerBound)
+                    place: $0.place - layouts.lowerBound)
             })
         for record in records { part.append(record) }
         try part.seal()

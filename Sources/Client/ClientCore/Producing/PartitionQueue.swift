@@ -20,7 +20,7 @@ final class PartitionQueue {
     /// The initial capacity for the next batch's callbacks: the previous one's count.
     private(set) var expectedWaiters = 0
     /// Full batches that have not been sent.
-    var waiting = BatchLine()
+    var waiting = BatchQueue()
     /// The batches that were sent and have not completed, oldest first.
     var unacknowledged: [ProducerBatch] = []
     /// The number of batches that have been sent.
@@ -120,7 +120,7 @@ final class PartitionQueue {
     }
 
     /// Records that a batch, already removed from the queue, was abandoned.
-    func giveUp(_ batch: ProducerBatch) {
+    func abandonBatch(_ batch: ProducerBatch) {
         if batch.sequence != nil { gap = max(gap ?? 0, batch.number) }
     }
     /// Records that a batch, already removed from the queue, was acknowledged.

@@ -72,7 +72,7 @@ public struct ProducerCore: ClientMachine {
     var sent: [UInt64: [(queue: PartitionQueue, batch: ProducerBatch)]] = [:]
     var nextRequest: UInt64 = 0
     private var nextBatch: UInt64 = 0
-    var waits = ProducerWaits()
+    var waits = BlockedCallers()
     /// `nil` unless the producer has a transactional id.
     let transaction: TransactionState?
     var outputs: [Output] = []
@@ -202,7 +202,7 @@ public struct ProducerCore: ClientMachine {
         waits.topics.append(
             .init(
                 waiter: waiter, topic: topic, deadline: now + settings.maxBlock,
-                refusals: network.refusals))
+                securityFailures: network.securityFailures))
     }
 
     /// Emits `flushed` once all records appended so far have completed. Batches do not linger in

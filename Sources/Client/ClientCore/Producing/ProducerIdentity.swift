@@ -67,7 +67,7 @@ extension ProducerCore {
         guard transaction == nil else { return }
         for queue in listed where queue.isBroken && !queue.hasInFlight {
             guard case .known(let id, let epoch) = identity else { return }
-            if queue.isForgotten { dropWhatMayBeWritten(queue) }
+            if queue.isForgotten { failInDoubtBatches(queue) }
             if queue.producerID == id, queue.producerEpoch == epoch {
                 guard epoch < .max else {
                     identity = .needed(notBefore: nil)
@@ -83,7 +83,7 @@ extension ProducerCore {
 
     /// Fails the batches that the broker may have written before it lost the producer's state.
     /// Retrying them in a new epoch could duplicate them.
-    private mutating func dropWhatMayBeWritten(_ queue: PartitionQueue) {
+    private mutating func failInDoubtBatches(_ queue: PartitionQueue) {
         for batch in queue.unacknowledged where batch.mayBeWritten {
             queue.remove(batch)
             guard !batch.isDone else { continue }

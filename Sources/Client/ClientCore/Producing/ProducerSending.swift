@@ -23,12 +23,12 @@ extension ProducerCore {
         unlistIdleQueues()
         var refusal: (error: ClientError, count: Int)?
         if !waits.topics.isEmpty, let error = network.refusal {
-            refusal = (error, network.refusals)
+            refusal = (error, network.securityFailures)
         }
         outputs += waits.resume(
             free: settings.bufferMemory - bufferedBytes, isEmpty: bufferedBytes == 0,
             network.metadata, refusal: refusal,
-            trouble: waits.topics.isEmpty ? nil : network.trouble, now: now)
+            lastProblem: waits.topics.isEmpty ? nil : network.lastProblem, now: now)
         scheduleWake(now)
     }
 
@@ -100,14 +100,14 @@ extension ProducerCore {
         let inFlight = settings.network.maxInFlight
         return queue.next(
             now, linger: settings.linger,
-            hurries: waits.hurry || transaction?.isCommitting ?? false,
+            hurries: waits.skipsLinger || transaction?.isCommitting ?? false,
             // The broker must be able to deduplicate every batch with an unknown outcome, even
             // while the oldest is being retried.
-            most: settings.isIdempotent ? min(inFlight, Self.knownAgain) : inFlight)
+            most: settings.isIdempotent ? min(inFlight, Self.deduplicatedBatches) : inFlight)
     }
 
     /// A broker can deduplicate a producer's last five batches in a partition (KIP-98).
-    private static let knownAgain = 5
+    private static let deduplicatedBatches = 5
 
     /// Encodes the batch, or fails it if that is impossible. Returns whether it was encoded.
     private mutating func seal(_ batch: ProducerBatch, of queue: PartitionQueue) -> Bool {
@@ -136,7 +136,7 @@ extension ProducerCore {
         var request = ProduceRequest(
             transactionalID: settings.transactionalID, acks: settings.acks.rawValue,
             timeoutMs: settings.network.requestTimeout.wholeMilliseconds)
-        transaction?.hasBegun = true
+        transaction?.hasStarted = true
         var payloads: [[UInt8]] = []
         for (queue, batch) in batches {
             begin(batch, of: queue)
@@ -162,9 +162,9 @@ extension ProducerCore {
 
     private mutating func measure(_ batch: ProducerBatch, _ now: ClientInstant) {
         if batch.attempts == 1 {
-            network.measures.noteBatch(bytes: batch.bytes.count, waited: now - batch.created)
+            network.statistics.recordBatch(bytes: batch.bytes.count, waited: now - batch.created)
         } else {
-            network.measures.recordsRetried += Int(batch.count)
+            network.statistics.recordsRetried += Int(batch.count)
         }
     }
 

@@ -46,12 +46,12 @@ extension ProducerCore {
             let lastUsed = topic.lastUsed ?? now
             topic.lastUsed = lastUsed
             let known = network.metadata.topics[name]
-            let isThere = known != nil && known?.error == nil
+            let exists = known != nil && known?.error == nil
             // A missing topic is requested repeatedly, so it expires sooner.
-            let limit = isThere ? settings.metadataMaxIdle : settings.network.retryBackoffMax
+            let limit = exists ? settings.metadataMaxIdle : settings.network.retryBackoffMax
             if lastUsed + min(limit, settings.metadataMaxIdle) < now {
                 idle.insert(name)
-            } else if !isThere {
+            } else if !exists {
                 network.refresh.mayCreate = true
             }
         }

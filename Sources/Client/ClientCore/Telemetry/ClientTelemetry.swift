@@ -46,7 +46,7 @@ public struct ClientTelemetry: Sendable {
     private(set) var subscription: Subscription?
     private(set) var instanceID: KafkaUUID?
     /// The metrics accumulated so far.
-    var ledger: MetricLedger
+    var ledger: MetricAccumulator
     /// The resource labels, such as `group_id`.
     var labels: [String: String] = [:]
     /// The node of the last request, which is reused while it is connected.
@@ -59,13 +59,13 @@ public struct ClientTelemetry: Sendable {
 
     init(_ kind: ClientKind, isEnabled: Bool) {
         state = isEnabled ? .unsubscribed(askAt: nil) : .over
-        ledger = MetricLedger(kind)
+        ledger = MetricAccumulator(kind)
         if !isEnabled { failure = .invalidState("enable.metrics.push is false") }
     }
 
     // MARK: Shell interface
 
-    /// Registers a wait for the client instance id. `takeAnswers` returns the result.
+    /// Registers a wait for the client instance id. `takeFinishedWaits` returns the result.
     public mutating func waitForInstanceID(_ id: UInt64, until deadline: ClientInstant) {
         if let instanceID {
             answers.append((id, .success(instanceID)))
@@ -77,7 +77,7 @@ public struct ClientTelemetry: Sendable {
     }
 
     /// Returns the results of the waits that have completed since the last call.
-    public mutating func takeAnswers() -> [(id: UInt64, result: Result<KafkaUUID, ClientError>)] {
+    public mutating func takeFinishedWaits() -> [(id: UInt64, result: Result<KafkaUUID, ClientError>)] {
         defer { answers = [] }
         return answers
     }
@@ -157,31 +157,31 @@ public struct ClientTelemetry: Sendable {
 
     /// Handles a GetTelemetrySubscriptions response.
     mutating func take(
-        _ answer: GetTelemetrySubscriptionsResponse, pause: Duration, now: ClientInstant,
+        _ response: GetTelemetrySubscriptionsResponse, pause: Duration, now: ClientInstant,
         using random: inout SplitMix64
     ) {
         guard case .asking = state else { return }
-        guard answer.errorCode == 0 else { return refuse(answer.errorCode, pause, now) }
-        guard answer.clientInstanceID != .zero else {
+        guard response.errorCode == 0 else { return refuse(response.errorCode, pause, now) }
+        guard response.clientInstanceID != .zero else {
             return end(
                 .malformedResponse(
                     "the GetTelemetrySubscriptions response contains no client instance ID"))
         }
-        let accepted = answer.acceptedCompressionTypes.compactMap { CompressionType(rawValue: $0) }
-        let told = Duration.milliseconds(Int64(answer.pushIntervalMs))
+        let accepted = response.acceptedCompressionTypes.compactMap { CompressionType(rawValue: $0) }
+        let told = Duration.milliseconds(Int64(response.pushIntervalMs))
         let fresh = Subscription(
-            id: answer.subscriptionID,
+            id: response.subscriptionID,
             interval: told <= .zero ? Self.defaultInterval : max(told, Self.shortestInterval),
             compression: accepted.first { !refused.contains($0) } ?? .none,
-            maxBytes: answer.telemetryMaxBytes > 0 ? Int(answer.telemetryMaxBytes) : .max,
-            isDelta: answer.deltaTemporality,
+            maxBytes: response.telemetryMaxBytes > 0 ? Int(response.telemetryMaxBytes) : .max,
+            isDelta: response.deltaTemporality,
             // Both "*" and the empty string request all metrics.
-            prefixes: answer.requestedMetrics.map { $0 == "*" ? "" : $0 })
-        if let subscription, subscription.isDelta != fresh.isDelta { ledger.startAnew(now) }
+            prefixes: response.requestedMetrics.map { $0 == "*" ? "" : $0 })
+        if let subscription, subscription.isDelta != fresh.isDelta { ledger.startInterval(now) }
         subscription = fresh
         ledger.keepsSamples = ledger.keepsSamples || !fresh.prefixes.isEmpty
-        instanceID = answer.clientInstanceID
-        for wait in waits { answers.append((wait.id, .success(answer.clientInstanceID))) }
+        instanceID = response.clientInstanceID
+        for wait in waits { answers.append((wait.id, .success(response.clientInstanceID))) }
         waits = []
         let interval = fresh.interval.wholeNanoseconds
         if fresh.prefixes.isEmpty {
@@ -194,10 +194,10 @@ public struct ClientTelemetry: Sendable {
     }
 
     /// Handles a PushTelemetry response.
-    mutating func take(_ answer: PushTelemetryResponse, pause: Duration, now: ClientInstant) {
+    mutating func take(_ response: PushTelemetryResponse, pause: Duration, now: ClientInstant) {
         guard case .pushing(let isLast) = state else { return }
         if isLast { return finished() }
-        guard answer.errorCode == 0 else { return refuse(answer.errorCode, pause, now) }
+        guard response.errorCode == 0 else { return refuse(response.errorCode, pause, now) }
         ledger.pushed()
         state = .subscribed(pushAt: isFinishing ? now : now + interval)
     }

@@ -45,7 +45,7 @@ extension Network {
         guard let subscription = telemetry.subscription, let id = telemetry.instanceID else {
             preconditionFailure("cannot push telemetry without a subscription")
         }
-        telemetry.ledger.notePush(of: measures, now)
+        telemetry.ledger.preparePush(of: statistics, now)
         var series = telemetry.ledger.series.filter { subscription.wants($0.name) }
         var compression = subscription.compression
         var payload: [UInt8]
@@ -74,14 +74,14 @@ extension Network {
             tag: (), node: key, apiKey: api, version: version, result: .success(frame))
         do throws(ClientError) {
             if api == .getTelemetrySubscriptions {
-                let answer = try completion.decode(GetTelemetrySubscriptionsRequest.self)
-                honourThrottle(answer, of: key, now)
+                let response = try completion.decode(GetTelemetrySubscriptionsRequest.self)
+                applyThrottle(response, of: key, now)
                 telemetry.take(
-                    answer, pause: settings.retryBackoff, now: now, using: &random)
+                    response, pause: settings.retryBackoff, now: now, using: &random)
             } else {
-                let answer = try completion.decode(PushTelemetryRequest.self)
-                honourThrottle(answer, of: key, now)
-                telemetry.take(answer, pause: settings.retryBackoff, now: now)
+                let response = try completion.decode(PushTelemetryRequest.self)
+                applyThrottle(response, of: key, now)
+                telemetry.take(response, pause: settings.retryBackoff, now: now)
             }
         } catch {
             telemetry.end(error)

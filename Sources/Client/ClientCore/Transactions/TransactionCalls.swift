@@ -8,7 +8,7 @@ extension ProducerCore {
         guard let transaction = sound(waiter) else { return }
         switch transaction.phase {
         case .unprepared, .ending: wait(transaction, waiter, opens: false, now)
-        case .ready, .open, .doomed: outputs.append(.transaction(waiter, nil))
+        case .ready, .open, .abortable: outputs.append(.transaction(waiter, nil))
         }
     }
 
@@ -30,7 +30,7 @@ extension ProducerCore {
         transaction.beginnings.append(
             .init(
                 waiter: waiter, deadline: now + settings.maxBlock, opens: opens,
-                refusals: network.refusals))
+                securityFailures: network.securityFailures))
     }
 
     /// Adds a group's offsets to the open transaction, so that they are committed only if it
@@ -58,8 +58,8 @@ extension ProducerCore {
     public mutating func endTransaction(commits: Bool, waiter: UInt64, now: ClientInstant) {
         guard let transaction = sound(waiter) else { return }
         switch transaction.phase {
-        case .doomed(let error) where commits: outputs.append(.transaction(waiter, error))
-        case .open, .doomed:
+        case .abortable(let error) where commits: outputs.append(.transaction(waiter, error))
+        case .open, .abortable:
             transaction.phase = .ending(commits: commits)
             transaction.ending = .init(waiter: waiter, deadline: now + settings.maxBlock)
         case .unprepared, .ready, .ending:

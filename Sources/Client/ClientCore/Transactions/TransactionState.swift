@@ -5,7 +5,7 @@ import KafkaWire
 /// The state of a transactional producer.
 ///
 /// The phases are `unprepared` (no producer id, or an unusable epoch) → `ready` → `open` → `ending`
-/// → `ready`. An error makes an open transaction `doomed`, so that it can only be aborted. If an
+/// → `ready`. An error makes an open transaction `abortable`, so that it can only be aborted. If an
 /// abort leaves sequence numbers in doubt, the producer returns to `unprepared` to get a new epoch
 /// under transaction version 1; newer clusters bump the epoch at the end of every transaction
 /// (KIP-890). At most one coordinator request is in flight.
@@ -14,7 +14,7 @@ final class TransactionState {
         case unprepared
         case ready
         case open
-        case doomed(ClientError)
+        case abortable(ClientError)
         case ending(commits: Bool)
     }
 
@@ -24,8 +24,8 @@ final class TransactionState {
         var deadline: ClientInstant
         /// Whether to begin a transaction once the producer is ready.
         var opens = false
-        /// The value of `Network.refusals` when the wait started.
-        var refusals = 0
+        /// The value of `Network.securityFailures` when the wait started.
+        var securityFailures = 0
     }
 
     /// Offsets to commit with the transaction.
@@ -48,7 +48,7 @@ final class TransactionState {
     /// The groups that were added with AddOffsetsToTxn.
     var groups: UTF8Set = []
     /// Whether the coordinator may know of the transaction.
-    var hasBegun = false
+    var hasStarted = false
     /// Whether sequence numbers are in doubt, so that nothing more can be written in this epoch.
     var needsNewEpoch = false
     /// The producer id and epoch to send when requesting an epoch bump.
@@ -68,7 +68,7 @@ final class TransactionState {
     }
 
     /// Whether records can be written.
-    var isSound: Bool {
+    var isHealthy: Bool {
         switch phase {
         case .open, .ending(commits: true): true
         default: false
@@ -78,13 +78,13 @@ final class TransactionState {
     /// Whether unsent records must be dropped.
     var isLost: Bool {
         switch phase {
-        case .doomed, .ending(commits: false): true
+        case .abortable, .ending(commits: false): true
         default: false
         }
     }
     var isOpen: Bool {
         switch phase {
-        case .open, .doomed: true
+        case .open, .abortable: true
         default: false
         }
     }
@@ -93,7 +93,7 @@ final class TransactionState {
     var refusal: ClientError? {
         switch phase {
         case .open: nil
-        case .doomed(let error): error
+        case .abortable(let error): error
         default: .invalidState("transactional.id \(id) has no open transaction")
         }
     }
@@ -105,10 +105,10 @@ final class TransactionState {
         participants.append(queue)
     }
 
-    func maySend(_ queue: PartitionQueue) -> Bool { isSound && queue.enlistment == .done }
+    func maySend(_ queue: PartitionQueue) -> Bool { isHealthy && queue.enlistment == .done }
 
     /// Marks the transaction as failed, unless it has already failed or is being aborted.
-    func doom(_ error: ClientError) { if isSound { phase = .doomed(error) } }
+    func markAbortable(_ error: ClientError) { if isHealthy { phase = .abortable(error) } }
 
     func isDue(_ now: ClientInstant) -> Bool {
         !isBusy && (notBefore.map { $0 <= now } ?? true)
@@ -132,7 +132,7 @@ final class TransactionState {
         participants = []
         offsets = []
         groups = []
-        hasBegun = false
+        hasStarted = false
     }
 
     /// Returns the next deadline or end of a backoff.

@@ -11,11 +11,11 @@ extension ProducerCore {
         switch transaction.phase {
         case .unprepared:
             if !transaction.beginnings.isEmpty || transaction.previous != nil {
-                askIdentity(transaction, now)
+                requestProducerID(transaction, now)
             }
         case .ready: openNext(transaction)
         case .open: _ = enlist(transaction, now)
-        case .doomed: break
+        case .abortable: break
         case .ending(commits: true):
             if enlist(transaction, now), incomplete == 0 { end(transaction, commits: true, now) }
         case .ending(commits: false):
@@ -37,7 +37,7 @@ extension ProducerCore {
 
     private mutating func expireWaits(_ transaction: TransactionState, _ now: ClientInstant) {
         transaction.beginnings.removeAll { wait in
-            let refusal = network.refusal(after: wait.refusals)
+            let refusal = network.refusal(after: wait.securityFailures)
             guard refusal != nil || wait.deadline <= now else { return false }
             let error = refusal ?? network.timedOut("initializing transactions")
             outputs.append(.transaction(wait.waiter, error))
@@ -47,7 +47,7 @@ extension ProducerCore {
             let error = ClientError.timedOut(
                 "sending the offsets of group \(part.group.groupID) to the transaction")
             outputs.append(.transaction(part.waiter, error))
-            transaction.doom(error)
+            transaction.markAbortable(error)
         }
         transaction.offsets.removeAll { $0.deadline <= now }
         if let wait = transaction.ending, wait.deadline <= now {
@@ -60,11 +60,11 @@ extension ProducerCore {
     /// Fails the offsets and the batches not in flight of a transaction that will not commit.
     private mutating func dropUnsent(_ transaction: TransactionState) {
         var error = ClientError.transactionAborted
-        if case .doomed(let cause) = transaction.phase { error = cause }
+        if case .abortable(let cause) = transaction.phase { error = cause }
         for queue in transaction.participants {
             for batch in queue.all where !batch.isInFlight {
                 queue.remove(batch)
-                giveUp(batch, of: queue)
+                abandonBatch(batch, of: queue)
                 if !batch.isDone { end(batch, of: queue, .failure(error)) }
             }
         }
@@ -92,7 +92,7 @@ extension ProducerCore {
         network.send(build(version), version: version, to: node, tag, now: now)
     }
 
-    private mutating func askIdentity(_ transaction: TransactionState, _ now: ClientInstant) {
+    private mutating func requestProducerID(_ transaction: TransactionState, _ now: ClientInstant) {
         guard let node = ready(transaction, now) else { return }
         identity = .asked
         let timeout = settings.transactionTimeout.wholeMilliseconds
@@ -119,7 +119,7 @@ extension ProducerCore {
         if transaction.raisesEpochs || transaction.groups.contains(part.group.groupID) {
             commitOffsets(part, transaction, id, epoch, now)
         } else if let node = ready(transaction, now) {
-            transaction.hasBegun = true
+            transaction.hasStarted = true
             let tag = Tag.addOffsets(part.group.groupID)
             request(.addOffsetsToTxn, node, atMost: 4, tag, now) { _ in
                 AddOffsetsToTxnRequest(
@@ -135,7 +135,7 @@ extension ProducerCore {
         _ epoch: Int16, _ now: ClientInstant
     ) {
         guard let node = ready(transaction, now) else { return }
-        transaction.hasBegun = true
+        transaction.hasStarted = true
         // Versions 4 and later are for brokers, which batch many transactions.
         request(.addPartitionsToTxn, node, atMost: 3, .addPartitions(queues), now) { _ in
             AddPartitionsToTxnRequest(
@@ -153,7 +153,7 @@ extension ProducerCore {
             let node = transaction.offsets[0].coordinator.ready(
                 &network, .findGroup(part.waiter), now: now)
         else { return }
-        transaction.hasBegun = true
+        transaction.hasStarted = true
         let limit: Int16 = transaction.raisesEpochs ? 5 : 4
         request(.txnOffsetCommit, node, atMost: limit, .txnOffsets(part.waiter), now) { version in
             var request = TxnOffsetCommitRequest(
@@ -183,7 +183,7 @@ extension ProducerCore {
     private mutating func end(
         _ transaction: TransactionState, commits: Bool, _ now: ClientInstant
     ) {
-        guard transaction.hasBegun, case .known(let id, let epoch) = identity else {
+        guard transaction.hasStarted, case .known(let id, let epoch) = identity else {
             finish(transaction, nil)
             return advanceTransaction(now)
         }

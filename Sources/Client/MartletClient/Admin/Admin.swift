@@ -21,7 +21,7 @@ import Synchronization
 public final class Admin: Sendable {
     let settings: AdminSettings
     private let loop: ClientLoop<AdminCore>
-    private let endings: AdminEndings
+    private let waiters: AdminWaiters
 
     /// Creates an admin client with Kafka's default settings, as modified by `configure`.
     ///
@@ -45,8 +45,8 @@ public final class Admin: Sendable {
         metrics: any MetricsFactory = MetricsSystem.factory,
         group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
     ) throws(ClientError) {
-        let endings = AdminEndings()
-        self.endings = endings
+        let waiters = AdminWaiters()
+        self.waiters = waiters
         self.settings = settings
         var seeds = SystemRandomNumberGenerator()
         loop = try ClientLoop(
@@ -55,7 +55,7 @@ public final class Admin: Sendable {
             metrics: ClientMetrics(
                 .admin, clientID: settings.network.clientID, factory: metrics)
         ) { outputs in
-            for case .ended(let waiter, let result) in outputs { endings.end(waiter, result) }
+            for case .ended(let waiter, let result) in outputs { waiters.end(waiter, result) }
         }
     }
 
@@ -91,7 +91,7 @@ public final class Admin: Sendable {
     public func send<R: KafkaRequest>(
         _ request: R, to target: AdminTarget, versions: ClosedRange<Int16> = 0...Int16.max,
         wait: Duration = .zero
-    ) async throws(ClientError) -> AdminAnswer<R.Response> {
+    ) async throws(ClientError) -> AdminResponse<R.Response> {
         try await exchange(target, versions: versions, wait: wait, { _ in request }) { $0 }
     }
 
@@ -99,11 +99,11 @@ public final class Admin: Sendable {
     func exchange<R: KafkaRequest, Value: Sendable>(
         _ target: AdminTarget, versions: ClosedRange<Int16> = 0...Int16.max,
         wait: Duration = .zero, _ build: @escaping @Sendable (Int16) -> R,
-        read: @escaping @Sendable (AdminAnswer<R.Response>) throws(ClientError) -> Value
+        read: @escaping @Sendable (AdminResponse<R.Response>) throws(ClientError) -> Value
     ) async throws(ClientError) -> Value {
         let result: Result<any Sendable, ClientError> = await withCheckedContinuation {
             continuation in
-            let waiter = endings.add(continuation)
+            let waiter = waiters.add(continuation)
             loop.enter { core, now in
                 core.call(
                     target, versions: versions, wait: wait, waiter: waiter, now: now,
@@ -123,8 +123,8 @@ public final class Admin: Sendable {
         _ build: @escaping @Sendable (Int16) -> R,
         read: @escaping @Sendable (R.Response, Int16) throws(ClientError) -> Value
     ) async throws(ClientError) -> Value {
-        try await exchange(target, versions: least...limit, build) { answer throws(ClientError) in
-            try read(answer.response, answer.version)
+        try await exchange(target, versions: least...limit, build) { reply throws(ClientError) in
+            try read(reply.response, reply.version)
         }
     }
 
@@ -133,8 +133,8 @@ public final class Admin: Sendable {
         _ target: AdminTarget, _ request: R,
         read: @escaping @Sendable (R.Response) throws(ClientError) -> Value
     ) async throws(ClientError) -> Value {
-        try await call(target, { _ in request }) { answer, _ throws(ClientError) in
-            try read(answer)
+        try await call(target, { _ in request }) { reply, _ throws(ClientError) in
+            try read(reply)
         }
     }
 
@@ -158,7 +158,7 @@ public final class Admin: Sendable {
 }
 
 /// Holds the continuations of the pending admin calls.
-private final class AdminEndings: Sendable {
+private final class AdminWaiters: Sendable {
     typealias Waiter = CheckedContinuation<Result<any Sendable, ClientError>, Never>
     private let state = Mutex<(waiters: [UInt64: Waiter], next: UInt64)>(([:], 1))
 

@@ -79,9 +79,9 @@ extension Admin {
                     if asksControllers { request.endpointType = 2 }
                     return request
                 }
-            ) { answer, _ throws(ClientError) in
-                try ClientError.check(code: answer.errorCode, answer.errorMessage)
-                return ClusterDescription(answer)
+            ) { response, _ throws(ClientError) in
+                try ClientError.check(code: response.errorCode, response.errorMessage)
+                return ClusterDescription(response)
             }
         } catch {
             // Brokers before 2.8 lack DescribeCluster, so fall back to Metadata.
@@ -93,8 +93,8 @@ extension Admin {
     /// Unregisters a broker that has been shut down permanently.
     public func unregisterBroker(_ id: BrokerID) async throws(ClientError) {
         try await call(.controller, UnregisterBrokerRequest(brokerID: id.rawValue)) {
-            answer throws(ClientError) in
-            try ClientError.check(code: answer.errorCode, answer.errorMessage)
+            response throws(ClientError) in
+            try ClientError.check(code: response.errorCode, response.errorMessage)
         }
     }
 
@@ -104,16 +104,16 @@ extension Admin {
     public func apiVersions(
         of node: BrokerID
     ) async throws(ClientError) -> [Int16: ClosedRange<Int16>] {
-        try await askVersions(.broker(node)) { answer in
+        try await requestVersions(.broker(node)) { response in
             var versions: [Int16: ClosedRange<Int16>] = [:]
-            for key in answer.apiKeys where key.minVersion <= key.maxVersion {
+            for key in response.apiKeys where key.minVersion <= key.maxVersion {
                 versions[key.apiKey] = key.minVersion...key.maxVersion
             }
             return versions
         }
     }
 
-    private func askVersions<Value: Sendable>(
+    private func requestVersions<Value: Sendable>(
         _ target: AdminTarget, _ read: @escaping @Sendable (ApiVersionsResponse) -> Value
     ) async throws(ClientError) -> Value {
         try await call(
@@ -126,9 +126,9 @@ extension Admin {
                 }
                 return request
             }
-        ) { answer, _ throws(ClientError) in
-            try ClientError.check(code: answer.errorCode)
-            return read(answer)
+        ) { response, _ throws(ClientError) in
+            try ClientError.check(code: response.errorCode)
+            return read(response)
         }
     }
 
@@ -136,13 +136,13 @@ extension Admin {
     public func describeFeatures(
         at node: BrokerID? = nil
     ) async throws(ClientError) -> FeatureMetadata {
-        try await askVersions(node.map { .broker($0) } ?? .any) { answer in
+        try await requestVersions(node.map { .broker($0) } ?? .any) { response in
             var features = FeatureMetadata(
-                finalized: [:], supported: [:], epoch: answer.finalizedFeaturesEpoch)
-            for one in answer.finalizedFeatures {
+                finalized: [:], supported: [:], epoch: response.finalizedFeaturesEpoch)
+            for one in response.finalizedFeatures {
                 features.finalized[one.name] = one.maxVersionLevel
             }
-            for one in answer.supportedFeatures where one.minVersion <= one.maxVersion {
+            for one in response.supportedFeatures where one.minVersion <= one.maxVersion {
                 features.supported[one.name] = one.minVersion...one.maxVersion
             }
             return features
@@ -173,9 +173,9 @@ extension Admin {
                 if version >= 1 { request.validateOnly = validateOnly }
                 return request
             }
-        ) { answer, _ throws(ClientError) in
-            try ClientError.check(code: answer.errorCode, answer.errorMessage)
-            for result in answer.results {
+        ) { response, _ throws(ClientError) in
+            try ClientError.check(code: response.errorCode, response.errorMessage)
+            for result in response.results {
                 try ClientError.check(
                     code: result.errorCode, result.errorMessage ?? result.feature)
             }
@@ -189,14 +189,14 @@ extension Admin {
         let request = DescribeQuorumRequest(
             topics: [.init(topicName: "__cluster_metadata", partitions: [.init(partitionIndex: 0)])]
         )
-        return try await call(.controller, request) { answer throws(ClientError) in
-            try ClientError.check(code: answer.errorCode, answer.errorMessage)
-            guard let part = answer.topics.first?.partitions.first else {
+        return try await call(.controller, request) { response throws(ClientError) in
+            try ClientError.check(code: response.errorCode, response.errorMessage)
+            guard let part = response.topics.first?.partitions.first else {
                 throw .malformedResponse("the DescribeQuorum response contains no partition")
             }
             try ClientError.check(code: part.errorCode, part.errorMessage)
             var endpoints: [BrokerID: [String: BrokerAddress]] = [:]
-            for node in answer.nodes {
+            for node in response.nodes {
                 for listener in node.listeners {
                     endpoints[BrokerID(node.nodeID), default: [:]][listener.name] = BrokerAddress(
                         host: listener.host, port: listener.port)
@@ -223,20 +223,20 @@ extension Admin {
 }
 
 extension ClusterDescription {
-    fileprivate init(_ answer: DescribeClusterResponse) {
+    fileprivate init(_ response: DescribeClusterResponse) {
         self.init(
-            clusterID: answer.clusterID,
-            controller: answer.controllerID < 0 ? nil : BrokerID(answer.controllerID),
-            nodes: answer.brokers.map {
+            clusterID: response.clusterID,
+            controller: response.controllerID < 0 ? nil : BrokerID(response.controllerID),
+            nodes: response.brokers.map {
                 Node($0.brokerID, $0.host, $0.port, $0.rack, isFenced: $0.isFenced)
             }.sorted { $0.id < $1.id })
     }
 
-    fileprivate init(_ answer: MetadataResponse) {
+    fileprivate init(_ response: MetadataResponse) {
         self.init(
-            clusterID: answer.clusterID ?? "",
-            controller: answer.controllerID < 0 ? nil : BrokerID(answer.controllerID),
-            nodes: answer.brokers.map {
+            clusterID: response.clusterID ?? "",
+            controller: response.controllerID < 0 ? nil : BrokerID(response.controllerID),
+            nodes: response.brokers.map {
                 Node($0.nodeID, $0.host, $0.port, $0.rack, isFenced: false)
             }.sorted { $0.id < $1.id })
     }

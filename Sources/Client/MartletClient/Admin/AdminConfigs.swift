@@ -109,9 +109,9 @@ extension Admin {
         return try await atTargets(resources, by: \.target) {
             target, resources throws(ClientError) in
             try await self.call(target, { build(resources, $0) }) {
-                answer, _ throws(ClientError) in
+                response, _ throws(ClientError) in
                 var found: [ConfigResource: Result<[ConfigEntry], ClientError>] = [:]
-                for result in answer.results {
+                for result in response.results {
                     guard let kind = ConfigResource.Kind(rawValue: result.resourceType) else {
                         continue
                     }
@@ -146,10 +146,10 @@ extension Admin {
             by: { asksControllers && $0.kind != .brokerLogger ? .controller : $0.target }
         ) { target, resources throws(ClientError) in
             let request = Self.request(changes, resources, validateOnly)
-            return try await self.call(target, request) { answer throws(ClientError) in
-                try Self.checkController(answer.responses.map(\.errorCode))
+            return try await self.call(target, request) { response throws(ClientError) in
+                try Self.checkController(response.responses.map(\.errorCode))
                 var found: [ConfigResource: Result<Void, ClientError>] = [:]
-                for result in answer.responses {
+                for result in response.responses {
                     guard let kind = ConfigResource.Kind(rawValue: result.resourceType) else {
                         continue
                     }
@@ -189,10 +189,10 @@ extension Admin {
                 ListConfigResourcesRequest(
                     resourceTypes: version >= 1 ? kinds.map(\.rawValue) : [])
             }
-        ) { answer, version throws(ClientError) in
-            try ClientError.check(code: answer.errorCode)
+        ) { response, version throws(ClientError) in
+            try ClientError.check(code: response.errorCode)
             var resources: [ConfigResource] = []
-            for found in answer.configResources {
+            for found in response.configResources {
                 // Version 0 returns only client metrics resources.
                 let kind: ConfigResource.Kind? =
                     version >= 1 ? .init(rawValue: found.resourceType) : .clientMetrics

@@ -26,11 +26,11 @@ extension Admin {
             return request
         }
         return try await call(.group(group), atMost: 9, build) {
-            answer, version throws(ClientError) in
-            try ClientError.check(code: answer.errorCode)
+            response, version throws(ClientError) in
+            try ClientError.check(code: response.errorCode)
             var found: [TopicPartition: CommittedOffset?] = [:]
             if version >= 8 {
-                guard let one = answer.groups.first else {
+                guard let one = response.groups.first else {
                     throw .malformedResponse("the OffsetFetch response contains no group")
                 }
                 try ClientError.check(code: one.errorCode)
@@ -41,10 +41,10 @@ extension Admin {
                     Self.offset($0.committedOffset, $0.committedLeaderEpoch, $0.metadata)
                 }
             } else {
-                for topic in answer.topics {
+                for topic in response.topics {
                     for part in topic.partitions { try ClientError.check(code: part.errorCode) }
                 }
-                found = byPartition(answer.topics, \.name, \.partitions, \.partitionIndex) {
+                found = byPartition(response.topics, \.name, \.partitions, \.partitionIndex) {
                     Self.offset($0.committedOffset, $0.committedLeaderEpoch, $0.metadata)
                 }
             }
@@ -83,12 +83,12 @@ extension Admin {
             }
             return request
         }
-        return try await call(.group(group), atMost: 9, build) { answer, _ throws(ClientError) in
-            for code in answer.topics.flatMap({ $0.partitions.map(\.errorCode) }) {
+        return try await call(.group(group), atMost: 9, build) { response, _ throws(ClientError) in
+            for code in response.topics.flatMap({ $0.partitions.map(\.errorCode) }) {
                 let error = ClientError.broker(KafkaError(code: code), message: nil)
-                if code != 0, error.meansLaterAtCoordinator { throw error }
+                if code != 0, error.isRetriableAtCoordinator { throw error }
             }
-            return byPartition(answer.topics, \.name, \.partitions, \.partitionIndex) {
+            return byPartition(response.topics, \.name, \.partitions, \.partitionIndex) {
                 outcome($0.errorCode, nil, ())
             }
         }
@@ -103,9 +103,9 @@ extension Admin {
             topics: partitions.grouped.map { topic, numbers in
                 .init(name: topic, partitions: numbers.map { .init(partitionIndex: $0) })
             })
-        return try await call(.group(group), request) { answer throws(ClientError) in
-            try ClientError.check(code: answer.errorCode)
-            return byPartition(answer.topics, \.name, \.partitions, \.partitionIndex) {
+        return try await call(.group(group), request) { response throws(ClientError) in
+            try ClientError.check(code: response.errorCode)
+            return byPartition(response.topics, \.name, \.partitions, \.partitionIndex) {
                 outcome($0.errorCode, nil, ())
             }
         }
@@ -114,7 +114,7 @@ extension Admin {
 
 extension ClientError {
     /// Whether the coordinator has moved or is not ready, so the request must be retried.
-    fileprivate var meansLaterAtCoordinator: Bool {
+    fileprivate var isRetriableAtCoordinator: Bool {
         switch kafkaError {
         case .notCoordinator, .coordinatorNotAvailable, .coordinatorLoadInProgress: true
         default: false

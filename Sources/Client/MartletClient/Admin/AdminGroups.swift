@@ -68,9 +68,9 @@ extension Admin {
                     if version >= 5 { request.typesFilter = types }
                     return request
                 }
-            ) { answer, _ throws(ClientError) in
-                try ClientError.check(code: answer.errorCode)
-                return answer.groups.map {
+            ) { reply, _ throws(ClientError) in
+                try ClientError.check(code: reply.errorCode)
+                return reply.groups.map {
                     GroupListing(
                         id: $0.groupID, protocolType: $0.protocolType, state: $0.groupState,
                         type: $0.groupType)
@@ -122,14 +122,14 @@ extension Admin {
         _ id: String
     ) async throws(ClientError) -> GroupDescription {
         let request = ConsumerGroupDescribeRequest(groupIDs: [id])
-        return try await exchange(.group(id), { _ in request }) { answer throws(ClientError) in
-            guard let group = answer.response.groups.first else {
+        return try await exchange(.group(id), { _ in request }) { reply throws(ClientError) in
+            guard let group = reply.response.groups.first else {
                 throw .malformedResponse("the ConsumerGroupDescribe response contains no group")
             }
             try ClientError.check(code: group.errorCode, group.errorMessage)
             return GroupDescription(
                 id: id, type: "Consumer", state: group.groupState,
-                coordinator: answer.broker ?? .none, epoch: group.groupEpoch,
+                coordinator: reply.broker ?? .none, epoch: group.groupEpoch,
                 targetEpoch: group.assignmentEpoch, assignor: group.assignorName,
                 protocolType: "consumer",
                 members: group.members.map(Self.member))
@@ -159,14 +159,14 @@ extension Admin {
         _ id: String
     ) async throws(ClientError) -> GroupDescription {
         let request = DescribeGroupsRequest(groups: [id])
-        return try await exchange(.group(id), { _ in request }) { answer throws(ClientError) in
-            guard let group = answer.response.groups.first else {
+        return try await exchange(.group(id), { _ in request }) { reply throws(ClientError) in
+            guard let group = reply.response.groups.first else {
                 throw .malformedResponse("the DescribeGroups response contains no group")
             }
             try ClientError.check(code: group.errorCode, group.errorMessage)
             return GroupDescription(
                 id: id, type: "Classic", state: group.groupState,
-                coordinator: answer.broker ?? .none, epoch: nil, targetEpoch: nil,
+                coordinator: reply.broker ?? .none, epoch: nil, targetEpoch: nil,
                 assignor: group.protocolData, protocolType: group.protocolType,
                 members: group.members.map { member in
                     let isConsumer = group.protocolType == "consumer"
@@ -199,8 +199,8 @@ extension Admin {
     ) async -> UTF8Dictionary<Result<Void, ClientError>> {
         await each(id: ids) { id throws(ClientError) in
             try await self.call(.group(id), DeleteGroupsRequest(groupsNames: [id])) {
-                answer throws(ClientError) in
-                guard let result = answer.results.first else {
+                reply throws(ClientError) in
+                guard let result = reply.results.first else {
                     throw .malformedResponse("the DeleteGroups response contains no group")
                 }
                 try ClientError.check(code: result.errorCode, result.errorMessage)
@@ -237,10 +237,10 @@ extension Admin {
                 }
                 return LeaveGroupRequest(groupID: group, members: members)
             }
-        ) { answer, _ throws(ClientError) in
-            try ClientError.check(code: answer.errorCode)
+        ) { reply, _ throws(ClientError) in
+            try ClientError.check(code: reply.errorCode)
             return Dictionary(
-                results: answer.members.map { (name($0), outcome($0.errorCode, nil, ())) })
+                results: reply.members.map { (name($0), outcome($0.errorCode, nil, ())) })
         }
     }
 }

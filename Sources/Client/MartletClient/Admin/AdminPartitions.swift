@@ -18,7 +18,7 @@ public enum OffsetSpec: Sendable, Hashable {
     case timestamp(Int64)
 
     /// The lowest ListOffsets version that supports this spec.
-    fileprivate var leastVersion: Int16 {
+    fileprivate var minimumVersion: Int16 {
         switch self {
         case .earliest, .latest, .timestamp: 0
         case .maxTimestamp: 7
@@ -88,10 +88,10 @@ extension Admin {
             if version >= 10 { request.timeoutMs = timeout }
             return request
         }
-        let least = partitions.map { specs[$0]?.leastVersion ?? 0 }.max() ?? 0
+        let least = partitions.map { specs[$0]?.minimumVersion ?? 0 }.max() ?? 0
         return try await call(.broker(broker), atLeast: least, build) {
-            answer, _ throws(ClientError) in
-            byPartition(answer.topics, \.name, \.partitions, \.partitionIndex) { part in
+            response, _ throws(ClientError) in
+            byPartition(response.topics, \.name, \.partitions, \.partitionIndex) { part in
                 let found = FoundOffset(
                     offset: part.offset < 0 ? nil : Offset(part.offset),
                     timestamp: part.timestamp, leaderEpoch: LeaderEpoch(part.leaderEpoch))
@@ -127,8 +127,8 @@ extension Admin {
             topics.append(asked)
         }
         let request = DeleteRecordsRequest(topics: topics, timeoutMs: timeoutMs)
-        return try await call(.broker(broker), request) { answer throws(ClientError) in
-            byPartition(answer.topics, \.name, \.partitions, \.partitionIndex) { part in
+        return try await call(.broker(broker), request) { response throws(ClientError) in
+            byPartition(response.topics, \.name, \.partitions, \.partitionIndex) { part in
                 outcome(part.errorCode, nil, Offset(part.lowWatermark))
             }
         }
@@ -152,8 +152,8 @@ extension Admin {
             topics: partitions.grouped.map {
                 .init(name: $0.topic, partitionIndexes: $0.partitions)
             })
-        return try await call(.broker(broker), request) { answer throws(ClientError) in
-            byPartition(answer.topics, \.name, \.partitions, \.partitionIndex) { part in
+        return try await call(.broker(broker), request) { response throws(ClientError) in
+            byPartition(response.topics, \.name, \.partitions, \.partitionIndex) { part in
                 outcome(
                     part.errorCode, part.errorMessage, part.activeProducers.map(ActiveProducer.init)
                 )
@@ -172,8 +172,8 @@ extension Admin {
             coordinatorEpoch: coordinatorEpoch)
         let request = WriteTxnMarkersRequest(markers: [marker])
         let results = try await atLeaders(of: [partition]) { broker, _ throws(ClientError) in
-            try await self.call(.broker(broker), request) { answer throws(ClientError) in
-                let topics = answer.markers.flatMap(\.topics)
+            try await self.call(.broker(broker), request) { response throws(ClientError) in
+                let topics = response.markers.flatMap(\.topics)
                 return byPartition(topics, \.name, \.partitions, \.partitionIndex) { part in
                     outcome(part.errorCode, nil, ())
                 }
@@ -202,17 +202,17 @@ extension Admin {
             for (broker, result) in found {
                 for id in leaders[broker] ?? [] {
                     switch result {
-                    case .success(let answer):
+                    case .success(let response):
                         let missing = ClientError.malformedResponse(
                             "the response omits partition \(id)")
-                        results[id] = answer[id] ?? .failure(missing)
+                        results[id] = response[id] ?? .failure(missing)
                     case .failure(let error): results[id] = .failure(error)
                     }
                 }
             }
             open = open.filter { id in
                 guard case .failure(let error)? = results[id] else { return false }
-                return error.kafkaError?.meansMovedLeader ?? false
+                return error.kafkaError?.indicatesLeaderChange ?? false
             }
             guard !open.isEmpty, ClientLoop<AdminCore>.now < deadline else { break }
             do { try await Task.sleep(for: settings.network.retryBackoff) } catch { break }
@@ -261,7 +261,7 @@ extension ActiveProducer {
 }
 
 extension KafkaError {
-    fileprivate var meansMovedLeader: Bool {
+    fileprivate var indicatesLeaderChange: Bool {
         switch self {
         case .notLeaderOrFollower, .leaderNotAvailable, .fencedLeaderEpoch, .unknownLeaderEpoch,
             .offsetNotAvailable, .replicaNotAvailable:

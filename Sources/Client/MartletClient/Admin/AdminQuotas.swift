@@ -42,9 +42,9 @@ extension Admin {
                 case .any: .init(entityType: type, matchType: 2, match: nil)
                 }
             }, strict: isStrict)
-        return try await call(.any, request) { answer throws(ClientError) in
-            try ClientError.check(code: answer.errorCode, answer.errorMessage)
-            return (answer.entries ?? []).map { entry in
+        return try await call(.any, request) { response throws(ClientError) in
+            try ClientError.check(code: response.errorCode, response.errorMessage)
+            return (response.entries ?? []).map { entry in
                 let entity = Dictionary(
                     entry.entity.map { ($0.entityType, $0.entityName) }, uniquingKeysWith: { $1 })
                 let values = Dictionary(
@@ -68,10 +68,10 @@ extension Admin {
                         .init(key: $0, value: $1 ?? 0, remove: $1 == nil)
                     })
             }, validateOnly: validateOnly)
-        return try await call(.controller, request) { answer throws(ClientError) in
-            try Self.checkController(answer.entries.map(\.errorCode))
+        return try await call(.controller, request) { response throws(ClientError) in
+            try Self.checkController(response.entries.map(\.errorCode))
             return Dictionary(
-                answer.entries.map { entry in
+                response.entries.map { entry in
                     (
                         Dictionary(
                             entry.entity.map { ($0.entityType, $0.entityName) },

@@ -49,10 +49,10 @@ extension Admin {
             topics: partitions.map { $0.grouped.map { .init(topic: $0, partitions: $1) } })
         return await each(brokers) { broker throws(ClientError) in
             try await self.call(.broker(broker), request) {
-                answer throws(ClientError) in
-                try ClientError.check(code: answer.errorCode)
+                response throws(ClientError) in
+                try ClientError.check(code: response.errorCode)
                 return Dictionary(
-                    answer.results.map { ($0.logDir, Self.directory($0)) },
+                    response.results.map { ($0.logDir, Self.directory($0)) },
                     uniquingKeysWith: { $1 })
             }
         }
@@ -82,8 +82,8 @@ extension Admin {
                     path: path,
                     topics: ids.grouped.map { .init(name: $0, partitions: $1) })
             })
-        return try await call(.broker(broker), request) { answer in
-            byPartition(answer.results, \.topicName, \.partitions, \.partitionIndex) {
+        return try await call(.broker(broker), request) { response in
+            byPartition(response.results, \.topicName, \.partitions, \.partitionIndex) {
                 outcome($0.errorCode, nil, ())
             }
         }
@@ -110,9 +110,9 @@ extension Admin {
             }
             request.topics.append(moved)
         }
-        return try await call(.controller, request) { answer throws(ClientError) in
-            try ClientError.check(code: answer.errorCode, answer.errorMessage)
-            return byPartition(answer.responses, \.name, \.partitions, \.partitionIndex) {
+        return try await call(.controller, request) { response throws(ClientError) in
+            try ClientError.check(code: response.errorCode, response.errorMessage)
+            return byPartition(response.responses, \.name, \.partitions, \.partitionIndex) {
                 outcome($0.errorCode, $0.errorMessage, ())
             }
         }
@@ -125,10 +125,10 @@ extension Admin {
         let request = ListPartitionReassignmentsRequest(
             timeoutMs: timeoutMs,
             topics: partitions.map { $0.grouped.map { .init(name: $0, partitionIndexes: $1) } })
-        return try await call(.controller, request) { answer throws(ClientError) in
-            try ClientError.check(code: answer.errorCode, answer.errorMessage)
+        return try await call(.controller, request) { response throws(ClientError) in
+            try ClientError.check(code: response.errorCode, response.errorMessage)
             func ids(_ numbers: [Int32]) -> [BrokerID] { numbers.map { BrokerID($0) } }
-            return byPartition(answer.topics, \.name, \.partitions, \.partitionIndex) {
+            return byPartition(response.topics, \.name, \.partitions, \.partitionIndex) {
                 OngoingReassignment(
                     replicas: ids($0.replicas), adding: ids($0.addingReplicas),
                     removing: ids($0.removingReplicas))
@@ -154,10 +154,10 @@ extension Admin {
                 if version >= 1 { request.electionType = kind.rawValue }
                 return request
             }
-        ) { answer, _ throws(ClientError) in
-            try ClientError.check(code: answer.errorCode)
+        ) { response, _ throws(ClientError) in
+            try ClientError.check(code: response.errorCode)
             return byPartition(
-                answer.replicaElectionResults, \.topic, \.partitionResult, \.partitionID
+                response.replicaElectionResults, \.topic, \.partitionResult, \.partitionID
             ) { outcome($0.errorCode, $0.errorMessage, ()) }
         }
     }

@@ -120,10 +120,10 @@ extension Admin {
     ) async throws(ClientError) -> UTF8Dictionary<Result<[ScramMechanism: Int32], ClientError>> {
         let request = DescribeUserScramCredentialsRequest(
             users: users.map { $0.map { .init(name: $0) } })
-        return try await call(.any, request) { answer throws(ClientError) in
-            try ClientError.check(code: answer.errorCode, answer.errorMessage)
+        return try await call(.any, request) { response throws(ClientError) in
+            try ClientError.check(code: response.errorCode, response.errorMessage)
             return UTF8Dictionary(
-                answer.results.map { result in
+                response.results.map { result in
                     var known: [ScramMechanism: Int32] = [:]
                     for info in result.credentialInfos {
                         guard let mechanism = ScramMechanism(rawValue: info.mechanism) else {
@@ -151,10 +151,10 @@ extension Admin {
                         salt: $0.salt, saltedPassword: $0.saltedPassword)
                 }
             })
-        return try await call(.controller, request) { answer throws(ClientError) in
-            try Self.checkController(answer.results.map(\.errorCode))
+        return try await call(.controller, request) { response throws(ClientError) in
+            try Self.checkController(response.results.map(\.errorCode))
             return Dictionary(
-                results: answer.results.map {
+                results: response.results.map {
                     ($0.user, outcome($0.errorCode, $0.errorMessage, ()))
                 })
         }
@@ -169,9 +169,9 @@ extension Admin {
             resourceTypeFilter: codes.resource, resourceNameFilter: filter.name,
             patternTypeFilter: codes.pattern, principalFilter: filter.principal,
             hostFilter: filter.host, operation: codes.operation, permissionType: codes.permission)
-        return try await call(.any, request) { answer throws(ClientError) in
-            try ClientError.check(code: answer.errorCode, answer.errorMessage)
-            return answer.resources.flatMap { resource in
+        return try await call(.any, request) { response throws(ClientError) in
+            try ClientError.check(code: response.errorCode, response.errorMessage)
+            return response.resources.flatMap { resource in
                 resource.acls.map { acl in
                     AccessRule(
                         .init(rawValue: resource.resourceType), resource.resourceName,
@@ -196,9 +196,9 @@ extension Admin {
                     host: rule.host ?? "*", operation: codes.operation,
                     permissionType: codes.permission)
             })
-        return try await call(.controller, request) { answer throws(ClientError) in
-            try Self.checkController(answer.results.map(\.errorCode))
-            return answer.results.map { outcome($0.errorCode, $0.errorMessage, ()) }
+        return try await call(.controller, request) { response throws(ClientError) in
+            try Self.checkController(response.results.map(\.errorCode))
+            return response.results.map { outcome($0.errorCode, $0.errorMessage, ()) }
         }
     }
 
@@ -215,9 +215,9 @@ extension Admin {
                     hostFilter: filter.host, operation: codes.operation,
                     permissionType: codes.permission)
             })
-        return try await call(.controller, request) { answer throws(ClientError) in
-            try Self.checkController(answer.filterResults.map(\.errorCode))
-            return answer.filterResults.map { result in
+        return try await call(.controller, request) { response throws(ClientError) in
+            try Self.checkController(response.filterResults.map(\.errorCode))
+            return response.filterResults.map { result in
                 outcome(
                     result.errorCode, result.errorMessage,
                     result.matchingAcls.map { acl in

@@ -48,8 +48,8 @@ extension Admin {
     ) async -> UTF8Dictionary<Result<ShareGroupDescription, ClientError>> {
         await each(id: ids) { id throws(ClientError) in
             let request = ShareGroupDescribeRequest(groupIDs: [id])
-            return try await self.call(.group(id), request) { answer throws(ClientError) in
-                guard let group = answer.groups.first else {
+            return try await self.call(.group(id), request) { response throws(ClientError) in
+                guard let group = response.groups.first else {
                     throw .malformedResponse("the ShareGroupDescribe response contains no group")
                 }
                 try ClientError.check(code: group.errorCode, group.errorMessage)
@@ -83,8 +83,8 @@ extension Admin {
                 groupID: group,
                 topics: partitions?.grouped.map { .init(topicName: $0, partitions: $1) })
         ])
-        return try await call(.group(group), request) { answer throws(ClientError) in
-            guard let one = answer.groups.first else {
+        return try await call(.group(group), request) { response throws(ClientError) in
+            guard let one = response.groups.first else {
                 throw .malformedResponse("the DescribeShareGroupOffsets response contains no group")
             }
             try ClientError.check(code: one.errorCode, one.errorMessage)
@@ -116,9 +116,9 @@ extension Admin {
                         }
                     })
             })
-        return try await call(.group(group), request) { answer throws(ClientError) in
-            try ClientError.check(code: answer.errorCode, answer.errorMessage)
-            return byPartition(answer.responses, \.topicName, \.partitions, \.partitionIndex) {
+        return try await call(.group(group), request) { response throws(ClientError) in
+            try ClientError.check(code: response.errorCode, response.errorMessage)
+            return byPartition(response.responses, \.topicName, \.partitions, \.partitionIndex) {
                 outcome($0.errorCode, $0.errorMessage, ())
             }
         }
@@ -130,10 +130,10 @@ extension Admin {
     ) async throws(ClientError) -> [String: Result<Void, ClientError>] {
         let request = DeleteShareGroupOffsetsRequest(
             groupID: group, topics: topics.map { .init(topicName: $0) })
-        return try await call(.group(group), request) { answer throws(ClientError) in
-            try ClientError.check(code: answer.errorCode, answer.errorMessage)
+        return try await call(.group(group), request) { response throws(ClientError) in
+            try ClientError.check(code: response.errorCode, response.errorMessage)
             return Dictionary(
-                answer.responses.map {
+                response.responses.map {
                     ($0.topicName, outcome($0.errorCode, $0.errorMessage, ()))
                 }, uniquingKeysWith: { $1 })
         }

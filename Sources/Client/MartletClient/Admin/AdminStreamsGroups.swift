@@ -76,8 +76,8 @@ extension Admin {
     ) async -> UTF8Dictionary<Result<StreamsGroupDescription, ClientError>> {
         await each(id: ids) { id throws(ClientError) in
             let request = StreamsGroupDescribeRequest(groupIDs: [id])
-            return try await self.call(.group(id), request) { answer throws(ClientError) in
-                guard let group = answer.groups.first else {
+            return try await self.call(.group(id), request) { response throws(ClientError) in
+                guard let group = response.groups.first else {
                     throw .malformedResponse("the StreamsGroupDescribe response contains no group")
                 }
                 try ClientError.check(code: group.errorCode, group.errorMessage)

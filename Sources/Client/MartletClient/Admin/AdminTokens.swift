@@ -59,17 +59,17 @@ extension Admin {
                 }
                 return request
             }
-        ) { answer, version throws(ClientError) in
-            try ClientError.check(code: answer.errorCode)
+        ) { response, version throws(ClientError) in
+            try ClientError.check(code: response.errorCode)
             return DelegationToken(
-                id: answer.tokenID, owner: "\(answer.principalType):\(answer.principalName)",
+                id: response.tokenID, owner: "\(response.principalType):\(response.principalName)",
                 requester: version < 3
                     ? nil
-                    : "\(answer.tokenRequesterPrincipalType):"
-                        + answer.tokenRequesterPrincipalName,
-                issued: answer.issueTimestampMs, expires: answer.expiryTimestampMs,
-                expiresAtLatest: answer.maxTimestampMs, renewers: renewers,
-                hmac: TokenSecret(answer.hmac))
+                    : "\(response.tokenRequesterPrincipalType):"
+                        + response.tokenRequesterPrincipalName,
+                issued: response.issueTimestampMs, expires: response.expiryTimestampMs,
+                expiresAtLatest: response.maxTimestampMs, renewers: renewers,
+                hmac: TokenSecret(response.hmac))
         }
     }
 
@@ -81,9 +81,9 @@ extension Admin {
     ) async throws(ClientError) -> Int64 {
         let request = RenewDelegationTokenRequest(
             hmac: hmac.bytes, renewPeriodMs: Self.milliseconds(period))
-        return try await call(.controller, request) { answer throws(ClientError) in
-            try ClientError.check(code: answer.errorCode)
-            return answer.expiryTimestampMs
+        return try await call(.controller, request) { response throws(ClientError) in
+            try ClientError.check(code: response.errorCode)
+            return response.expiryTimestampMs
         }
     }
 
@@ -95,9 +95,9 @@ extension Admin {
     ) async throws(ClientError) -> Int64 {
         let request = ExpireDelegationTokenRequest(
             hmac: hmac.bytes, expiryTimePeriodMs: Self.milliseconds(period))
-        return try await call(.controller, request) { answer throws(ClientError) in
-            try ClientError.check(code: answer.errorCode)
-            return answer.expiryTimestampMs
+        return try await call(.controller, request) { response throws(ClientError) in
+            try ClientError.check(code: response.errorCode)
+            return response.expiryTimestampMs
         }
     }
 
@@ -118,9 +118,9 @@ extension Admin {
             request.owners = asked
         }
         let complete = request
-        return try await call(.any, { _ in complete }) { answer, version throws(ClientError) in
-            try ClientError.check(code: answer.errorCode)
-            return answer.tokens.map { token in
+        return try await call(.any, { _ in complete }) { response, version throws(ClientError) in
+            try ClientError.check(code: response.errorCode)
+            return response.tokens.map { token in
                 DelegationToken(
                     id: token.tokenID, owner: "\(token.principalType):\(token.principalName)",
                     requester: version < 3

@@ -63,9 +63,9 @@ extension Admin {
                 MetadataRequest(
                     topics: [.init(topicID: id, name: nil)], allowAutoTopicCreation: false)
             }
-        ) { answer, _ throws(ClientError) in
-            try ClientError.check(code: answer.errorCode)
-            guard let topic = answer.topics.first else {
+        ) { response, _ throws(ClientError) in
+            try ClientError.check(code: response.errorCode)
+            guard let topic = response.topics.first else {
                 throw .malformedResponse("the Metadata response contains no topic")
             }
             try ClientError.check(code: topic.errorCode)

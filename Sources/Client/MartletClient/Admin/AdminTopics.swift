@@ -95,10 +95,10 @@ extension Admin {
                         .init(name: $0, value: $1)
                     })
             }, timeoutMs: timeoutMs, validateOnly: validateOnly)
-        return try await call(.controller, request) { answer throws(ClientError) in
-            try Self.checkController(answer.topics.map(\.errorCode))
+        return try await call(.controller, request) { response throws(ClientError) in
+            try Self.checkController(response.topics.map(\.errorCode))
             return Dictionary(
-                results: answer.topics.map { topic in
+                results: response.topics.map { topic in
                     (
                         topic.name,
                         outcome(
@@ -131,10 +131,10 @@ extension Admin {
                         topics: names.map { .init(name: $0) }, timeoutMs: timeout)
                     : DeleteTopicsRequest(topicNames: names, timeoutMs: timeout)
             }
-        ) { answer, _ throws(ClientError) in
-            try Self.checkController(answer.responses.map(\.errorCode))
+        ) { response, _ throws(ClientError) in
+            try Self.checkController(response.responses.map(\.errorCode))
             return Dictionary(
-                results: answer.responses.map {
+                results: response.responses.map {
                     ($0.name ?? "", outcome($0.errorCode, $0.errorMessage, ()))
                 })
         }
@@ -159,16 +159,16 @@ extension Admin {
     ) async throws(ClientError) -> [String: Result<Void, ClientError>] {
         let request = CreatePartitionsRequest(
             topics: counts.sorted { $0.key < $1.key }.map { topic, count in
-                let places = assignments[topic]?.map {
+                let layouts = assignments[topic]?.map {
                     CreatePartitionsRequest.CreatePartitionsAssignment(
                         brokerIDs: $0.map(\.rawValue))
                 }
-                return .init(name: topic, count: count, assignments: places)
+                return .init(name: topic, count: count, assignments: layouts)
             }, timeoutMs: timeoutMs, validateOnly: validateOnly)
-        return try await call(.controller, request) { answer throws(ClientError) in
-            try Self.checkController(answer.results.map(\.errorCode))
+        return try await call(.controller, request) { response throws(ClientError) in
+            try Self.checkController(response.results.map(\.errorCode))
             return Dictionary(
-                results: answer.results.map {
+                results: response.results.map {
                     ($0.name, outcome($0.errorCode, $0.errorMessage, ()))
                 })
         }
@@ -221,9 +221,9 @@ extension Admin {
                 if version >= 4 { request.allowAutoTopicCreation = false }
                 return request
             }
-        ) { answer, _ throws(ClientError) in
-            try ClientError.check(code: answer.errorCode)
-            return answer
+        ) { response, _ throws(ClientError) in
+            try ClientError.check(code: response.errorCode)
+            return response
         }
     }
 }

@@ -51,9 +51,9 @@ extension Admin {
                     }
                     return request
                 }
-            ) { answer, _ throws(ClientError) in
-                try ClientError.check(code: answer.errorCode)
-                return answer.transactionStates.map {
+            ) { reply, _ throws(ClientError) in
+                try ClientError.check(code: reply.errorCode)
+                return reply.transactionStates.map {
                     TransactionListing(
                         transactionalID: $0.transactionalID, coordinator: broker,
                         producerID: ProducerID($0.producerID), state: $0.transactionState)
@@ -82,14 +82,14 @@ extension Admin {
         await each(id: ids) { id throws(ClientError) in
             let request = DescribeTransactionsRequest(transactionalIDs: [id])
             return try await self.exchange(.transaction(id), { _ in request }) {
-                answer throws(ClientError) in
-                guard let state = answer.response.transactionStates.first else {
+                reply throws(ClientError) in
+                guard let state = reply.response.transactionStates.first else {
                     throw .malformedResponse(
                         "the DescribeTransactions response contains no transaction")
                 }
                 try ClientError.check(code: state.errorCode)
                 return TransactionDescription(
-                    coordinator: answer.broker ?? .none, state: state.transactionState,
+                    coordinator: reply.broker ?? .none, state: state.transactionState,
                     producerID: ProducerID(state.producerID), producerEpoch: state.producerEpoch,
                     timeout: .milliseconds(Int64(state.transactionTimeoutMs)),
                     startTime: state.transactionStartTimeMs < 0
@@ -119,8 +119,8 @@ extension Admin {
             try await self.call(
                 .transaction(id), atMost: 5,
                 { _ in InitProducerIDRequest(transactionalID: id, transactionTimeoutMs: 1) }
-            ) { answer, _ throws(ClientError) in
-                try ClientError.check(code: answer.errorCode)
+            ) { reply, _ throws(ClientError) in
+                try ClientError.check(code: reply.errorCode)
             }
         }
     }
@@ -143,9 +143,9 @@ extension Admin {
                     ? FindCoordinatorRequest(keyType: type, coordinatorKeys: [key])
                     : FindCoordinatorRequest(key: key, keyType: type)
             }
-        ) { answer, _ throws(ClientError) in
-            try ClientError.check(code: answer.errorCode, answer.errorMessage)
-            guard let one = answer.coordinators.first else { return BrokerID(answer.nodeID) }
+        ) { reply, _ throws(ClientError) in
+            try ClientError.check(code: reply.errorCode, reply.errorMessage)
+            guard let one = reply.coordinators.first else { return BrokerID(reply.nodeID) }
             try ClientError.check(code: one.errorCode, one.errorMessage)
             return BrokerID(one.nodeID)
         }

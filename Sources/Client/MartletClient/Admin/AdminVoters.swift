@@ -36,8 +36,8 @@ extension Admin {
         _ request: R, _ told: @escaping @Sendable (R.Response) -> (code: Int16, text: String?)
     ) async throws(ClientError) {
         let result: Result<Void, ClientError> = try await call(.controller, request) {
-            answer throws(ClientError) in
-            let (code, text) = told(answer)
+            response throws(ClientError) in
+            let (code, text) = told(response)
             switch KafkaError(code: code) {
             case .notController, .notLeaderOrFollower: throw .broker(.notController, message: text)
             default: return outcome(code, text, ())
@@ -49,8 +49,8 @@ extension Admin {
     /// Unregisters a controller that has been shut down permanently.
     public func unregisterController(_ id: BrokerID) async throws(ClientError) {
         try await call(.controller, UnregisterControllerRequest(controllerID: id.rawValue)) {
-            answer throws(ClientError) in
-            try ClientError.check(code: answer.errorCode, answer.errorMessage)
+            response throws(ClientError) in
+            try ClientError.check(code: response.errorCode, response.errorMessage)
         }
     }
 }

@@ -11,30 +11,30 @@ extension SaslSettings {
         _ token: @escaping @Sendable () async throws -> OAuthToken
     ) -> SaslSettings {
         .oauthBearer(
-            OAuthTokenSource { answer in
+            OAuthTokenSource { response in
                 Task {
-                    do { answer(.success(try await token())) } catch {
-                        answer(.failure(.security(.noCredentials("\(error)"))))
+                    do { response(.success(try await token())) } catch {
+                        response(.failure(.security(.noCredentials("\(error)"))))
                     }
                 }
             })
     }
 
-    /// Obtains the credentials for one authentication. `answer` is called once, immediately or
+    /// Obtains the credentials for one authentication. `response` is called once, immediately or
     /// later, on any thread.
     func fetchCredentials(
-        _ answer: @escaping @Sendable (Result<SaslCredentials, ClientError>) -> Void
+        _ response: @escaping @Sendable (Result<SaslCredentials, ClientError>) -> Void
     ) {
         switch self {
         case .plain(let username, let password):
-            answer(.success(.plain(username: username, password: password)))
+            response(.success(.plain(username: username, password: password)))
         case .scram(let hash, let username, let password):
-            answer(
+            response(
                 .success(
                     .scram(
                         ScramProver(hash), username: username, password: password,
                         nonce: Self.newNonce())))
-        case .oauthBearer(let source): source.ask { answer($0.map { .oauthBearer($0) }) }
+        case .oauthBearer(let source): source.ask { response($0.map { .oauthBearer($0) }) }
         }
     }
 

@@ -32,14 +32,14 @@ extension TLSSettings {
         }
     }
 
-    private func choice() throws(ClientError) -> TLSChoice {
+    private func choice() throws(ClientError) -> TLSPolicy {
         let protocols = (allowsTLS12 ? ["TLSv1.2"] : []) + (allowsTLS13 ? ["TLSv1.3"] : [])
         guard !protocols.isEmpty else {
             throw .invalidSetting(
                 key: "ssl.enabled.protocols", value: "", reason: "enable TLS 1.2, TLS 1.3 or both")
         }
         do throws(StoreError) {
-            return try TLSChoice(
+            return try TLSPolicy(
                 protocols: protocols, suites: cipherSuites, contextProtocol: contextProtocol
             ).forClients
         } catch {

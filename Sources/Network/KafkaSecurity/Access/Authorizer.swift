@@ -74,8 +74,8 @@ public final class Authorizer: Sendable {
             permission = acl.permission
         }
 
-        func isAbout(_ requester: Requester) -> Bool {
-            guard principal == requester.principal || principal == .everybody else { return false }
+        func covers(_ requester: Requester) -> Bool {
+            guard principal == requester.principal || principal == .wildcardUser else { return false }
             switch host {
             case .any: return true
             case .address(let address): return address == requester.address
@@ -84,7 +84,7 @@ public final class Authorizer: Sendable {
             }
         }
 
-        func isAbout(_ asked: ACLOperation) -> Bool {
+        func covers(_ asked: ACLOperation) -> Bool {
             operation == .all || operation == asked
                 || permission == .allow && operation.implies(asked)
         }
@@ -120,7 +120,7 @@ public final class Authorizer: Sendable {
         let rules = sections[resource]?.rules(about: name) ?? []
         guard !rules.isEmpty else { return settings.allowsWithoutRules }
         var isAllowed = false
-        for rule in rules.joined() where rule.isAbout(requester) && rule.isAbout(operation) {
+        for rule in rules.joined() where rule.covers(requester) && rule.covers(operation) {
             if rule.permission == .deny { return false }
             isAllowed = true
         }
@@ -138,7 +138,7 @@ public final class Authorizer: Sendable {
             UTF8Set(
                 rules.filter {
                     $0.value.contains {
-                        $0.permission == permission && $0.isAbout(requester)
+                        $0.permission == permission && $0.covers(requester)
                             && ($0.operation == operation || $0.operation == .all)
                     }
                 }.keys)

@@ -11,7 +11,7 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
     /// The principal of unauthenticated clients.
     public static let anonymous = Principal(user: "ANONYMOUS")
     /// The wildcard principal of ACLs.
-    static let everybody = Principal(user: "*")
+    static let wildcardUser = Principal(user: "*")
 
     /// Creates a principal of type `User`.
     public init(user name: String) { self.init(type: Self.userType, name: name) }

@@ -17,11 +17,11 @@ struct PeerCall: Sendable {
     /// - Parameter staleness: the maximum staleness of the result; `nil` requires the active task.
     func ask(
         _ query: StateQuery, in state: String, of task: TaskID, staleness: Duration?
-    ) async throws(QueryError) -> StateAnswer {
+    ) async throws(QueryError) -> StateQueryResult {
         var path = "/states/\(PercentEncoding.encode(state))/\(task)"
         if let staleness { path += "?behind=\(staleness / .seconds(1))" }
         let body = try await post(query.bytes, to: path)
-        do throws(FormatError) { return try StateAnswer(body) } catch {
+        do throws(FormatError) { return try StateQueryResult(body) } catch {
             throw .refused(address, reason: error.description)
         }
     }

@@ -33,7 +33,7 @@ struct QueryResponder: HTTPResponder {
     let registry: TaskRegistry
     let secret: Secret?
 
-    private static let longestQuery = 1 << 20
+    private static let maxQueryBytes = 1 << 20
 
     func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
         if let secret {
@@ -50,7 +50,7 @@ struct QueryResponder: HTTPResponder {
         }
         do {
             let body = Array(
-                try await request.body.collect(upTo: Self.longestQuery).readableBytesView)
+                try await request.body.collect(upTo: Self.maxQueryBytes).readableBytesView)
             switch path {
             case .checkpoint(let id): return try checkpointPage(of: id, from: body)
             case .state(let name, let id):
@@ -64,7 +64,7 @@ struct QueryResponder: HTTPResponder {
             return Self.refusal(.notFound, error.description)
         } catch is NIOTooManyBytesError {
             return Self.refusal(
-                .contentTooLarge, "the request body exceeds the limit of \(Self.longestQuery) bytes"
+                .contentTooLarge, "the request body exceeds the limit of \(Self.maxQueryBytes) bytes"
             )
         }
     }

@@ -49,7 +49,7 @@ extension StreamsApplication {
 
     private func ask(
         _ query: StateQuery, _ key: [UInt8], _ state: String, _ source: AnswerSource
-    ) async throws -> StateAnswer {
+    ) async throws -> StateQueryResult {
         guard let part = topology.part(keeping: state) else {
             throw StateStorageError("topology \(topology.name) has no state store named \(state)")
         }

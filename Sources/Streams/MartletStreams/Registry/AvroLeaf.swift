@@ -13,7 +13,7 @@ protocol AvroLeaf {
     static func read(_ json: JSONValue, as types: [AvroScalar]) throws -> Self
 }
 
-private func misfit(_ json: JSONValue, _ wanted: String) -> FormatError {
+private func typeMismatch(_ json: JSONValue, _ wanted: String) -> FormatError {
     FormatError("expected \(wanted), got \(json)")
 }
 
@@ -22,7 +22,7 @@ extension AvroLeaf where Self: FixedWidthInteger {
     func json(as _: [AvroScalar]) -> JSONValue { .integer(self) }
     static func read(_ json: JSONValue, as _: [AvroScalar]) throws -> Self {
         guard case .number(let text) = json, let value = Self(text) else {
-            throw misfit(json, "\(Self.self)")
+            throw typeMismatch(json, "\(Self.self)")
         }
         return value
     }
@@ -52,7 +52,7 @@ extension AvroLeaf where Self: BinaryFloatingPoint & LosslessStringConvertible {
             case .number(let text), .string(let text): text
             default: ""
             }
-        guard let value = Self(text) else { throw misfit(json, "\(Self.self)") }
+        guard let value = Self(text) else { throw typeMismatch(json, "\(Self.self)") }
         return value
     }
 }
@@ -63,7 +63,7 @@ extension Bool: AvroLeaf {
     var kinds: [AvroPrimitive] { [.boolean] }
     func json(as _: [AvroScalar]) -> JSONValue { .boolean(self) }
     static func read(_ json: JSONValue, as _: [AvroScalar]) throws -> Bool {
-        guard let value = json.boolean else { throw misfit(json, "Bool") }
+        guard let value = json.boolean else { throw typeMismatch(json, "Bool") }
         return value
     }
 }
@@ -72,7 +72,7 @@ extension String: AvroLeaf {
     var kinds: [AvroPrimitive] { [.string] }
     func json(as _: [AvroScalar]) -> JSONValue { .string(self) }
     static func read(_ json: JSONValue, as _: [AvroScalar]) throws -> String {
-        guard let value = json.string else { throw misfit(json, "String") }
+        guard let value = json.string else { throw typeMismatch(json, "String") }
         return value
     }
 }
@@ -82,7 +82,7 @@ extension URL: AvroLeaf {
     func json(as _: [AvroScalar]) -> JSONValue { .string(absoluteString) }
     static func read(_ json: JSONValue, as _: [AvroScalar]) throws -> URL {
         guard let value = json.string.flatMap({ URL(string: $0) }) else {
-            throw misfit(json, "URL")
+            throw typeMismatch(json, "URL")
         }
         return value
     }
@@ -100,7 +100,7 @@ extension JSONValue {
 
     fileprivate func bytes(_ wanted: String) throws -> [UInt8] {
         guard let scalars = string?.unicodeScalars, scalars.allSatisfy({ $0.value < 0x100 }) else {
-            throw misfit(self, wanted)
+            throw typeMismatch(self, wanted)
         }
         return scalars.map { UInt8($0.value) }
     }
@@ -134,7 +134,7 @@ extension Date: AvroLeaf {
     private enum Unit {
         case days
         /// The number of units per second, and whether values must be integers.
-        case fractions(Double, isWhole: Bool)
+        case fractions(Double, holdsWholeStore: Bool)
     }
 
     private static func unit(_ types: [AvroScalar]) throws -> Unit {
@@ -142,11 +142,11 @@ extension Date: AvroLeaf {
             switch (type.kind, type.logicalType ?? "") {
             case (.primitive(.int), "date"): return .days
             case (.primitive(.long), let name) where name.hasSuffix("-micros"):
-                return .fractions(1_000_000, isWhole: true)
+                return .fractions(1_000_000, holdsWholeStore: true)
             case (.primitive(.long), let name) where name.hasSuffix("-nanos"):
-                return .fractions(1_000_000_000, isWhole: true)
-            case (.primitive(.long), _): return .fractions(1000, isWhole: true)
-            case (.primitive(.double), _): return .fractions(1, isWhole: false)
+                return .fractions(1_000_000_000, holdsWholeStore: true)
+            case (.primitive(.long), _): return .fractions(1000, holdsWholeStore: true)
+            case (.primitive(.double), _): return .fractions(1, holdsWholeStore: false)
             default: continue
             }
         }
@@ -159,8 +159,8 @@ extension Date: AvroLeaf {
         let value: Double
         switch try Self.unit(types) {
         case .days: value = (timeIntervalSince1970 / 86_400).rounded(.down)
-        case .fractions(let count, isWhole: true): value = (timeIntervalSince1970 * count).rounded()
-        case .fractions(_, isWhole: false): return .number("\(timeIntervalSince1970)")
+        case .fractions(let count, holdsWholeStore: true): value = (timeIntervalSince1970 * count).rounded()
+        case .fractions(_, holdsWholeStore: false): return .number("\(timeIntervalSince1970)")
         }
         guard let number = Int64(exactly: value) else {
             throw FormatError("the date \(self) is out of range for the schema's type")
@@ -169,7 +169,7 @@ extension Date: AvroLeaf {
     }
 
     static func read(_ json: JSONValue, as types: [AvroScalar]) throws -> Date {
-        guard let value = json.double else { throw misfit(json, "Date") }
+        guard let value = json.double else { throw typeMismatch(json, "Date") }
         switch try unit(types) {
         case .days: return Date(timeIntervalSince1970: value * 86_400)
         case .fractions(let count, _): return Date(timeIntervalSince1970: value / count)
@@ -219,7 +219,7 @@ extension Decimal: AvroLeaf {
         }
         let first: Int128 = bytes[0] >> 7 == 1 ? -1 : 0
         let number = bytes.reduce(first) { $0 << 8 | Int128($1) }
-        guard let unscaled = Decimal(string: "\(number)") else { throw misfit(json, "Decimal") }
+        guard let unscaled = Decimal(string: "\(number)") else { throw typeMismatch(json, "Decimal") }
         return unscaled * Decimal(sign: .plus, exponent: -places, significand: 1)
     }
 }

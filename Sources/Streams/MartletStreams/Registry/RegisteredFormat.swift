@@ -114,17 +114,17 @@ final class KnownSchemas: Sendable {
     /// - Throws: `FormatPending` while the lookup is pending; `FormatError` if the registry
     ///   rejected it.
     func schema(_ id: Int32) throws -> RegisteredSchema {
-        var mustAsk = false
+        var mustFetch = false
         let entry = entries.withLock { entries -> Entry in
             switch entries[id] {
-            case nil: mustAsk = true
-            case .away(_, let retry)?: mustAsk = retry <= .now
+            case nil: mustFetch = true
+            case .away(_, let retry)?: mustFetch = retry <= .now
             case let entry?: return entry
             }
-            if mustAsk { entries[id] = .asking }
+            if mustFetch { entries[id] = .asking }
             return entries[id] ?? .asking
         }
-        if mustAsk { Task { await ask(id) } }
+        if mustFetch { Task { await ask(id) } }
         switch entry {
         case .known(let schema): return schema
         case .refused(let reason): throw FormatError(reason)

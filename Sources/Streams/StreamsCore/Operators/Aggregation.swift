@@ -96,12 +96,12 @@ extension Stream where Key: Hashable {
         flow.declare(name, StateTopic.tableConfigs)
         let step = flow.add(.step("aggregate", name: name), inputs: [input], states: [name]) {
             context, number in
-            let state = context.state(name) { KeyedState(keys, format) }
+            let state = context.state(name) { KeyValueStore(keys, format) }
             let step = KeyedAggregate(aggregation, state, context.makeOutlet(of: number))
             context.outlet(of: input, Key.self, Value.self).add { try step.receive($0) }
         }
         let table = Table(flow: flow, step: step, key: keys, value: format, states: [name]) {
-            context in context.state(name) { KeyedState(keys, format) }.lookup
+            context in context.state(name) { KeyValueStore(keys, format) }.lookup
         }
         return emit == .onCommit ? table.latestOnCommit() : table
     }
@@ -116,11 +116,11 @@ extension Stream where Key: Hashable {
 /// Maintains an aggregate for each key.
 @usableFromInline final class KeyedAggregate<Key: Hashable, Value, Result> {
     @usableFromInline let aggregation: Aggregation<Key, Value, Result>
-    @usableFromInline let state: KeyedState<Key, Result>
+    @usableFromInline let state: KeyValueStore<Key, Result>
     @usableFromInline let next: Outlet<Key, Change<Result>>
 
     @inlinable init(
-        _ aggregation: Aggregation<Key, Value, Result>, _ state: KeyedState<Key, Result>,
+        _ aggregation: Aggregation<Key, Value, Result>, _ state: KeyValueStore<Key, Result>,
         _ next: Outlet<Key, Change<Result>>
     ) {
         self.aggregation = aggregation

@@ -9,7 +9,7 @@ public final class Cogroup<Key: Hashable & Sendable, Result: Sendable> {
     @usableFromInline let initial: @Sendable () -> Result
     @usableFromInline var inputs: [Int] = []
     @usableFromInline var installs:
-        [@Sendable (TaskContext, KeyedState<Key, Result>, Outlet<Key, Change<Result>>) -> Void] = []
+        [@Sendable (TaskContext, KeyValueStore<Key, Result>, Outlet<Key, Change<Result>>) -> Void] = []
 
     @inlinable init(_ name: String, _ initial: @escaping @Sendable () -> Result) {
         self.name = name
@@ -52,11 +52,11 @@ extension Flow {
             copartitioned: group.inputs.count > 1 ? group.inputs : []
         ) { context, number in
             let next: Outlet<Key, Change<Result>> = context.makeOutlet(of: number)
-            let state = context.state(name) { KeyedState(key, format) }
+            let state = context.state(name) { KeyValueStore(key, format) }
             for install in installs { install(context, state, next) }
         }
         return Table(flow: self, step: step, key: key, value: format, states: [name]) { context in
-            context.state(name) { KeyedState(key, format) }.lookup
+            context.state(name) { KeyValueStore(key, format) }.lookup
         }
     }
 }

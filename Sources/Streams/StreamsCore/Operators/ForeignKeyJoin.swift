@@ -84,13 +84,13 @@ extension Table {
                 }
                 guard let new else {
                     if change.new != nil { next.skip(.noKey) }
-                    if old != nil { try tell(old, .leaveAndAnswer) }
+                    if old != nil { try tell(old, .unsubscribeAndRespond) }
                     return
                 }
                 if hasMoved { try tell(old, .leave) }
                 // The result for the previous foreign key must be deleted even if the new one has
                 // no match.
-                try tell(new, hasMoved ? .answer : .answerIfThere)
+                try tell(new, hasMoved ? .answer : .respondIfPresent)
             }
         }
         return Stream(flow: flow, step: number, key: hashes.foreignKeys, value: .subscription(key))
@@ -100,7 +100,7 @@ extension Table {
     @inlinable func answering<Primary>(
         _ name: String, _ subscriptions: Stream<Key, Subscription<Primary>>,
         _ primary: Format<Primary>, _ value: Format<Value>
-    ) -> Stream<Primary, SubscriptionAnswer<Value>> {
+    ) -> Stream<Primary, SubscriptionResponse<Value>> {
         let (inputs, keys, rows, state) = (
             (subscriptions.step, step), key, lookup, "\(name)-subscription-store"
         )
@@ -108,9 +108,9 @@ extension Table {
         let number = flow.add(
             .step("answer", name: name), inputs: [inputs.0, inputs.1], states: [state] + states
         ) { context, number in
-            let next: Outlet<Primary, SubscriptionAnswer<Value>> = context.makeOutlet(of: number)
+            let next: Outlet<Primary, SubscriptionResponse<Value>> = context.makeOutlet(of: number)
             let subscribers = context.state(state) {
-                GroupedState(groups: keys.keyEncoding, members: primary.keyEncoding)
+                SubscriptionStore(groups: keys.keyEncoding, members: primary.keyEncoding)
             }
             let row = rows(context)
             let format = Format<Subscription<Primary>>.subscription(primary)
@@ -119,19 +119,19 @@ extension Table {
                 let instruction = subscription.instruction
                 guard message.key != nil || instruction == .answer else { return next.skip(.noKey) }
                 if let key = message.key {
-                    let place = GroupedState.Place(
+                    let place = SubscriptionStore.Place(
                         group: try keys.bytes(key), member: try primary.bytes(subscription.primary))
-                    let isGone = instruction == .leave || instruction == .leaveAndAnswer
+                    let isGone = instruction == .leave || instruction == .unsubscribeAndRespond
                     subscribers.set(
                         place, isGone ? nil : try format.bytes(subscription), message.timestamp)
                 }
                 let found = try message.key.flatMap { try row($0, nil) }
-                guard instruction != .leave, instruction != .answerIfThere || found != nil else {
+                guard instruction != .leave, instruction != .respondIfPresent || found != nil else {
                     return
                 }
-                let answer = SubscriptionAnswer(
+                let answer = SubscriptionResponse(
                     hash: subscription.hash,
-                    value: instruction == .leaveAndAnswer ? nil : found?.value,
+                    value: instruction == .unsubscribeAndRespond ? nil : found?.value,
                     partition: subscription.partition)
                 try next.send(
                     subscription.primary, answer,
@@ -143,7 +143,7 @@ extension Table {
                 }
                 for (_, bytes) in subscribers.members(of: try keys.bytes(key)) {
                     let subscription = try format.value(bytes)
-                    let answer = SubscriptionAnswer(
+                    let answer = SubscriptionResponse(
                         hash: subscription.hash, value: change.new,
                         partition: subscription.partition)
                     try next.send(subscription.primary, answer, message.timestamp)
@@ -155,7 +155,7 @@ extension Table {
 
     /// Joins rows with their subscription responses, dropping responses to outdated values.
     @inlinable func resolving<ForeignKey, Other, Joined>(
-        _ answers: Stream<Key, SubscriptionAnswer<Other>>,
+        _ answers: Stream<Key, SubscriptionResponse<Other>>,
         to requests: Stream<ForeignKey, Subscription<Key>>,
         _ foreignKey: @escaping @Sendable (Key, Value) throws -> ForeignKey?,
         _ hashes: SubscriptionHash<ForeignKey, Value>, _ format: Format<Joined>,
@@ -169,7 +169,7 @@ extension Table {
             let next: Outlet<Key, Joined> = context.makeOutlet(of: number)
             let (row, partition) = (rows(context), context.partition)
             let requests = context.outlet(of: subscriber, ForeignKey.self, Subscription<Key>.self)
-            context.outlet(of: input, Key.self, SubscriptionAnswer<Other>.self).add { message in
+            context.outlet(of: input, Key.self, SubscriptionResponse<Other>.self).add { message in
                 guard let key = message.key, let answer = message.value else { return }
                 let current = try row(key, nil)?.value
                 func reference() throws -> ForeignKey? {
@@ -203,7 +203,7 @@ extension Flow {
         let topic = Topic("\(self.name)-\(name)-topic", key: stream.key, value: format)
         stream.send(to: topic.name, topic.key, format, partition: partition) { _ in topic.name }
         return source(
-            topic, own: OwnTopic(name: topic.name, partitions: nil, configs: OwnTopic.passing),
+            topic, own: InternalTopicSpec(name: topic.name, partitions: nil, configs: InternalTopicSpec.passing),
             beside: other)
     }
 }

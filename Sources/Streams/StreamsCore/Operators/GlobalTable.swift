@@ -16,7 +16,7 @@ extension Flow {
         _ topic: Topic<Key, Value>, store: String
     ) -> GlobalTable<Key, Value> {
         declareGlobal(store) {
-            let state = KeyedState(topic.key, topic.value)
+            let state = KeyValueStore(topic.key, topic.value)
             return GlobalState(topic.name, state) { record in
                 guard let key = record.key else { return }
                 try state.restore(key: key, value: record.value, timestamp: record.timestamp)
@@ -55,7 +55,7 @@ extension Stream {
         let (input, name) = (step, table.name)
         let number = flow.add(.step(what, name: name), inputs: [input]) { context, number in
             let next: Outlet<Key, Joined> = context.makeOutlet(of: number)
-            let rows: KeyedState<OtherKey, Other> = context.globals.table(name)
+            let rows: KeyValueStore<OtherKey, Other> = context.globals.table(name)
             context.outlet(of: input, Key.self, Value.self).add { message in
                 guard let record = message.record else { return next.skip(.noValue) }
                 let other = try row(record).flatMap { rows.row($0)?.value }

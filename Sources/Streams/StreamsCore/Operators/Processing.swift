@@ -14,8 +14,8 @@ public struct Store<Key: Hashable & Sendable, Value: Sendable>: StateDeclaration
         self.value = value
     }
 
-    @inlinable func state(in context: TaskContext) -> KeyedState<Key, Value> {
-        context.state(name) { KeyedState(key, value) }
+    @inlinable func state(in context: TaskContext) -> KeyValueStore<Key, Value> {
+        context.state(name) { KeyValueStore(key, value) }
     }
 }
 
@@ -27,10 +27,10 @@ public protocol StateDeclaration: Sendable {
 
 /// One task's instance of a `Store`.
 public final class LiveStore<Key: Hashable & Sendable, Value: Sendable> {
-    @usableFromInline let state: KeyedState<Key, Value>
+    @usableFromInline let state: KeyValueStore<Key, Value>
     @usableFromInline unowned let context: TaskContext
 
-    @inlinable init(_ state: KeyedState<Key, Value>, _ context: TaskContext) {
+    @inlinable init(_ state: KeyValueStore<Key, Value>, _ context: TaskContext) {
         self.state = state
         self.context = context
     }

@@ -72,7 +72,7 @@ public struct RegroupedTable<Key: Hashable & Sendable, Value: Sendable> {
         let step = flow.add(.step("aggregate", name: name), inputs: [input], states: [name]) {
             context, number in
             let next: Outlet<Key, Change<Result>> = context.makeOutlet(of: number)
-            let state = context.state(name) { KeyedState(keys, format) }
+            let state = context.state(name) { KeyValueStore(keys, format) }
             context.outlet(of: input, Key.self, Change<Value>.self).add { message in
                 guard let key = message.key, let change = message.value else { return }
                 let row = state.place(key)
@@ -87,7 +87,7 @@ public struct RegroupedTable<Key: Hashable & Sendable, Value: Sendable> {
             }
         }
         return Table(flow: flow, step: step, key: keys, value: format, states: [name]) {
-            context in context.state(name) { KeyedState(keys, format) }.lookup
+            context in context.state(name) { KeyValueStore(keys, format) }.lookup
         }
     }
 }

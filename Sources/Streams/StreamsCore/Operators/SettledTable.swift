@@ -21,7 +21,7 @@ extension Table {
         flow.declare(name, StateTopic.tableConfigs)
         let number = flow.add(.step("settle", name: name), inputs: [input], states: [name]) {
             context, number in
-            let state = context.state(name) { KeyedState(keys, Format.held(value)) }
+            let state = context.state(name) { KeyValueStore(keys, Format.held(value)) }
             let step = SettledChanges(state, delay: delay, context.makeOutlet(of: number))
             context.outlet(of: input, Key.self, Change<Value>.self).add { try step.receive($0) }
             context.whenTimeMoves { try step.send(before: $0) }
@@ -83,7 +83,7 @@ extension Format {
         }
     }
 
-    @usableFromInline let state: KeyedState<Key, HeldChange<Value>>
+    @usableFromInline let state: KeyValueStore<Key, HeldChange<Value>>
     @usableFromInline let delay: Int64
     @usableFromInline let next: Outlet<Key, Change<Value>>
     @usableFromInline var waiting = Heap<Waiting>()
@@ -91,7 +91,7 @@ extension Format {
     @usableFromInline var streamTime = Int64.min
 
     @inlinable init(
-        _ state: KeyedState<Key, HeldChange<Value>>, delay: Int64,
+        _ state: KeyValueStore<Key, HeldChange<Value>>, delay: Int64,
         _ next: Outlet<Key, Change<Value>>
     ) {
         self.state = state

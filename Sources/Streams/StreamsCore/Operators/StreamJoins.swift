@@ -99,9 +99,9 @@ extension Stream where Key: Hashable {
             copartitioned: [inputs.0, inputs.1]
         ) { context, number in
             let next: Outlet<Key, Joined> = context.makeOutlet(of: number)
-            func state<Kept>(_ name: String, _ format: Format<Kept>) -> TimedState<Key, Kept> {
+            func state<Kept>(_ name: String, _ format: Format<Kept>) -> TimeOrderedStore<Key, Kept> {
                 context.state(name) {
-                    TimedState(keys, format, .window, retention: window.retention)
+                    TimeOrderedStore(keys, format, .window, retention: window.retention)
                 }
             }
             let (ones, twos) = (state(names[0], oneFormat), state(names[1], twoFormat))

@@ -15,7 +15,7 @@
     Value
 >?
 
-extension KeyedState {
+extension KeyValueStore {
     @inlinable var lookup: TableLookup<Key, Value> {
         { key, _ in
             guard let row = self.row(key), let value = row.value else { return nil }
@@ -189,7 +189,7 @@ extension Stream where Key: Hashable {
         let step = flow.add(.step("table", name: name), inputs: [input], states: [name]) {
             context, number in
             let next: Outlet<Key, Change<Value>> = context.makeOutlet(of: number)
-            let state = context.state(name) { KeyedState(keys, format) }
+            let state = context.state(name) { KeyValueStore(keys, format) }
             context.outlet(of: input, Key.self, Value.self).add { message in
                 guard let key = message.key else { return next.skip(.noKey) }
                 let row = state.place(key)
@@ -199,7 +199,7 @@ extension Stream where Key: Hashable {
             }
         }
         return Table(flow: flow, step: step, key: keys, value: format, states: [name]) {
-            context in context.state(name) { KeyedState(keys, format) }.lookup
+            context in context.state(name) { KeyValueStore(keys, format) }.lookup
         }
     }
 
@@ -214,7 +214,7 @@ extension Stream where Key: Hashable {
         let step = flow.add(.step("table", name: name), inputs: [input], states: [name]) {
             context, number in
             let next: Outlet<Key, Change<Value>> = context.makeOutlet(of: number)
-            let state = context.state(name) { VersionedState(keys, format, history: history) }
+            let state = context.state(name) { VersionedKeyValueStore(keys, format, history: history) }
             context.outlet(of: input, Key.self, Value.self).add { message in
                 guard let key = message.key else { return next.skip(.noKey) }
                 let old = state.latest(key)?.value
@@ -229,7 +229,7 @@ extension Stream where Key: Hashable {
         return Table(
             flow: flow, step: step, key: keys, value: format, states: [name], isVersioned: true
         ) { context in
-            context.state(name) { VersionedState(keys, format, history: history) }.lookup
+            context.state(name) { VersionedKeyValueStore(keys, format, history: history) }.lookup
         }
     }
 }

@@ -18,8 +18,8 @@ public struct VersionedStore<Key: Hashable & Sendable, Value: Sendable>: StateDe
         self.history = history.milliseconds
     }
 
-    @inlinable func state(in context: TaskContext) -> VersionedState<Key, Value> {
-        context.state(name) { VersionedState(key, value, history: history) }
+    @inlinable func state(in context: TaskContext) -> VersionedKeyValueStore<Key, Value> {
+        context.state(name) { VersionedKeyValueStore(key, value, history: history) }
     }
 }
 
@@ -42,9 +42,9 @@ extension StateDeclaration {
 
 /// One task's instance of a `VersionedStore`. Times are in ms since the epoch.
 public final class LiveVersionedStore<Key: Hashable & Sendable, Value: Sendable> {
-    @usableFromInline let state: VersionedState<Key, Value>
+    @usableFromInline let state: VersionedKeyValueStore<Key, Value>
 
-    @inlinable init(_ state: VersionedState<Key, Value>) { self.state = state }
+    @inlinable init(_ state: VersionedKeyValueStore<Key, Value>) { self.state = state }
 
     /// The latest value of a key.
     @inlinable public subscript(key: Key) -> Value? { state.latest(key)?.value }

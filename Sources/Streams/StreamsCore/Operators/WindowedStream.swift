@@ -63,11 +63,11 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
             flow.report("\(name) uses session windows, which can merge: pass a merge: function")
         }
         let (input, key, windows) = (stream.step, stream.key, windows)
-        let suffix: MomentSuffix =
+        let suffix: WindowKeySuffix =
             if case .sessions = windows.kind { .session } else { .window }
-        let state: @Sendable (TaskContext) -> TimedState<Key, Result> = { context in
+        let state: @Sendable (TaskContext) -> TimeOrderedStore<Key, Result> = { context in
             context.state(name) {
-                TimedState(key, format, suffix, retention: windows.retention) {
+                TimeOrderedStore(key, format, suffix, retention: windows.retention) {
                     windows.window(of: $0.time, $0.rank)
                 }
             }
@@ -101,8 +101,8 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
     }
 }
 
-extension TimedState {
-    @inlinable func row(_ key: Key, _ moment: Moment) -> TableRow<Value>? {
+extension TimeOrderedStore {
+    @inlinable func row(_ key: Key, _ moment: TimeAndRank) -> TableRow<Value>? {
         guard let series = existing(key), let index = series.index(of: moment) else { return nil }
         let entry = series.entries[index]
         return TableRow(value: entry.value, timestamp: entry.timestamp)

@@ -20,8 +20,8 @@ public final class GlobalStates {
     }
 
     /// The table with this name.
-    @inlinable func table<Key: Hashable, Value>(_ name: String) -> KeyedState<Key, Value> {
-        guard let table = object(name) as? KeyedState<Key, Value> else {
+    @inlinable func table<Key: Hashable, Value>(_ name: String) -> KeyValueStore<Key, Value> {
+        guard let table = object(name) as? KeyValueStore<Key, Value> else {
             preconditionFailure(
                 "no global table named \(name) has the requested key and value types")
         }

@@ -27,15 +27,15 @@ extension Format {
 final class KeyAliases {
     private let encoding: KeyEncoding
     /// Holds the aliases if the task has a storage.
-    private let shelf: StateShelf?
-    /// Aliases by current key. With a shelf, only the changes that it cannot return yet.
+    private let keyspace: StoreKeyspace?
+    /// Aliases by current key. With a keyspace, only the changes that it cannot return yet.
     private var aliases: [[UInt8]: [[UInt8]]] = [:]
     /// The timestamps of restored deletions that lack a tombstone for some encoding of their key.
     private var partialDeletions: [[UInt8]: Int64] = [:]
 
-    init(_ encoding: KeyEncoding, shelf: StateShelf?) {
+    init(_ encoding: KeyEncoding, keyspace: StoreKeyspace?) {
         self.encoding = encoding
-        self.shelf = shelf
+        self.keyspace = keyspace
     }
 
     /// Tracks a changelog record, and returns the current encoding of its key.
@@ -76,23 +76,23 @@ final class KeyAliases {
     }
 
     /// Frees memory. Call it when the storage has applied all changes.
-    func trim() { if shelf != nil { aliases = [:] } }
+    func trim() { if keyspace != nil { aliases = [:] } }
 
-    /// On the shelf, each alias follows its int32 length.
+    /// In the keyspace, each alias follows its int32 length.
     private subscript(key: [UInt8]) -> [[UInt8]] {
         get {
             if let known = aliases[key] { return known }
             var stored: [[UInt8]] = []
-            shelf?.read(key) { _, bytes in
+            keyspace?.read(key) { _, bytes in
                 var rest = bytes.copy(from: 0)[...]
                 while !rest.isEmpty { stored.append(try rest.removeLengthPrefixedField()) }
             }
             return stored
         }
         set {
-            aliases[key] = newValue.isEmpty && shelf == nil ? nil : newValue
+            aliases[key] = newValue.isEmpty && keyspace == nil ? nil : newValue
             let bytes = newValue.flatMap { Int32(clamping: $0.count).bigEndianBytes + $0 }
-            shelf?.set(key, newValue.isEmpty ? nil : bytes, 0)
+            keyspace?.set(key, newValue.isEmpty ? nil : bytes, 0)
         }
     }
 }

@@ -1,6 +1,6 @@
 /// A growing Bloom filter, at two bytes per key, that rules out most absent keys without searching
-/// a part of a shelf. It is not persisted, so it only works for parts that were empty when it was
-/// created.
+/// a part of a keyspace. It is not persisted, so it only works for parts that were empty when it
+/// was created.
 @usableFromInline struct KeyFilter {
     /// A key's four bits, all in one word, so that checking a layer costs one cache miss.
     @usableFromInline struct Mark: Equatable {
@@ -40,7 +40,7 @@
     }
 
     @usableFromInline func mayHave(_ mark: Mark) -> Bool {
-        !isComplete || layersHave(mark) || arrivals.contains(mark)
+        !isComplete || anyLayerContains(mark) || arrivals.contains(mark)
     }
 
     /// Prefetches the words that `mayHave` would read.
@@ -50,7 +50,7 @@
         }
     }
 
-    private func layersHave(_ mark: Mark) -> Bool {
+    private func anyLayerContains(_ mark: Mark) -> Bool {
         for index in layers.indices {
             let word = layers[index][mark.word & (layers[index].count - 1)]
             if word & mark.bits == mark.bits { return true }
@@ -71,7 +71,7 @@
     @usableFromInline mutating func trim(to memory: Int) {
         guard size <= memory else { return self = KeyFilter(isEmpty: false) }
         while let mark = arrivals.popLast() {
-            if layersHave(mark) { continue }
+            if anyLayerContains(mark) { continue }
             if room == 0 {
                 guard size + 8 * words <= memory else { return self = KeyFilter(isEmpty: false) }
                 layers.append([UInt64](repeating: 0, count: words))

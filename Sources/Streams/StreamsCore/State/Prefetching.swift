@@ -38,7 +38,7 @@ extension Array {
 
     /// Prefetches ahead of an iteration at `index`: first an object, and later its values.
     @inlinable @inline(__always) func prefetch(
-        after index: Int, _ object: (Element) -> some KeyedObject
+        after index: Int, _ object: (Element) -> some CacheEntry
     ) {
         prefetch(at: index + stepsAhead, object)
         if index + stepsAhead / 2 < count { object(self[index + stepsAhead / 2]).prefetchValues() }

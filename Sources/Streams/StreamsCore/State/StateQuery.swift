@@ -37,7 +37,7 @@ package enum StateQuery: Equatable, Sendable {
 }
 
 /// The result of a query: at most one value, or one per window.
-package struct StateAnswer: Equatable, Sendable {
+package struct StateQueryResult: Equatable, Sendable {
     package struct Entry: Equatable, Sendable {
         /// For an unwindowed value, both bounds are its timestamp.
         package let window: Window
@@ -86,41 +86,41 @@ package struct StateAnswer: Equatable, Sendable {
 }
 
 /// A store that serves serialized queries.
-protocol AnsweringState {
+protocol QueryableStore {
     /// Returns `nil` if this kind of store does not support the query.
-    func answer(_ query: StateQuery) throws -> StateAnswer?
+    func answer(_ query: StateQuery) throws -> StateQueryResult?
 }
 
-extension KeyedState: AnsweringState {
-    func answer(_ query: StateQuery) throws -> StateAnswer? {
+extension KeyValueStore: QueryableStore {
+    func answer(_ query: StateQuery) throws -> StateQueryResult? {
         guard case .value(let key) = query else { return nil }
         guard let row = row(try keys.value(key)), let value = row.value else {
-            return StateAnswer(entries: [])
+            return StateQueryResult(entries: [])
         }
         let window = Window(start: row.timestamp, end: row.timestamp)
-        return StateAnswer(entries: [.init(window: window, value: try values.bytes(value))])
+        return StateQueryResult(entries: [.init(window: window, value: try values.bytes(value))])
     }
 }
 
-extension VersionedState: AnsweringState {
-    func answer(_ query: StateQuery) throws -> StateAnswer? {
+extension VersionedKeyValueStore: QueryableStore {
+    func answer(_ query: StateQuery) throws -> StateQueryResult? {
         let row: TableRow<Value>?
         switch query {
         case .value(let key): row = latest(try keys.value(key))
         case .earlier(let key, let time): row = self.row(try keys.value(key), asOf: time)
         case .windows: return nil
         }
-        guard let row else { return StateAnswer(entries: []) }
+        guard let row else { return StateQueryResult(entries: []) }
         let window = Window(start: row.timestamp, end: row.timestamp)
-        return StateAnswer(entries: [.init(window: window, value: try values.bytes(row.value))])
+        return StateQueryResult(entries: [.init(window: window, value: try values.bytes(row.value))])
     }
 }
 
-extension TimedState: AnsweringState {
-    func answer(_ query: StateQuery) throws -> StateAnswer? {
+extension TimeOrderedStore: QueryableStore {
+    func answer(_ query: StateQuery) throws -> StateQueryResult? {
         guard case .windows(let key) = query, let span else { return nil }
         let entries = existing(try keys.value(key))?.entries ?? ShortArray()
-        return StateAnswer(
+        return StateQueryResult(
             entries: try entries.map {
                 .init(window: span($0.at), value: try values.bytes($0.value))
             })
@@ -132,8 +132,8 @@ extension StreamTask {
     ///
     /// - Throws: `StateStorageError` if the task has no such store, or it does not support the
     ///   query.
-    package func answer(_ query: StateQuery, in state: String) throws -> StateAnswer {
-        guard let object = states[state] as? any AnsweringState,
+    package func answer(_ query: StateQuery, in state: String) throws -> StateQueryResult {
+        guard let object = states[state] as? any QueryableStore,
             let answer = try object.answer(query)
         else {
             throw StateStorageError(

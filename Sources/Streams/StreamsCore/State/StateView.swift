@@ -1,8 +1,8 @@
 /// A read-only view of a task's store, including uncommitted changes.
 public struct StateView<Key: Hashable & Sendable, Value: Sendable> {
     @usableFromInline enum State {
-        case latest(KeyedState<Key, Value>)
-        case versioned(VersionedState<Key, Value>)
+        case latest(KeyValueStore<Key, Value>)
+        case versioned(VersionedKeyValueStore<Key, Value>)
     }
 
     @usableFromInline let state: State
@@ -35,8 +35,8 @@ extension StreamTask {
     /// - Throws: `StateStorageError` if the store has different key or value types.
     public func view<Key, Value>(of store: Store<Key, Value>) throws -> StateView<Key, Value>? {
         guard let object = states[store.name] else { return nil }
-        if let state = object as? KeyedState<Key, Value> { return StateView(.latest(state)) }
-        if let state = object as? VersionedState<Key, Value> { return StateView(.versioned(state)) }
+        if let state = object as? KeyValueStore<Key, Value> { return StateView(.latest(state)) }
+        if let state = object as? VersionedKeyValueStore<Key, Value> { return StateView(.versioned(state)) }
         throw Self.mismatch(store)
     }
 
@@ -49,7 +49,7 @@ extension StreamTask {
         of key: Key, in store: Store<Key, Value>, asOf time: Int64
     ) throws -> Value? {
         guard let object = states[store.name] else { return nil }
-        guard let state = object as? VersionedState<Key, Value> else { throw Self.mismatch(store) }
+        guard let state = object as? VersionedKeyValueStore<Key, Value> else { throw Self.mismatch(store) }
         return state.row(key, asOf: time)?.value
     }
 
@@ -62,7 +62,7 @@ extension StreamTask {
         of key: Key, in store: Store<Key, Value>
     ) throws -> [(window: Window, value: Value)]? {
         guard let object = states[store.name] else { return nil }
-        guard let state = object as? TimedState<Key, Value>, let span = state.span else {
+        guard let state = object as? TimeOrderedStore<Key, Value>, let span = state.span else {
             throw Self.mismatch(store)
         }
         return state.existing(key)?.entries.map { (span($0.at), $0.value) } ?? []

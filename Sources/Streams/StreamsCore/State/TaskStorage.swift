@@ -1,16 +1,16 @@
 import KafkaWire
 
-/// A task's storage, divided into one shelf per store. Changes take effect only once the commit
+/// A task's storage, divided into one keyspace per store. Changes take effect only once the commit
 /// succeeds, so a failed commit leaves nothing behind.
 @usableFromInline final class TaskStorage {
     private let storage: any StateStorage
     /// Changes that are not visible to reads until a commit or `write`.
     var changes = StateChanges()
-    private var backlog = Backlog()
-    private var shelves: [String: StateShelf] = [:]
+    private var writeBuffer = WriteBuffer()
+    private var keyspaces: [String: StoreKeyspace] = [:]
     /// The first failure. After it, reads return nothing and `check` throws it.
     private(set) var failure: (any Error)?
-    /// The approximate memory budget in bytes for the backlog and all of the task's stores.
+    /// The approximate memory budget in bytes for the write buffer and all of the task's stores.
     var memory: Int
 
     /// Keys that begin with two zeros hold metadata. With a store's name, `n` holds the number that
@@ -29,19 +29,19 @@ import KafkaWire
         self.memory = memory
     }
 
-    /// Returns the shelf of a store.
-    func shelf(of state: String) -> StateShelf {
-        if let known = shelves[state] { return known }
-        let shelf = StateShelf(
+    /// Returns the keyspace of a store.
+    func keyspace(of state: String) -> StoreKeyspace {
+        if let known = keyspaces[state] { return known }
+        let keyspace = StoreKeyspace(
             state, self, prefix: constant("n", of: state, newNumber).bigEndianBytes)
-        shelves[state] = shelf
-        return shelf
+        keyspaces[state] = keyspace
+        return keyspace
     }
 
-    /// Returns the shelf for the `KeyAliases` of a state.
-    func aliasShelf(of state: String) -> StateShelf {
+    /// Returns the keyspace for the `KeyAliases` of a state.
+    func aliasKeyspace(of state: String) -> StoreKeyspace {
         let number = constant("n", of: state, newNumber)
-        return StateShelf(state, self, prefix: Self.ownKey("a", "") + number.bigEndianBytes)
+        return StoreKeyspace(state, self, prefix: Self.ownKey("a", "") + number.bigEndianBytes)
     }
 
     /// Empties a state whose keys were stored in another encoding, or an unknown one, because
@@ -51,8 +51,8 @@ import KafkaWire
         var stored: Int64?
         read(key) { stored = $0.integer(at: 0) }
         guard stored != version else { return }
-        shelf(of: state).removeAll([])
-        aliasShelf(of: state).removeAll([])
+        keyspace(of: state).removeAll([])
+        aliasKeyspace(of: state).removeAll([])
         var change = StateChanges()
         change.set(key, version.bigEndianBytes)
         attempt { try storage.write(change) }
@@ -85,24 +85,24 @@ import KafkaWire
         return last + 1
     }
 
-    private var memoryOfBacklog: Int { memory / 3 }
-    var memoryOfEach: Int { (memory - memoryOfBacklog) / max(1, shelves.count) }
-    var backlogSize: Int { backlog.size }
+    private var writeBufferMemory: Int { memory / 3 }
+    var memoryPerStore: Int { (memory - writeBufferMemory) / max(1, keyspaces.count) }
+    var writeBufferSize: Int { writeBuffer.size }
 
     // MARK: Reads
 
     /// Reads a key that has no suffix.
     func read(_ key: [UInt8], _ body: (Span<UInt8>) throws -> Void) {
         attempt {
-            guard let index = backlog.last(of: key.span) else { return try storage.read(key, body) }
-            try backlog.changes.withValue(at: index, body)
+            guard let index = writeBuffer.last(of: key.span) else { return try storage.read(key, body) }
+            try writeBuffer.changes.withValue(at: index, body)
         }
     }
 
     /// Calls `body` with each entry whose key is `stem` plus a suffix, in key order.
     func read(stem: [UInt8], _ body: (Span<UInt8>, Span<UInt8>) throws -> Void) {
         attempt {
-            if backlog.last(of: stem.span) != nil { try writeBacklog() }
+            if writeBuffer.last(of: stem.span) != nil { try flushWriteBuffer() }
             try storage.scan(from: stem) { key, value in
                 guard key.begins(with: stem) else { return false }
                 try body(key, value)
@@ -113,7 +113,7 @@ import KafkaWire
 
     func scan(from first: [UInt8], _ body: (Span<UInt8>, Span<UInt8>) throws -> Bool) {
         attempt {
-            try writeBacklog()
+            try flushWriteBuffer()
             try storage.scan(from: first, body)
         }
     }
@@ -134,29 +134,29 @@ import KafkaWire
     /// Makes the pending changes visible.
     func commit() throws {
         try check()
-        if backlog.size + changes.size > memoryOfBacklog { try writeBacklog() }
-        guard changes.size <= memoryOfBacklog else { return try write() }
-        backlog.add(changes)
+        if writeBuffer.size + changes.size > writeBufferMemory { try flushWriteBuffer() }
+        guard changes.size <= writeBufferMemory else { return try write() }
+        writeBuffer.add(changes)
         changes.removeAll()
     }
 
     /// Writes all changes, whether committed or not.
     func write() throws {
         try check()
-        try writeBacklog()
-        // Free the backlog's capacity: the task may have become idle, or its budget may have
+        try flushWriteBuffer()
+        // Free the write buffer's capacity: the task may have become idle, or its budget may have
         // shrunk.
-        backlog = Backlog()
+        writeBuffer = WriteBuffer()
         guard !changes.isEmpty else { return }
         try storage.write(changes)
         changes.removeAll()
     }
 
     /// Writes the committed changes.
-    func writeBacklog() throws {
-        guard !backlog.changes.isEmpty else { return }
-        try storage.write(backlog.changes)
-        backlog.removeAll()
+    func flushWriteBuffer() throws {
+        guard !writeBuffer.changes.isEmpty else { return }
+        try storage.write(writeBuffer.changes)
+        writeBuffer.removeAll()
     }
 
     /// Writes the changes if `isFull`. None of them may depend on a pending commit.
@@ -164,7 +164,7 @@ import KafkaWire
 
     func remove(from first: [UInt8], to end: [UInt8]) {
         attempt {
-            try writeBacklog()
+            try flushWriteBuffer()
             try storage.remove(from: first, to: end)
         }
     }
@@ -180,9 +180,10 @@ import KafkaWire
         changes.set(Self.ownKey("p", changelog), position.rawValue.bigEndianBytes)
     }
 
-    /// Closes the storage. If the backlog cannot be written, it is recovered from the changelogs.
+    /// Closes the storage. If the write buffer cannot be written, it is recovered from the
+    /// changelogs.
     func close() {
-        attempt(writeBacklog)
+        attempt(flushWriteBuffer)
         storage.close()
     }
 }

@@ -5,8 +5,8 @@ import KafkaWire
 /// buffered records.
 @usableFromInline final class JoinSide<Key: Hashable, Value, Other, Joined> {
     @usableFromInline let window: JoinWindow
-    @usableFromInline let mine: TimedState<Key, Value>
-    @usableFromInline let others: TimedState<Key, Other>
+    @usableFromInline let mine: TimeOrderedStore<Key, Value>
+    @usableFromInline let others: TimeOrderedStore<Key, Other>
     @usableFromInline let time: JoinTime
     @usableFromInline let next: Outlet<Key, Joined>
     /// Whether unmatched records are emitted too.
@@ -14,7 +14,7 @@ import KafkaWire
     @usableFromInline let combine: (Value?, Other?) throws -> Joined
 
     @inlinable init(
-        _ window: JoinWindow, _ mine: TimedState<Key, Value>, _ others: TimedState<Key, Other>,
+        _ window: JoinWindow, _ mine: TimeOrderedStore<Key, Value>, _ others: TimeOrderedStore<Key, Other>,
         _ time: JoinTime, _ next: Outlet<Key, Joined>, sendsAlone: Bool,
         _ combine: @escaping (Value?, Other?) throws -> Joined
     ) {
@@ -50,7 +50,7 @@ import KafkaWire
 
     @inlinable func partners(
         _ key: Key, _ timestamp: Int64
-    ) -> Slice<ShortArray<TimedState<Key, Other>.Entry>> {
+    ) -> Slice<ShortArray<TimeOrderedStore<Key, Other>.Entry>> {
         guard let series = others.existing(key) else { return ShortArray()[...] }
         let first = series.index(from: .init(time: timestamp.saturatingSum(-window.before)))
         let last = timestamp.saturatingSum(window.after)

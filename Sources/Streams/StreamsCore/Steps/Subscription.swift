@@ -5,10 +5,10 @@
         /// Unsubscribes. The row now references another key, which sends the response.
         case leave = 0
         /// Unsubscribes and requests a response. The row was deleted or has no foreign key.
-        case leaveAndAnswer = 1
+        case unsubscribeAndRespond = 1
         /// Subscribes and requests a response even if the referenced row does not exist.
         case answer = 2
-        case answerIfThere = 3
+        case respondIfPresent = 3
     }
 
     /// The hash of the row's value; `nil` if it was deleted. The response echoes it, so that
@@ -31,7 +31,7 @@
 }
 
 /// The response from the referenced row.
-@usableFromInline struct SubscriptionAnswer<Value: Sendable>: Sendable {
+@usableFromInline struct SubscriptionResponse<Value: Sendable>: Sendable {
     @usableFromInline let hash: Murmur3?
     /// `nil` when there is no such row.
     @usableFromInline let value: Value?
@@ -75,7 +75,7 @@ extension Format {
     /// Kafka Streams' format for subscription responses. As there, an empty value is
     /// indistinguishable from none.
     @inlinable static func answer<Row>(_ row: Format<Row>) -> Format
-    where Value == SubscriptionAnswer<Row> {
+    where Value == SubscriptionResponse<Row> {
         Format(
             write: { answer, bytes in
                 bytes.append(answer.hash == nil ? 0x80 : 0)
@@ -89,7 +89,7 @@ extension Format {
                         "the data (\(bytes.count) bytes) is not a foreign-key join subscription "
                             + "response")
                 }
-                return SubscriptionAnswer(
+                return SubscriptionResponse(
                     hash: start == 1 ? nil : Murmur3(bytes, at: 1),
                     value: bytes.count == start ? nil : try row.read(bytes.extracting(start...)))
             })

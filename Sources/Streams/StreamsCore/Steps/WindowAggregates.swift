@@ -32,7 +32,7 @@
                 results.skip(.late)
                 continue
             }
-            let moment = Moment(time: window.start)
+            let moment = TimeAndRank(time: window.start)
             let index = series.index(from: moment)
             let isKnown = index < series.entries.count && series.entries[index].at == moment
             let old = isKnown ? series.entries[index].value : nil
@@ -112,8 +112,8 @@
 /// starts just after it, provided that their contents differ. Records before the first full window
 /// belong to a window that starts at 0.
 @usableFromInline final class SlidingAggregate<Key: Hashable & Sendable, Value, Result> {
-    @usableFromInline typealias Series = TimedState<Key, Result>.Series
-    @usableFromInline typealias Entry = TimedState<Key, Result>.Entry
+    @usableFromInline typealias Series = TimeOrderedStore<Key, Result>.Series
+    @usableFromInline typealias Entry = TimeOrderedStore<Key, Result>.Entry
 
     @usableFromInline let aggregation: Aggregation<Key, Value, Result>
     @usableFromInline let results: WindowResults<Key, Result>

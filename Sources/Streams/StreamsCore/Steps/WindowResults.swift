@@ -3,7 +3,7 @@ import KafkaWire
 
 /// Stores windowed results and emits them either immediately or when their windows close.
 @usableFromInline final class WindowResults<Key: Hashable & Sendable, Result> {
-    @usableFromInline typealias State = TimedState<Key, Result>
+    @usableFromInline typealias State = TimeOrderedStore<Key, Result>
 
     /// A window whose result has not been emitted yet.
     @usableFromInline struct Open: Comparable {
@@ -89,7 +89,7 @@ import KafkaWire
 
     /// - Parameter index: the index of the window's entry; `nil` for a new window.
     @inlinable func set(
-        _ series: State.Series, _ window: Window, _ moment: Moment, _ index: Int?,
+        _ series: State.Series, _ window: Window, _ moment: TimeAndRank, _ index: Int?,
         _ value: Result, _ timestamp: Int64
     ) throws {
         var old: Result?
@@ -160,7 +160,7 @@ extension Windows {
     }
 
     /// Returns the moment under which a window's result is stored.
-    @inlinable func moment(of window: Window) -> Moment {
+    @inlinable func moment(of window: Window) -> TimeAndRank {
         switch kind {
         case .hopping, .sliding: .init(time: window.start)
         case .sessions: .init(time: window.end, rank: window.start)

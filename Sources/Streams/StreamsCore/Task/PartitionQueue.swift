@@ -53,7 +53,7 @@ final class PartitionQueue {
         context.streamTime = max(context.streamTime, headTime)
         do { try source.send() } catch {
             let record = batches[firstBatch].records[nextRecord - 1]
-            try leaveOut(record, error is ResultTooLarge ? .unsendable : .failed, error)
+            try skipRecord(record, error is ResultTooLarge ? .unsendable : .failed, error)
         }
         try loadNext()
     }
@@ -94,7 +94,7 @@ final class PartitionQueue {
             do {
                 let time = try source.load(record)
                 guard time >= 0 else {
-                    try leaveOut(
+                    try skipRecord(
                         record, .negativeTime, FormatError("the record's timestamp is \(time)"))
                     continue
                 }
@@ -105,11 +105,11 @@ final class PartitionQueue {
                 count += 1
                 obstacle = error
                 return
-            } catch { try leaveOut(record, .unreadable, error) }
+            } catch { try skipRecord(record, .unreadable, error) }
         }
     }
 
-    private func leaveOut(
+    private func skipRecord(
         _ record: ConsumerRecord, _ cause: SkipCause, _ error: any Error
     ) throws {
         if error is TaskFailure || error is FormatPending { throw error }

@@ -14,7 +14,7 @@ public final class StreamTask {
     private let context: TaskContext
     private let queues: [PartitionQueue]
     private let byPartition: [TopicPartition: PartitionQueue]
-    private let byChangelog: [String: TaskState]
+    private let byChangelog: [String: AnyStateStore]
     /// The next offset to restore from each changelog.
     private var restoredUpTo: [String: Offset] = [:]
     private var hasRestored = false
@@ -52,12 +52,12 @@ public final class StreamTask {
             uniqueKeysWithValues: context.states.values.map { ($0.changelog, $0) })
         // A store with no entries in the storage is restored from the beginning.
         for (changelog, state) in byChangelog
-        where state.state.shelf?.isEmpty == false {
+        where state.state.keyspace?.isEmpty == false {
             restoredUpTo[changelog] = context.storage?.position(in: changelog)
         }
     }
 
-    deinit { context.takeApart() }
+    deinit { context.breakCycles() }
 
     /// The partitions that the task reads.
     public var partitions: [TopicPartition] { queues.map(\.partition) }
@@ -135,7 +135,7 @@ public final class StreamTask {
     }
 
     /// Writes all committed changes to the storage.
-    public func writeCommitted() throws { try context.storage?.writeBacklog() }
+    public func writeCommitted() throws { try context.storage?.flushWriteBuffer() }
 
     /// Throws if a store read failed. A failed read looks like a missing key, so call this before
     /// emitting results.
@@ -152,13 +152,13 @@ public final class StreamTask {
     /// The approximate memory use in bytes of the stores of a task with a storage.
     public var memory: Int {
         guard let storage = context.storage else { return 0 }
-        return byChangelog.values.reduce(storage.backlogSize) { $0 + $1.state.memory }
+        return byChangelog.values.reduce(storage.writeBufferSize) { $0 + $1.state.memory }
     }
 
     /// Whether a commit is needed to keep the stores within their memory budget. Changed entries
     /// can only be evicted after a commit.
     public var needsCommit: Bool {
-        guard let memory = context.storage?.memoryOfEach else { return false }
+        guard let memory = context.storage?.memoryPerStore else { return false }
         return byChangelog.values.contains { $0.state.memory > memory }
     }
 

@@ -30,13 +30,13 @@ package struct StreamsMember: MemberMachine {
     package struct Obstacle: Sendable, Equatable {
         package let reason: String
         /// Whether the condition resolves without intervention.
-        package let passes: Bool
+        package let isTransient: Bool
     }
 
     package typealias Member = GroupMember<GroupCall>
 
     /// The heartbeat interval while there are obstacles.
-    private static let patience = Duration.milliseconds(500)
+    private static let retryInterval = Duration.milliseconds(500)
 
     private let topology: Topology
     private let processID: String
@@ -48,7 +48,7 @@ package struct StreamsMember: MemberMachine {
     private var member: Member
     private var owned = TaskShare()
     /// The tasks last reported to the coordinator.
-    private var told: TaskShare?
+    private var reportedTasks: TaskShare?
     private var obstacles: [Obstacle] = []
     package var outputs: [Output] = []
     private var isLeaving = false
@@ -120,19 +120,19 @@ package struct StreamsMember: MemberMachine {
             guard member.commits.isEmpty else { return }
             return member.leave(with: StreamsGroupHeartbeatRequest(), &network, now)
         }
-        guard member.isHeartbeatDue(now, hasChanged: told != owned),
+        guard member.isHeartbeatDue(now, hasChanged: reportedTasks != owned),
             let node = member.readyCoordinator(&network, now)
         else { return }
         let version = try network.servedVersion(of: .streamsGroupHeartbeat, node)
         let request = heartbeat()
         member.sendHeartbeat(request, version: version, at: node, &network, now)
-        told = owned
+        reportedTasks = owned
     }
 
     private func heartbeat() -> StreamsGroupHeartbeatRequest {
         var request = StreamsGroupHeartbeatRequest()
         request.endpointInformationEpoch = endpointEpoch
-        if member.sendsEverything || told != owned {
+        if member.sendsEverything || reportedTasks != owned {
             request.activeTasks = member.isMember ? owned.active.byPart : []
             request.standbyTasks = member.isMember ? owned.standby.byPart : []
             request.warmupTasks = []
@@ -157,10 +157,10 @@ package struct StreamsMember: MemberMachine {
         } catch {
             switch error {
             case .retrying(let error):
-                if let error { report([Obstacle(reason: "\(error)", passes: false)]) }
+                if let error { report([Obstacle(reason: "\(error)", isTransient: false)]) }
             case .evicted:
                 owned = TaskShare()
-                told = nil
+                reportedTasks = nil
                 member.step()
                 _ = member.dropCommits().map { take(.committed($0, .closed)) }
                 outputs.append(.evicted)
@@ -185,26 +185,26 @@ package struct StreamsMember: MemberMachine {
         _ completion: Completion<GroupCall>, _ now: ClientInstant
     ) throws(Member.Failure) {
         do throws(Member.Failure) {
-            let answer = try member.takeHeartbeat(
+            let response = try member.takeHeartbeat(
                 of: StreamsGroupHeartbeatRequest.self, completion, &network, now)
             // Status 3: the coordinator is creating topics. Status 5: it is waiting for more
             // members.
             report(
-                (answer.status ?? []).map {
-                    Obstacle(reason: $0.statusDetail, passes: [3, 5].contains($0.statusCode))
+                (response.status ?? []).map {
+                    Obstacle(reason: $0.statusDetail, isTransient: [3, 5].contains($0.statusCode))
                 })
-            if !obstacles.isEmpty { member.sendHeartbeat(by: now + Self.patience) }
-            endpointEpoch = answer.endpointInformationEpoch
-            if let endpoints = answer.partitionsByUserEndpoint {
+            if !obstacles.isEmpty { member.sendHeartbeat(by: now + Self.retryInterval) }
+            endpointEpoch = response.endpointInformationEpoch
+            if let endpoints = response.partitionsByUserEndpoint {
                 outputs.append(.endpoints(endpoints.map(MemberEndpoint.init)))
             }
-            guard let tasks = answer.activeTasks else { return }
+            guard let tasks = response.activeTasks else { return }
             outputs.append(
                 .assigned(
                     TaskShare(
-                        active: Set(tasks: tasks), standby: Set(tasks: answer.standbyTasks ?? []))))
+                        active: Set(tasks: tasks), standby: Set(tasks: response.standbyTasks ?? []))))
         } catch {
-            told = nil
+            reportedTasks = nil
             throw error
         }
     }
@@ -250,7 +250,7 @@ package struct MemberEndpoint: Sendable, Equatable {
         self.copies = copies
     }
 
-    fileprivate init(_ told: StreamsGroupHeartbeatResponse.EndpointToPartitions) {
+    fileprivate init(_ reportedTasks: StreamsGroupHeartbeatResponse.EndpointToPartitions) {
         func partitions(
             _ topics: [StreamsGroupHeartbeatResponse.TopicPartition]
         ) -> Set<TopicPartition> {
@@ -259,9 +259,9 @@ package struct MemberEndpoint: Sendable, Equatable {
                     topic.partitions.map { TopicPartition(topic: topic.topic, partition: $0) }
                 })
         }
-        address = BrokerAddress(host: told.userEndpoint.host, port: told.userEndpoint.port)
-        active = partitions(told.activePartitions)
-        copies = partitions(told.standbyPartitions)
+        address = BrokerAddress(host: reportedTasks.userEndpoint.host, port: reportedTasks.userEndpoint.port)
+        active = partitions(reportedTasks.activePartitions)
+        copies = partitions(reportedTasks.standbyPartitions)
     }
 }
 
@@ -305,7 +305,7 @@ extension StreamsGroupHeartbeatRequest.Subtopology {
 }
 
 extension StreamsGroupHeartbeatRequest.TopicInfo {
-    fileprivate init(_ topic: OwnTopic) {
+    fileprivate init(_ topic: InternalTopicSpec) {
         self.init(
             name: topic.name, partitions: topic.partitions ?? 0, replicationFactor: -1,
             topicConfigs: topic.configs.sorted { $0.key < $1.key }.map {
@@ -315,4 +315,4 @@ extension StreamsGroupHeartbeatRequest.TopicInfo {
 }
 
 extension StreamsGroupHeartbeatRequest: GroupHeartbeat {}
-extension StreamsGroupHeartbeatResponse: GroupHeartbeatAnswer {}
+extension StreamsGroupHeartbeatResponse: GroupHeartbeatResponse {}

@@ -22,7 +22,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
     /// The sources by topic name.
     @usableFromInline var sources: [String: SourceInput] = [:]
     @usableFromInline var outlets: [Int: AnyObject] = [:]
-    @usableFromInline var states: [String: TaskState] = [:]
+    @usableFromInline var states: [String: AnyStateStore] = [:]
     /// Callbacks, in step order.
     @usableFromInline var beforeCommit: [() throws -> Void] = []
     @usableFromInline var whenRestored: [() throws -> Void] = []
@@ -54,7 +54,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
     }
 
     /// Breaks the reference cycles between the steps and the context.
-    func takeApart() {
+    func breakCycles() {
         (outlets, sources, states) = ([:], [:], [:])
         (beforeCommit, whenRestored, timers, clocks) = ([], [], [], [])
         currentQueue = nil
@@ -102,7 +102,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
     // MARK: State and time
 
     /// Returns the store with this name, creating it on first use.
-    @inlinable func state<State: KeptState>(_ name: String, _ make: () -> State) -> State {
+    @inlinable func state<State: StateStore>(_ name: String, _ make: () -> State) -> State {
         if let known = states[name] {
             guard let state = known.object as? State else {
                 preconditionFailure("the state store \(name) has a different type than requested")
@@ -110,11 +110,11 @@ public enum SkipCause: String, Sendable, CaseIterable {
             return state
         }
         let state = make()
-        keep(TaskState(state, changelog: InternalTopic.changelog(of: name, in: topology)), name)
+        keep(AnyStateStore(state, changelog: InternalTopic.changelog(of: name, in: topology)), name)
         return state
     }
 
-    @usableFromInline func keep(_ state: TaskState, _ name: String) {
+    @usableFromInline func keep(_ state: AnyStateStore, _ name: String) {
         state.open(name, in: storage)
         states[name] = state
     }

@@ -43,7 +43,7 @@ public final class Flow {
 
     /// - Parameter other: a step whose topics must be co-partitioned with this one.
     @inlinable func source<Key, Value>(
-        _ topic: Topic<Key, Value>, own: OwnTopic?, beside other: Int? = nil
+        _ topic: Topic<Key, Value>, own: InternalTopicSpec?, beside other: Int? = nil
     ) -> Stream<Key, Value> {
         let step = add(
             .source(topic: topic.name), copartitioned: other.map { [steps.count, $0] } ?? [],
@@ -58,7 +58,7 @@ public final class Flow {
     @discardableResult
     @usableFromInline func add(
         _ kind: TopologyStep.Kind, inputs: [Int] = [], states: [String] = [],
-        copartitioned: [Int] = [], ownTopic: OwnTopic? = nil,
+        copartitioned: [Int] = [], ownTopic: InternalTopicSpec? = nil,
         install: @escaping @Sendable (TaskContext, Int) -> Void
     ) -> Int {
         let number = steps.count
@@ -114,8 +114,8 @@ public final class Flow {
         let topic = Topic(
             InternalTopic.repartition(name, in: self.name), key: stream.key, value: format)
         stream.to(topic)
-        let own = OwnTopic(
-            name: topic.name, partitions: partitions, configs: OwnTopic.passing)
+        let own = InternalTopicSpec(
+            name: topic.name, partitions: partitions, configs: InternalTopicSpec.passing)
         let reader = source(topic, own: own)
         repartitions[name] = (stream.step, reader)
         return reader

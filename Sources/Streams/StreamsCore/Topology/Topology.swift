@@ -81,7 +81,7 @@ public struct TopologyError: Error, Equatable, CustomStringConvertible {
     /// The steps whose topics must be co-partitioned.
     @usableFromInline let copartitioned: [Int]
     /// The repartition topic that a source reads.
-    @usableFromInline let ownTopic: OwnTopic?
+    @usableFromInline let ownTopic: InternalTopicSpec?
     /// Instantiates the step in a task and connects it to its inputs.
     @usableFromInline let install: @Sendable (TaskContext) -> Void
 }

@@ -1,5 +1,5 @@
 /// An internal topic of the application.
-public struct OwnTopic: Sendable, Equatable {
+public struct InternalTopicSpec: Sendable, Equatable {
     public let name: String
     /// `nil` if the count is derived from the upstream topics.
     public let partitions: Int32?
@@ -24,9 +24,9 @@ public struct TopologyPart: Sendable, Equatable {
     /// The part's number in task IDs.
     public let number: Int
     public let sources: [String]
-    public let repartitionSources: [OwnTopic]
+    public let repartitionSources: [InternalTopicSpec]
     public let repartitionSinks: [String]
-    public let changelogs: [OwnTopic]
+    public let changelogs: [InternalTopicSpec]
     /// Groups of topics that must be co-partitioned.
     public let copartitioned: [[String]]
     @usableFromInline let steps: [Int]
@@ -72,7 +72,7 @@ public struct TopologyPart: Sendable, Equatable {
         repartitionSinks = Set(written.filter { own[$0] != nil }).sorted()
         changelogs = names.sorted().compactMap { name in
             states[name].map {
-                OwnTopic(name: $0.topic, partitions: nil, configs: $0.configs)
+                InternalTopicSpec(name: $0.topic, partitions: nil, configs: $0.configs)
             }
         }
         copartitioned = members.compactMap { member in

@@ -95,7 +95,7 @@ import Testing
         }
         let byIssuer = try self.verifier("sasl.oauthbearer.sub.claim.name=iss\n")
         guard case .accepted(let found, _) = await byIssuer.check(token, identity: "") else {
-            Issue.record("no user by another claim")
+            Issue.record("the custom claim yields no user")
             return
         }
         #expect(found.principal.name == "https://birds")

@@ -121,7 +121,7 @@ final class SecureConnection: ChannelInboundHandler {
             sessionEnd = lifetime == nil ? .distantFuture : .now() + .milliseconds(end)
             return .init(authBytes: Array(last.utf8), sessionLifetimeMs: milliseconds)
         } catch {
-            listener.change { $0.refusals += 1 }
+            listener.change { $0.securityFailures += 1 }
             sessionEnd = nil
             return .init(
                 errorCode: KafkaError.saslAuthenticationFailed.code,

@@ -22,7 +22,7 @@ struct ListenerPolicy {
 
     var connections = 0
     var authentications = 0
-    var refusals = 0
+    var securityFailures = 0
     /// The number of connections that were used after their session had expired.
     var expired = 0
 }

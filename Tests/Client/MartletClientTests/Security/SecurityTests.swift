@@ -84,7 +84,7 @@ import Testing
             await consumer.close()
             #expect(seen == (0..<500).map { "\($0)" })
             #expect(listener.policy.authentications > 0)
-            #expect(listener.policy.refusals == 0 && listener.policy.expired == 0)
+            #expect(listener.policy.securityFailures == 0 && listener.policy.expired == 0)
         }
     }
 
@@ -109,7 +109,7 @@ import Testing
             await #expect(throws: refused) { _ = try await consumer.poll(timeout: .seconds(60)) }
             await #expect(throws: refused) { _ = try await consumer.partitions(of: "t") }
             await consumer.close()
-            #expect(listener.policy.refusals > 0)
+            #expect(listener.policy.securityFailures > 0)
         }
     }
 
@@ -204,7 +204,7 @@ import Testing
             }
             listener.dropAll()
             var count = 1
-            while listener.policy.refusals < 5 || count < 500 {
+            while listener.policy.securityFailures < 5 || count < 500 {
                 try await producer.enqueue(ProducerRecord(topic: "t", value: "\(count)"))
                 count += 1
                 try await Task.sleep(for: .milliseconds(1))

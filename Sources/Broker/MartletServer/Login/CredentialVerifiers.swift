@@ -1,0 +1,89 @@
+import BrokerCore
+import BrokerMetrics
+import KafkaSecurity
+import NIOPosix
+import Synchronization
+
+/// Verifies the credentials that `BrokerLoop` cannot verify itself: bearer tokens and Kerberos
+/// tickets.
+final class CredentialVerifiers: Sendable {
+    private struct State {
+        /// The token verifier of each listener, with the task that refreshes its keys.
+        var tokens: [String: (verifier: TokenVerifier, refresh: Task<Void, Never>)] = [:]
+        var kerberos: [String: KerberosSettings] = [:]
+        var kerberosServer: KerberosServer?
+    }
+    private let state = Mutex(State())
+    private let pool: IOThreads
+    private let log: EventLog
+
+    /// - Throws: `NodeError` if the system lacks a library that a mechanism needs.
+    init(_ options: SaslOptions, _ pool: IOThreads, _ log: EventLog) throws(NodeError) {
+        self.pool = pool
+        self.log = log
+        try update(options)
+    }
+
+    deinit { stop() }
+
+    /// Switches to `options`. A listener whose token rules are unchanged keeps its signing keys.
+    ///
+    /// - Throws: `NodeError` if the system lacks a library; nothing has changed then.
+    func update(_ options: SaslOptions) throws(NodeError) {
+        var server = state.withLock { $0.kerberosServer }
+        if server == nil, !options.kerberos.isEmpty { server = try KerberosServer() }
+        state.withLock { [server] state in
+            state.kerberosServer = server
+            state.kerberos = options.kerberos
+            for (listener, entry) in state.tokens
+            where entry.verifier.rules != options.tokens[listener] {
+                entry.refresh.cancel()
+                state.tokens[listener] = nil
+            }
+            for (listener, rules) in options.tokens where state.tokens[listener] == nil {
+                let verifier = makeVerifier(rules)
+                state.tokens[listener] = (verifier, Task { await verifier.keys.keepFresh() })
+            }
+        }
+    }
+
+    private func makeVerifier(_ rules: TokenRules) -> TokenVerifier {
+        // A request to the provider may outlive the node's own event loops.
+        TokenVerifier(rules, on: MultiThreadedEventLoopGroup.singleton.next()) { [log] in
+            log.report(.connection(.signingKeysNotLoaded(source: "\(rules.keys)", reason: $0)))
+        }
+    }
+
+    /// Stops refreshing signing keys.
+    func stop() {
+        state.withLock { state in
+            for entry in state.tokens.values { entry.refresh.cancel() }
+        }
+    }
+
+    /// Verifies `evidence`, and calls `then` with the verdict on any thread.
+    func check(
+        _ evidence: LoginEvidence, of connection: ConnectionID, listener: String,
+        then: @escaping @Sendable (LoginVerdict) -> Void
+    ) {
+        let state = state.withLock { $0 }
+        switch evidence {
+        case .bearerToken(let token, let identity):
+            guard let verifier = state.tokens[listener]?.verifier else {
+                return then(.refused(reason: "OAUTHBEARER is not enabled on this listener"))
+            }
+            Task { then(await verifier.check(token.text, identity: identity)) }
+        case .kerberos(let message):
+            guard let server = state.kerberosServer, let settings = state.kerberos[listener] else {
+                return then(.refused(reason: "GSSAPI is not enabled on this listener"))
+            }
+            // This may block, because the replay cache of used tickets is a file.
+            pool.submit { _ in then(server.check(message, of: connection, settings)) }
+        }
+    }
+
+    /// Releases the state of a closed connection.
+    func forget(_ connection: ConnectionID) {
+        state.withLock { $0.kerberosServer }?.forget(connection)
+    }
+}

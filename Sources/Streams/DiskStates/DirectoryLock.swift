@@ -1,0 +1,76 @@
+import Foundation
+import StreamsCore
+
+/// Locks a directory for one process and determines whether its files can be trusted.
+///
+/// Individual writes are not synced, so a power failure may persist them out of order. While the
+/// directory is in use, the file `in-use` holds the boot ID. A process that finds the ID of another
+/// boot starts with an empty store.
+final class DirectoryLock {
+    private let folder: String
+    private let lock: Int32
+
+    init(_ folder: String, maximumAge: Duration) throws {
+        self.folder = folder
+        let path = "\(folder)/lock"
+        lock = open(path, O_CREAT | O_RDWR | O_CLOEXEC, 0o644)
+        guard lock >= 0 else { throw StateStorageError("cannot open \(path): \(reason())") }
+        guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
+            let cause = errno == EWOULDBLOCK ? "another process has locked it" : reason()
+            close(lock)
+            throw StateStorageError(
+                "the state directory \(folder) is in use: \(cause); give each process its own "
+                    + "directory"
+            )
+        }
+        try clear(unless: isSound && isNewerThan(maximumAge))
+        try markUse()
+    }
+
+    private func reason() -> String { String(cString: strerror(errno)) }
+
+    private static var boot: String {
+        let path = "/proc/sys/kernel/random/boot_id"
+        return (try? String(contentsOfFile: path, encoding: .utf8)) ?? "unknown"
+    }
+
+    private var markPath: String { "\(folder)/in-use" }
+    private var data: String { "\(folder)/data.mdb" }
+
+    private var isSound: Bool {
+        guard FileManager.default.fileExists(atPath: markPath) else { return true }
+        return (try? String(contentsOfFile: markPath, encoding: .utf8)) == Self.boot
+    }
+
+    private func isNewerThan(_ maximumAge: Duration) -> Bool {
+        let attributes = try? FileManager.default.attributesOfItem(atPath: data)
+        guard let written = attributes?[.modificationDate] as? Date else { return true }
+        return Duration.seconds(Date().timeIntervalSince(written)) < maximumAge
+    }
+
+    private func clear(unless isGood: Bool) throws {
+        guard !isGood else { return }
+        for path in [data, "\(folder)/lock.mdb"] where FileManager.default.fileExists(atPath: path)
+        {
+            try FileManager.default.removeItem(atPath: path)
+        }
+    }
+
+    /// Syncs the marker file to disk before anything else is written.
+    private func markUse() throws {
+        try Self.boot.write(toFile: markPath, atomically: true, encoding: .utf8)
+        for path in [markPath, folder] {
+            let file = open(path, O_RDONLY | O_CLOEXEC)
+            defer { if file >= 0 { close(file) } }
+            guard file >= 0, fsync(file) == 0 else {
+                throw StateStorageError("cannot sync \(path): \(reason())")
+            }
+        }
+    }
+
+    /// - Parameter isSynced: whether all files have been synced to disk.
+    func end(isSynced: Bool) {
+        if isSynced { unlink(markPath) }
+        close(lock)
+    }
+}
