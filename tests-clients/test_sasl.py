@@ -114,7 +114,7 @@ def test_strangers_stay_out(new_node, authority, mechanism, user, password):
     wait_for(lambda: (producer.poll(0.1), errors)[1], "an error")
     assert errors[0].code() == confluent_kafka.KafkaError._AUTHENTICATION
     assert "wrong user name or password" in errors[0].str()
-    assert f"authentication of 127.0.0.1 failed: wrong user name or password of \"{user}\"" in node.tail()
+    assert f"authentication of 127.0.0.1 failed: unknown user or wrong password for \"{user}\"" in node.tail()
     text = node.output.read_text()
     assert not any(word in text for word in ("right-word", "wrong-word", "pobble"))
 
@@ -225,12 +225,12 @@ def test_nodes_log_in_at_each_other(new_cluster):
 
 
 @pytest.mark.parametrize("settings, words", [
-    ({"sasl.enabled.mechanisms": "DIGEST-MD5"}, "names DIGEST-MD5, which this version does not have: take one of SCRAM"),
-    ({"sasl.enabled.mechanisms": "GSSAPI"}, "GSSAPI needs the service's key"),
+    ({"sasl.enabled.mechanisms": "DIGEST-MD5"}, "unsupported SASL mechanism DIGEST-MD5: use one of SCRAM"),
+    ({"sasl.enabled.mechanisms": "GSSAPI"}, "GSSAPI requires a keytab"),
     ({"sasl.enabled.mechanisms": "OAUTHBEARER"}, "set sasl.oauthbearer.jwks.endpoint.url"),
     ({"plain.sasl.jaas.config": ""}, "listener.name.sasl_plaintext.plain.sasl.jaas.config"),
-    ({"plain.sasl.jaas.config": PLAIN[:-1]}, "with a semicolon at its end"),
-    ({"sasl.server.callback.handler.class": "com.example.Ldap"}, "com.example.Ldap, which this version does not run"),
+    ({"plain.sasl.jaas.config": PLAIN[:-1]}, "including the final semicolon"),
+    ({"sasl.server.callback.handler.class": "com.example.Ldap"}, "com.example.Ldap, but custom Java classes are not supported"),
 ])
 def test_a_wrong_configuration_stops_the_start(new_server, settings, words):
     node = new_server(**{

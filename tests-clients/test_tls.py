@@ -112,7 +112,7 @@ def test_clients_with_certificates(new_node, authority, java, store):
     assert [one.value for one in seen] == [b"one"]
     without = confluent_kafka.Producer(
         {"bootstrap.servers": bootstrap, "log_level": 0} | librdkafka(authority))
-    wait_for(lambda: (without.poll(0.1), "shows no certificate" in node.tail())[1], "a line in the log")
+    wait_for(lambda: (without.poll(0.1), "sent no certificate" in node.tail())[1], "a line in the log")
     assert "ssl.client.auth=required" in node.tail() and "127.0.0.1" in node.tail()
 
 
@@ -122,7 +122,7 @@ def test_clients_that_do_not_speak_tls(new_node):
         connection.sendall(wire.request(18, 0, 1, b""))
         # An alert of TLS, and the end.
         assert connection.recv(100)[:1] in (b"", b"\x15")
-    wait_for(lambda: "the client does not speak TLS" in node.tail(), "a line in the log")
+    wait_for(lambda: "the client does not use TLS" in node.tail(), "a line in the log")
 
 
 def test_certificates_are_renewed(new_node, authority, tmp_path):
@@ -141,8 +141,8 @@ def test_certificates_are_renewed(new_node, authority, tmp_path):
 @pytest.mark.parametrize("settings, words", [
     ({"ssl.keystore.location": ""}, "needs a certificate: set ssl.keystore.location"),
     ({"ssl.keystore.location": "/nowhere.pem"}, "/nowhere.pem cannot be read: No such file"),
-    ({"ssl.enabled.protocols": "TLSv1"}, "it needs TLSv1.2, TLSv1.3 or both"),
-    ({"ssl.cipher.suites": "TLS_WITH_NOTHING"}, "it needs one of TLS_"),
+    ({"ssl.enabled.protocols": "TLSv1"}, "must include TLSv1.2, TLSv1.3 or both"),
+    ({"ssl.cipher.suites": "TLS_WITH_NOTHING"}, "must include a supported suite"),
 ])
 def test_a_wrong_configuration_stops_the_start(new_server, authority, settings, words):
     node = new_server(**{

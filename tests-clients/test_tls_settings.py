@@ -132,7 +132,7 @@ def test_invalid_rotations_are_rejected(new_server, old, tmp_path):
     other.sign("node", hosts="DNS:localhost")
     for change, reason in [
         (f"{KEYSTORE}={tmp_path}/missing.pem", "missing.pem cannot be read"),
-        (f"{KEYSTORE}={old.path('node.p12')}", "the password does not open"),
+        (f"{KEYSTORE}={old.path('node.p12')}", "the password is wrong"),
         (f"{KEYSTORE}={other.path('stranger.store.pem')}", "DistinguishedName does not match"),
         (f"{KEYSTORE}={other.path('node.store.pem')}", "SubjectAltNames do not match"),
         (f"{TRUSTSTORE}={old.path('ca.pem')}", "cannot add a trust store"),
@@ -229,7 +229,7 @@ def test_request_of_a_client_without_a_principal_has_no_effect(new_server, old, 
           contextlib.suppress(ssl.SSLError, ConnectionError)):
         connection.sendall(delete_topics)
         assert connection.recv(1) == b""
-    wait_for(lambda: "no rule of ssl.principal.mapping.rules" in node.tail(), "rejection")
+    wait_for(lambda: "no rule in ssl.principal.mapping.rules" in node.tail(), "rejection")
     # The controller handles requests in order, so the deletion would be complete after this.
     topics("--create", "--topic", "later")
     assert topics("--list") == ["kept", "later"]

@@ -107,7 +107,8 @@ package struct SchemaRequests: Sendable {
 
     private func found(_ response: JSONValue, id: Int32) async throws -> Found {
         Found(
-            id: id, text: response["schema"]?.string ?? "", imports: try await imports(of: response))
+            id: id, text: response["schema"]?.string ?? "", imports: try await imports(of: response)
+        )
     }
 
     private func imports(of schema: JSONValue) async throws -> [(name: String, text: String)] {

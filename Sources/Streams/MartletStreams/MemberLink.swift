@@ -141,8 +141,12 @@ extension MemberLink.Box {
         case .assigned(let tasks): state.withLock { $0.membershipChanges.target = tasks }
         case .evicted:
             log.warning("evicted from the group; releasing all tasks and rejoining")
-            state.withLock { $0.membershipChanges = .init(isEvicted: true, endpoints: $0.membershipChanges.endpoints) }
-        case .endpoints(let endpoints): state.withLock { $0.membershipChanges.endpoints = endpoints }
+            state.withLock {
+                $0.membershipChanges = .init(
+                    isEvicted: true, endpoints: $0.membershipChanges.endpoints)
+            }
+        case .endpoints(let endpoints):
+            state.withLock { $0.membershipChanges.endpoints = endpoints }
         case .obstacles(let obstacles):
             for obstacle in obstacles {
                 log.log(

@@ -117,7 +117,9 @@ final class StateFollower {
     func read(_ retryInterval: Duration) async throws {
         guard !owners.isEmpty else {
             // Stateless tasks only wait for their offsets, which arrive quickly.
-            if retryInterval > .zero { try await Task.sleep(for: min(retryInterval, .milliseconds(2))) }
+            if retryInterval > .zero {
+                try await Task.sleep(for: min(retryInterval, .milliseconds(2)))
+            }
             return
         }
         let end = ContinuousClock.now + max(retryInterval, .milliseconds(10))

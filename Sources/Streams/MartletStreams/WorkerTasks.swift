@@ -21,7 +21,9 @@ extension StreamsWorker {
             target = new
             try await releaseRevokedTasks()
         }
-        guard membershipChanges.target != nil || fetches.values.contains(where: \.isDone) else { return }
+        guard membershipChanges.target != nil || fetches.values.contains(where: \.isDone) else {
+            return
+        }
         if limits == nil, !target.active.union(target.standby).isEmpty { await findLimits() }
         try startMissingTasks()
         member.own(target)

@@ -34,7 +34,9 @@ import Testing
         for _ in 0..<3 {
             threads.submit { _ in
                 arrived.add(1, ordering: .relaxed)
-                try blockUntil("three run at once") { arrived.load(ordering: .relaxed) == 3 }
+                #expect(throws: Never.self) {
+                    try blockUntil("three run at once") { arrived.load(ordering: .relaxed) == 3 }
+                }
                 met.add(1, ordering: .relaxed)
             }
         }
@@ -64,7 +66,7 @@ import Testing
         #expect(clock.now.monotonicNs - begin >= 195_000_000)
     }
 
-    @Test func rateChangeAndShutdownWakeWaiters() {
+    @Test func rateChangeAndShutdownWakeWaiters() throws {
         let rate = Mutex(1.0)
         let pace = CleanerThrottle { rate.withLock { $0 } }
         let threads = IOThreads(count: 2)

@@ -150,7 +150,9 @@ import Testing
     }
 
     @Test func retriesRejectedValidation() throws {
-        cluster.securityFailures[.offsetForLeaderEpoch] = [.fencedLeaderEpoch, .notLeaderOrFollower]
+        cluster.securityFailures[.offsetForLeaderEpoch] = [
+            .fencedLeaderEpoch, .notLeaderOrFollower,
+        ]
         answer()
         let driver = try elected()
         try settle(driver)

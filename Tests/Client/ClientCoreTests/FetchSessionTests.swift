@@ -41,7 +41,9 @@ import Testing
         return took
     }
 
-    @Test(arguments: [false, true]) func closesSessionsWhenConsumerStopsReading(isMember: Bool) throws {
+    @Test(arguments: [false, true]) func closesSessionsWhenConsumerStopsReading(isMember: Bool)
+        throws
+    {
         let driver = ConsumerDriver(cluster) { if isMember { $0.group = GroupSettings(id: "g") } }
         if isMember {
             try driver.core.subscribe(.topics(["t"]), now: driver.now)

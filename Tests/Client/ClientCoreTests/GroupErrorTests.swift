@@ -291,7 +291,9 @@ private let coordination: [KafkaError] = [
     /// The existing member keeps the instance id (KIP-848). If it has crashed, it is eventually
     /// evicted.
     @Test func reportsUnreleasedInstanceIDAndRetries() throws {
-        cluster.securityFailures[.consumerGroupHeartbeat] = [.unreleasedInstanceID, .unreleasedInstanceID]
+        cluster.securityFailures[.consumerGroupHeartbeat] = [
+            .unreleasedInstanceID, .unreleasedInstanceID,
+        ]
         let driver = try member(.consumer) { $0.group?.instanceID = "i" }
         let error = try driver.error(within: .seconds(1))
         #expect(error.kafkaError == .unreleasedInstanceID && "\(error)".contains("id i;"))

@@ -202,7 +202,8 @@ import Testing
         let one = self.driver(.streams)
         try one.run { one.core.members[0].isStable }
         let connections = one.core.takeStatistics(now: one.now, timestamp: 0).connections
-        #expect(driver.core.takeStatistics(now: driver.now, timestamp: 0).connections == connections)
+        #expect(
+            driver.core.takeStatistics(now: driver.now, timestamp: 0).connections == connections)
     }
 
     @Test func streamsMemberCommitsWithItsIdentity() throws {

@@ -32,7 +32,8 @@ import Testing
                         })
                 })
         }
-        cluster.on(MetadataRequest.self) { [unowned cluster = self.cluster, offsetQueries] request, _ in
+        cluster.on(MetadataRequest.self) {
+            [unowned cluster = self.cluster, offsetQueries] request, _ in
             let names = request.topics?.compactMap(\.name)
             offsetQueries.last = names ?? []
             for name in names ?? [] where !cluster.topics.contains(where: { $0.name == name }) {

@@ -151,7 +151,8 @@ import Testing
 
     /// An unauthorized client gets the error and does not retry FindCoordinator forever.
     @Test func groupAuthorizationFailureFailsPendingCalls() throws {
-        cluster.securityFailures[.findCoordinator] = Array(repeating: .groupAuthorizationFailed, count: 999)
+        cluster.securityFailures[.findCoordinator] = Array(
+            repeating: .groupAuthorizationFailed, count: 999)
         let driver = try driver()
         try driver.core.assign([id], now: driver.now)
         try driver.core.commit([id: CommittedOffset(Offset(5))], waiter: 1, now: driver.now)
@@ -186,7 +187,8 @@ import Testing
     }
 
     @Test func callsTimeOutWithoutCoordinator() throws {
-        cluster.securityFailures[.findCoordinator] = Array(repeating: .coordinatorNotAvailable, count: 999)
+        cluster.securityFailures[.findCoordinator] = Array(
+            repeating: .coordinatorNotAvailable, count: 999)
         let driver = try driver()
         let began = driver.now
         try driver.core.commit([id: CommittedOffset(Offset(5))], waiter: 1, now: driver.now)

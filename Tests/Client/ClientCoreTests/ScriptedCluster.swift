@@ -64,7 +64,8 @@ final class ScriptedCluster {
 
     /// Consumes and returns the next scripted error code for an API, or 0 if there is none.
     func refusal(_ key: APIKey) -> Int16 {
-        securityFailures[key, default: []].isEmpty ? 0 : securityFailures[key, default: []].removeFirst().code
+        securityFailures[key, default: []].isEmpty
+            ? 0 : securityFailures[key, default: []].removeFirst().code
     }
     /// Whether all scripted errors have been returned.
     var hasRefused: Bool { securityFailures.values.allSatisfy(\.isEmpty) }

@@ -139,7 +139,7 @@ import Testing
         }
         #expect(driver.now - before >= .seconds(5))
         driver.isUnreachable = false
-        #expect(try driver.begin() == nil, "a commit waits for the previous one")
+        #expect(try driver.begin() == nil, "the next transaction waits for the previous one")
         #expect(driver.cluster.committed[0] == ["a"])
     }
 

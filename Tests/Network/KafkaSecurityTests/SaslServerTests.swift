@@ -96,7 +96,8 @@ import Testing
     /// rejected.
     @Test(
         arguments: mechanisms, [("ali,ce=", "wrong"), ("bob", "secret"), ("bob", "x")])
-    func rejectsWrongCredentials(mechanism: LoginMechanism, login: (user: String, password: String)) {
+    func rejectsWrongCredentials(mechanism: LoginMechanism, login: (user: String, password: String))
+    {
         #expect(throws: SaslRefusal.wrongCredentials(user: login.user)) {
             try logIn(mechanism, as: login.user, Secret(login.password))
         }

@@ -53,7 +53,7 @@ import Testing
         }
         try target.restored(from: [:])
         #expect(try contents(target) == contents(source))
-        #expect(try CheckpointCopy(into: storage) == nil, "the member now has an assignment")
+        #expect(try CheckpointCopy(into: storage) == nil, "the storage is no longer empty")
     }
 
     @Test(arguments: [[0], [0, 0, 0, 9, 1], [0, 0, 0, 1, 7], [255, 255, 255, 255]] as [[UInt8]])

@@ -68,7 +68,7 @@ public struct SaslOptions: Sendable {
                 throw NodeError(
                     "the listener \(listener) enables PLAIN but defines no users: set "
                         + "\(prefix)plain.sasl.jaas.config=org.apache.kafka.common.security.plain."
- + "PlainLoginModule required user_NAME=\"PASSWORD\";")
+                        + "PlainLoginModule required user_NAME=\"PASSWORD\";")
             }
             for (option, value) in entry.options where option.hasBytePrefix("user_") {
                 let user = String(option.unicodeScalars.dropFirst("user_".count))
@@ -152,7 +152,7 @@ struct KerberosSettings: Sendable {
             throw NodeError(
                 "GSSAPI requires a keytab and a service principal: set "
                     + "\(values.prefix)sasl.jaas.config=com.sun.security.auth.module."
- + "Krb5LoginModule required useKeyTab=true storeKey=true keyTab=\"FILE\" "
+                    + "Krb5LoginModule required useKeyTab=true storeKey=true keyTab=\"FILE\" "
                     + "principal=\"kafka/HOST@REALM\";")
         }
         self.keytab = keytab

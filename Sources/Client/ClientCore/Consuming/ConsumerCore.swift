@@ -265,7 +265,8 @@ public struct ConsumerCore: ClientMachine {
         _ timestamps: [TopicPartition: Int64], waiter: UInt64, now: ClientInstant
     ) {
         offsetQueries[waiter] = OffsetQuery(
-            deadline: now + settings.apiTimeout, securityFailures: network.securityFailures, open: timestamps)
+            deadline: now + settings.apiTimeout, securityFailures: network.securityFailures,
+            open: timestamps)
         for id in timestamps.keys.sorted() { network.refresh.add(id.topic) }
     }
 

@@ -165,7 +165,8 @@ extension ConsumerCore {
 
     /// Reports each new security failure to the reader, once no usable broker is left.
     mutating func reportSecurityFailure() {
-        guard network.securityFailures > reportedSecurityFailures, let refusal = network.refusal else { return }
+        guard network.securityFailures > reportedSecurityFailures, let refusal = network.refusal
+        else { return }
         reportedSecurityFailures = network.securityFailures
         tell(refusal)
     }

@@ -86,7 +86,8 @@ extension Network {
         guard case .authenticating(let id, .some) = nodes[key]?.state else { return }
         nodes[key]?.state = .authenticating(id, deadline: nil)
         do {
-            guard let question = try nodes[key]?.connectionState?.logIn(as: try credentials.get()) else {
+            guard let question = try nodes[key]?.connectionState?.logIn(as: try credentials.get())
+            else {
                 return
             }
             follow(.ask(question), of: key, now)

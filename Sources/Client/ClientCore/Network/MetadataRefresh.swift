@@ -144,7 +144,8 @@ extension Network {
     /// Requests the list of controllers (KIP-919).
     private mutating func requestControllers(at key: NodeKey, _ now: ClientInstant) {
         guard let version = version(of: .describeCluster, key), version >= 1 else {
-            return markUnusable(key, .unsupportedRequest(.describeCluster, broker: "\(key)"), now: now)
+            return markUnusable(
+                key, .unsupportedRequest(.describeCluster, broker: "\(key)"), now: now)
         }
         do throws(WireError) {
             try write(

@@ -338,7 +338,9 @@ package struct Network<Tag> {
             ClientStatistics.Latency(
                 api: first.apiKey, duration: .nanoseconds(now.nanoseconds &- first.sent),
                 node: key.broker))
-        guard let purpose = first.purpose else { return takeSetupResponse(frame, to: first, from: key, now) }
+        guard let purpose = first.purpose else {
+            return takeSetupResponse(frame, to: first, from: key, now)
+        }
         nodes[key]?.answered(now)
         switch purpose {
         case .metadata(let asked):

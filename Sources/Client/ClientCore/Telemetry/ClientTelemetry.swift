@@ -77,7 +77,9 @@ public struct ClientTelemetry: Sendable {
     }
 
     /// Returns the results of the waits that have completed since the last call.
-    public mutating func takeFinishedWaits() -> [(id: UInt64, result: Result<KafkaUUID, ClientError>)] {
+    public mutating func takeFinishedWaits() -> [(
+        id: UInt64, result: Result<KafkaUUID, ClientError>
+    )] {
         defer { answers = [] }
         return answers
     }
@@ -167,7 +169,9 @@ public struct ClientTelemetry: Sendable {
                 .malformedResponse(
                     "the GetTelemetrySubscriptions response contains no client instance ID"))
         }
-        let accepted = response.acceptedCompressionTypes.compactMap { CompressionType(rawValue: $0) }
+        let accepted = response.acceptedCompressionTypes.compactMap {
+            CompressionType(rawValue: $0)
+        }
         let told = Duration.milliseconds(Int64(response.pushIntervalMs))
         let fresh = Subscription(
             id: response.subscriptionID,

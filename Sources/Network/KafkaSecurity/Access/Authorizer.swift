@@ -75,7 +75,9 @@ public final class Authorizer: Sendable {
         }
 
         func covers(_ requester: Requester) -> Bool {
-            guard principal == requester.principal || principal == .wildcardUser else { return false }
+            guard principal == requester.principal || principal == .wildcardUser else {
+                return false
+            }
             switch host {
             case .any: return true
             case .address(let address): return address == requester.address

@@ -64,7 +64,8 @@ struct QueryResponder: HTTPResponder {
             return Self.refusal(.notFound, error.description)
         } catch is NIOTooManyBytesError {
             return Self.refusal(
-                .contentTooLarge, "the request body exceeds the limit of \(Self.maxQueryBytes) bytes"
+                .contentTooLarge,
+                "the request body exceeds the limit of \(Self.maxQueryBytes) bytes"
             )
         }
     }

@@ -159,7 +159,8 @@ extension Date: AvroLeaf {
         let value: Double
         switch try Self.unit(types) {
         case .days: value = (timeIntervalSince1970 / 86_400).rounded(.down)
-        case .fractions(let count, holdsWholeStore: true): value = (timeIntervalSince1970 * count).rounded()
+        case .fractions(let count, holdsWholeStore: true):
+            value = (timeIntervalSince1970 * count).rounded()
         case .fractions(_, holdsWholeStore: false): return .number("\(timeIntervalSince1970)")
         }
         guard let number = Int64(exactly: value) else {
@@ -219,7 +220,9 @@ extension Decimal: AvroLeaf {
         }
         let first: Int128 = bytes[0] >> 7 == 1 ? -1 : 0
         let number = bytes.reduce(first) { $0 << 8 | Int128($1) }
-        guard let unscaled = Decimal(string: "\(number)") else { throw typeMismatch(json, "Decimal") }
+        guard let unscaled = Decimal(string: "\(number)") else {
+            throw typeMismatch(json, "Decimal")
+        }
         return unscaled * Decimal(sign: .plus, exponent: -places, significand: 1)
     }
 }

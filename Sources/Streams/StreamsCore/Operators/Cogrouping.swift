@@ -9,7 +9,8 @@ public final class Cogroup<Key: Hashable & Sendable, Result: Sendable> {
     @usableFromInline let initial: @Sendable () -> Result
     @usableFromInline var inputs: [Int] = []
     @usableFromInline var installs:
-        [@Sendable (TaskContext, KeyValueStore<Key, Result>, Outlet<Key, Change<Result>>) -> Void] = []
+        [@Sendable (TaskContext, KeyValueStore<Key, Result>, Outlet<Key, Change<Result>>) -> Void] =
+            []
 
     @inlinable init(_ name: String, _ initial: @escaping @Sendable () -> Result) {
         self.name = name

@@ -203,7 +203,9 @@ extension Flow {
         let topic = Topic("\(self.name)-\(name)-topic", key: stream.key, value: format)
         stream.send(to: topic.name, topic.key, format, partition: partition) { _ in topic.name }
         return source(
-            topic, own: InternalTopicSpec(name: topic.name, partitions: nil, configs: InternalTopicSpec.passing),
+            topic,
+            own: InternalTopicSpec(
+                name: topic.name, partitions: nil, configs: InternalTopicSpec.passing),
             beside: other)
     }
 }

@@ -99,7 +99,8 @@ extension Stream where Key: Hashable {
             copartitioned: [inputs.0, inputs.1]
         ) { context, number in
             let next: Outlet<Key, Joined> = context.makeOutlet(of: number)
-            func state<Kept>(_ name: String, _ format: Format<Kept>) -> TimeOrderedStore<Key, Kept> {
+            func state<Kept>(_ name: String, _ format: Format<Kept>) -> TimeOrderedStore<Key, Kept>
+            {
                 context.state(name) {
                     TimeOrderedStore(keys, format, .window, retention: window.retention)
                 }

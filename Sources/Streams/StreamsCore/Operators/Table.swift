@@ -214,7 +214,9 @@ extension Stream where Key: Hashable {
         let step = flow.add(.step("table", name: name), inputs: [input], states: [name]) {
             context, number in
             let next: Outlet<Key, Change<Value>> = context.makeOutlet(of: number)
-            let state = context.state(name) { VersionedKeyValueStore(keys, format, history: history) }
+            let state = context.state(name) {
+                VersionedKeyValueStore(keys, format, history: history)
+            }
             context.outlet(of: input, Key.self, Value.self).add { message in
                 guard let key = message.key else { return next.skip(.noKey) }
                 let old = state.latest(key)?.value

@@ -112,7 +112,8 @@ extension VersionedKeyValueStore: QueryableStore {
         }
         guard let row else { return StateQueryResult(entries: []) }
         let window = Window(start: row.timestamp, end: row.timestamp)
-        return StateQueryResult(entries: [.init(window: window, value: try values.bytes(row.value))])
+        return StateQueryResult(entries: [.init(window: window, value: try values.bytes(row.value))]
+        )
     }
 }
 

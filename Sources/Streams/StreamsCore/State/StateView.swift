@@ -36,7 +36,9 @@ extension StreamTask {
     public func view<Key, Value>(of store: Store<Key, Value>) throws -> StateView<Key, Value>? {
         guard let object = states[store.name] else { return nil }
         if let state = object as? KeyValueStore<Key, Value> { return StateView(.latest(state)) }
-        if let state = object as? VersionedKeyValueStore<Key, Value> { return StateView(.versioned(state)) }
+        if let state = object as? VersionedKeyValueStore<Key, Value> {
+            return StateView(.versioned(state))
+        }
         throw Self.mismatch(store)
     }
 
@@ -49,7 +51,9 @@ extension StreamTask {
         of key: Key, in store: Store<Key, Value>, asOf time: Int64
     ) throws -> Value? {
         guard let object = states[store.name] else { return nil }
-        guard let state = object as? VersionedKeyValueStore<Key, Value> else { throw Self.mismatch(store) }
+        guard let state = object as? VersionedKeyValueStore<Key, Value> else {
+            throw Self.mismatch(store)
+        }
         return state.row(key, asOf: time)?.value
     }
 

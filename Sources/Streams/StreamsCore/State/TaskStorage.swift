@@ -94,7 +94,9 @@ import KafkaWire
     /// Reads a key that has no suffix.
     func read(_ key: [UInt8], _ body: (Span<UInt8>) throws -> Void) {
         attempt {
-            guard let index = writeBuffer.last(of: key.span) else { return try storage.read(key, body) }
+            guard let index = writeBuffer.last(of: key.span) else {
+                return try storage.read(key, body)
+            }
             try writeBuffer.changes.withValue(at: index, body)
         }
     }

@@ -30,7 +30,9 @@ import KafkaWire
 
         /// Returns an entry's moment without copying its value, which would stall on the value's
         /// memory.
-        @inlinable func moment(_ index: Int) -> TimeAndRank { entries.one?.at ?? entries.many[index].at }
+        @inlinable func moment(_ index: Int) -> TimeAndRank {
+            entries.one?.at ?? entries.many[index].at
+        }
 
         /// Returns the index of the first entry that is not before `moment`.
         @inlinable func index(from moment: TimeAndRank) -> Int {
@@ -99,7 +101,8 @@ import KafkaWire
     }
 
     /// Sets a value.
-    @inlinable func set(_ series: Series, _ moment: TimeAndRank, _ value: Value, _ timestamp: Int64) {
+    @inlinable func set(_ series: Series, _ moment: TimeAndRank, _ value: Value, _ timestamp: Int64)
+    {
         let index = series.index(from: moment)
         if index < series.entries.count, series.entries[index].at == moment {
             return update(series, index, value, timestamp)

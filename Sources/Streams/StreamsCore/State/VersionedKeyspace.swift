@@ -29,7 +29,9 @@ extension VersionedKeyValueStore {
     /// read.
     @inlinable func load(_ key: Key, _ hash: UInt32) -> Versions? {
         // A key that cannot be serialized has no versions; it fails later if it gets one.
-        guard !rows.holdsWholeStore, let keyspace, let bytes = try? keys.bytes(key) else { return nil }
+        guard !rows.holdsWholeStore, let keyspace, let bytes = try? keys.bytes(key) else {
+            return nil
+        }
         let new = rows.add(key, hash)
         var size = 0
         keyspace.forEach(start(of: bytes)) { entry in
@@ -67,7 +69,9 @@ extension VersionedKeyValueStore {
         var last: StoreKeyspace.Entry?
         func finish() throws {
             guard let last, let value = version(last, keyspace)?.value,
-                let key = keyspace.decoded({ try keys.value(Array(last.key.dropFirst(5).dropLast(8))) }
+                let key = keyspace.decoded({
+                    try keys.value(Array(last.key.dropFirst(5).dropLast(8)))
+                }
                 ),
                 !rows.contains(key)
             else { return }

@@ -14,7 +14,8 @@ import KafkaWire
     @usableFromInline let combine: (Value?, Other?) throws -> Joined
 
     @inlinable init(
-        _ window: JoinWindow, _ mine: TimeOrderedStore<Key, Value>, _ others: TimeOrderedStore<Key, Other>,
+        _ window: JoinWindow, _ mine: TimeOrderedStore<Key, Value>,
+        _ others: TimeOrderedStore<Key, Other>,
         _ time: JoinTime, _ next: Outlet<Key, Joined>, sendsAlone: Bool,
         _ combine: @escaping (Value?, Other?) throws -> Joined
     ) {

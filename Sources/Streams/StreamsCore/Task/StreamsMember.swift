@@ -202,7 +202,8 @@ package struct StreamsMember: MemberMachine {
             outputs.append(
                 .assigned(
                     TaskShare(
-                        active: Set(tasks: tasks), standby: Set(tasks: response.standbyTasks ?? []))))
+                        active: Set(tasks: tasks), standby: Set(tasks: response.standbyTasks ?? []))
+                ))
         } catch {
             reportedTasks = nil
             throw error
@@ -259,7 +260,8 @@ package struct MemberEndpoint: Sendable, Equatable {
                     topic.partitions.map { TopicPartition(topic: topic.topic, partition: $0) }
                 })
         }
-        address = BrokerAddress(host: reportedTasks.userEndpoint.host, port: reportedTasks.userEndpoint.port)
+        address = BrokerAddress(
+            host: reportedTasks.userEndpoint.host, port: reportedTasks.userEndpoint.port)
         active = partitions(reportedTasks.activePartitions)
         copies = partitions(reportedTasks.standbyPartitions)
     }
