@@ -193,8 +193,8 @@ def test_a_node_that_does_not_answer(new_worker):
             "admin.request.timeout.ms": "1000"}
         worker.spawn()
         assert worker.process.wait(30) == 1
-    assert f"no answer yet from bootstrap.servers={address}" in worker.tail()
-    assert f"no answer from bootstrap.servers={address}" in worker.tail()
+    assert f"no response yet from bootstrap.servers={address}" in worker.tail()
+    assert f"cannot connect to bootstrap.servers={address}" in worker.tail()
 
 
 @pytest.mark.parametrize("change, texts", [

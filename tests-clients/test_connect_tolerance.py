@@ -103,7 +103,7 @@ def test_invalid_record_does_not_take_its_batch_along(worker, server, new_topic)
         "transforms.route.type": "RegexRouter", "transforms.route.regex": ".*",
         "transforms.route.replacement": topic})
     wait_for(lambda: values(server, topic) == [b"1", b"3"], "the valid records")
-    assert "task mirror-0 restarts" in worker.tail()
+    assert "task mirror-0 is restarting" in worker.tail()
 
 
 def test_unwritable_dead_letter_queue_fails_the_sink(worker, server, new_topic, tmp_path):

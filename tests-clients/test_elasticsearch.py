@@ -69,7 +69,7 @@ def test_config_as_people_have_it(search, worker, server, new_topic):
         "max.retries": "5", "retry.backoff.ms": "100", "flush.timeout.ms": "10000", "max.in.flight.requests": "1",
         "value.converter": "org.apache.kafka.connect.json.JsonConverter", "value.converter.schemas.enable": "false"})
     wait_for_documents(search, topic, {f"{topic}+0+0": {"n": 1}}, worker)
-    assert "nobody reads" not in worker.tail()
+    assert "unknown config key" not in worker.tail()
 
 
 def test_mapping_comes_from_the_schema(search, worker, server, new_topic):

@@ -68,7 +68,7 @@ def test_quick_start_with_reports(web, worker, server, new_topic):
     error = dict(readers.with_confluent(server.bootstrap, f"{name}-error", 1)[0].headers)
     assert error["status_code"] == b"422" and error["response_content"] == b"not this one"
     assert error["payload"] == b'[{"n":"bad"}]' and error["input_record_topic"] == topic.encode()
-    assert "nobody reads" not in worker.tail()
+    assert "unknown config key" not in worker.tail()
 
 
 def test_trouble_that_passes_loses_nothing(web, worker, server, new_topic):

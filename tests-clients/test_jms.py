@@ -148,7 +148,7 @@ def test_task_outlives_its_server(tmp_path, worker, server, new_topic):
         assert values(server, topic, 1)[0]["text"] == "before"
         activemq.kill()
         produce(server, other, "sent meanwhile")
-        wait_for(lambda: "tries again" in worker.tail(), "retry")
+        wait_for(lambda: "retriable error" in worker.tail(), "retry")
         activemq.start()
         client = Stomp(activemq.port)
         client.send("/queue/q", "after")

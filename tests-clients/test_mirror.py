@@ -150,7 +150,7 @@ def test_topics_keep_their_names_with_the_identity_policy(clusters, mirror):
 
 def test_mistakes_in_the_file(mirror):
     for change, text in [
-        ({"clusters": "east"}, "at least two clusters"), ({"west.bootstrap.servers": ""}, "west.bootstrap.servers"),
+        ({"clusters": "east"}, "at least two cluster aliases"), ({"west.bootstrap.servers": ""}, "west.bootstrap.servers"),
         ({"east->west.enabled": "false", "west->east.enabled": "false"}, "east->west.enabled"),
     ]:
         process = mirror("bad", **change)

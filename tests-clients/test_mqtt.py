@@ -172,7 +172,7 @@ def test_task_outlives_its_server(tmp_path, worker, server, new_topic):
         worker.start(source("restart", mosquitto, "t", topic, errors_retry_delay_max_ms="500"))
         wait_for_subscription(mosquitto, "t", server, topic, worker)
         mosquitto.kill()
-        wait_for(lambda: "tries again" in worker.tail(), "retry")
+        wait_for(lambda: "retriable error" in worker.tail(), "retry")
         before = size(server, topic)
         mosquitto.start()
 

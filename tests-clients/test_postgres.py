@@ -284,13 +284,13 @@ def test_rows_that_the_table_refuses_are_put_aside(new_worker, new_topic, server
     ) or len(reasons) == 4, "four dead letters")
     reader.close()
     assert [word in reason for word, reason in zip(
-        ["too long", "check constraint", "not-null", "without a schema"], reasons, strict=True)] == [True] * 4
+        ["too long", "check constraint", "not-null", "has no schema"], reasons, strict=True)] == [True] * 4
     worker.stop()
 
 
 @pytest.mark.parametrize("change,words", [
-    ({"connection.url": "jdbc:mysql://db/x"}, "only PostgreSQL works here"),
-    ({"delete.enabled": "true"}, "needs pk.mode=record_key"), ({"insert.mode": "upsert"}, "needs a key"),
+    ({"connection.url": "jdbc:mysql://db/x"}, "only PostgreSQL is supported"),
+    ({"delete.enabled": "true"}, "requires pk.mode=record_key"), ({"insert.mode": "upsert"}, "requires a primary key"),
 ])
 def test_mistakes_in_configs_are_told(new_worker, postgres, change, words):
     worker = new_worker().start()

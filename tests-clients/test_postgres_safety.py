@@ -264,7 +264,7 @@ def interrupted(pipeline, statement):
     pipeline.resume()
 
 
-@pytest.mark.parametrize("statement,words", [(DROP, "is gone"), (ADVANCE, "recreated or advanced")])
+@pytest.mark.parametrize("statement,words", [(DROP, "no longer exists"), (ADVANCE, "recreated or advanced")])
 def test_new_snapshot_repairs_a_slot_that_lost_changes(new_pipeline, statement, words):
     pipeline = new_pipeline()
     interrupted(pipeline, statement)
@@ -402,7 +402,7 @@ def test_sink_does_not_tolerate_failures_of_the_database(new_pipeline, write, se
 def test_ssl_true_requires_a_verified_server(new_pipeline, write, postgres, tmp_path):
     plain, untrusted, trusted = new_pipeline(), new_pipeline(), new_pipeline()
     write(plain, ROW, "ssl=true")
-    assert "no TLS" in plain.failure()
+    assert "does not support TLS" in plain.failure()
     authority = Authority(tmp_path)
     authority.sign("db")
     for name, target in [("db.pem", "server.crt"), ("db.key", "server.key")]:

@@ -82,7 +82,7 @@ def test_files_have_flush_size_records(store, worker, server, new_topic):
     # The open file's records are not committed.
     committed = {"offsets": [{"partition": {"kafka_topic": topic, "kafka_partition": 0}, "offset": {"kafka_offset": 6}}]}
     wait_for(lambda: worker.get("/connectors/s3/offsets") == committed, f"offsets:\n{worker.tail()}")
-    assert "nobody reads" not in worker.tail()
+    assert "unknown config key" not in worker.tail()
 
 
 def test_hours_and_compression(store, worker, server, new_topic):

@@ -127,7 +127,7 @@ def test_snapshots_pause_stop_and_have_conditions(worker, new_topics, postgres):
     signal(postgres, "chosen", "execute-snapshot", birds)
     topics.wait(1, worker.tail)
     signal(postgres, "chosen", "pause-snapshot")
-    said("snapshot pauses")
+    said("paused the incremental snapshot")
     signal(postgres, "chosen", "log", {"message": "paused at {}"})
     said('paused at {"')
     count = len(values(topics, "chosen.public.birds"))
@@ -139,7 +139,7 @@ def test_snapshots_pause_stop_and_have_conditions(worker, new_topics, postgres):
         "data-collections": ["public.empty", "public.loose", "public.nothing", "public.birds"],
         "additional-conditions": [{"data-collection": "public.birds", "filter": "id > 99997"}]})
     said("snapshot is complete")
-    for words in ["names public.nothing, which is not captured", "leaves out public.loose: it has no primary key"]:
+    for words in ["names public.nothing, which matches no captured table", "skipping the table public.loose: the table has no primary key"]:
         assert words in worker.output.read_text()
     wait_for(lambda: topics.wait(0, worker.tail) and [
         one["after"]["id"] for one in values(topics, "chosen.public.birds")][-3:] == [99_998, 99_999, 100_000],

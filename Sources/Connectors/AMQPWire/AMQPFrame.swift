@@ -92,10 +92,10 @@ public struct AMQPParser {
         let size = head.prefix(4).reduce(0) { $0 << 8 | Int($1) }
         let bodyStart = 4 * Int(head[start + 4])
         guard head[start + 5] < 2, bodyStart >= AMQPFrame.headSize, bodyStart <= size else {
-            throw AMQPError("the server does not speak AMQP 1.0")
+            throw AMQPError("the server does not support AMQP 1.0")
         }
         guard size <= Self.frameLimit else {
-            throw AMQPError("a frame has more than \(Self.frameLimit) bytes")
+            throw AMQPError("an AMQP frame exceeds the limit of \(Self.frameLimit) bytes")
         }
         guard bytes.count - start >= size else { return nil }
         defer { start += size }

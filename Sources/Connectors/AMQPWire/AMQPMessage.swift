@@ -55,7 +55,7 @@ extension AMQPMessage {
         var sequence: [AMQPValue]?
         while !reader.isAtEnd {
             guard case .described(.ulong(let section), let content) = try reader.value() else {
-                throw AMQPError("a message has a part without a name")
+                throw AMQPError("an AMQP message section has no descriptor")
             }
             switch (section, content) {
             case (Section.header, _): readHeader(.described(.ulong(section), content))
@@ -67,7 +67,7 @@ extension AMQPMessage {
             case (Section.data, .binary(let bytes)): data = (data ?? []) + bytes
             case (Section.sequence, .list(let values)): sequence = (sequence ?? []) + values
             case (Section.value, _): body = .value(content)
-            default: throw AMQPError("a message has the unknown part \(section)")
+            default: throw AMQPError("an AMQP message has the unknown section \(section)")
             }
         }
         if let data { body = .data(data) } else if let sequence { body = .sequence(sequence) }

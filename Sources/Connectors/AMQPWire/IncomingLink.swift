@@ -44,17 +44,20 @@ public struct IncomingLink {
     ) throws(AMQPError) -> Delivery? {
         nextIncoming &+= 1
         guard transfer.handle == handle else {
-            throw AMQPError("a message came on the unknown link \(transfer.handle)")
+            throw AMQPError(
+                "received an AMQP transfer for the unknown link handle \(transfer.handle)")
         }
         if open == nil {
-            guard let id = transfer.delivery else { throw AMQPError("a message has no number") }
+            guard let id = transfer.delivery else {
+                throw AMQPError("an AMQP transfer has no delivery id")
+            }
             open = (id, false, [])
         }
         guard var message = open else { return nil }
         // Drops the second reference so that appending does not copy the bytes.
         open = nil
         guard message.bytes.count + payload.count <= messageLimit else {
-            throw AMQPError("a message has more than \(messageLimit) bytes")
+            throw AMQPError("an AMQP message exceeds the limit of \(messageLimit) bytes")
         }
         message.bytes += payload
         message.isSettled = message.isSettled || transfer.isSettled

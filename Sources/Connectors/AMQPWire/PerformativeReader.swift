@@ -14,7 +14,9 @@ struct Fields {
 
 extension Performative {
     init(_ value: AMQPValue) throws(AMQPError) {
-        guard let fields = Fields(value) else { throw AMQPError("a frame has no performative") }
+        guard let fields = Fields(value) else {
+            throw AMQPError("an AMQP frame has no performative")
+        }
         switch fields.code {
         case 0x10:
             var open = Open(container: fields[0].text ?? "")
@@ -43,14 +45,16 @@ extension Performative {
                 mechanism: fields[0].text ?? "", response: fields[1].binary ?? [],
                 host: fields[2].text ?? "")
         case 0x44: self = .outcome(code: fields[0].uint.flatMap { UInt8(exactly: $0) } ?? .max)
-        default: throw AMQPError("a frame has the unknown performative \(fields.code)")
+        default: throw AMQPError("an AMQP frame has the unknown performative \(fields.code)")
         }
     }
 }
 
 extension Fields {
     fileprivate func number(_ index: Int, _ name: String) throws(AMQPError) -> UInt32 {
-        guard let number = self[index].uint else { throw AMQPError("a frame has no \(name)") }
+        guard let number = self[index].uint else {
+            throw AMQPError("an AMQP frame is missing the mandatory field \(name)")
+        }
         return number
     }
 }

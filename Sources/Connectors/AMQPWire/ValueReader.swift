@@ -25,7 +25,7 @@ public struct ValueReader {
 
     private mutating func value(depth: Int) throws(AMQPError) -> AMQPValue {
         guard depth < Self.depthLimit else {
-            throw AMQPError("values lie deeper in each other than \(Self.depthLimit)")
+            throw AMQPError("AMQP values are nested deeper than \(Self.depthLimit) levels")
         }
         let constructor = try constructor(depth: depth)
         return try content(constructor, depth: depth)
@@ -41,7 +41,7 @@ public struct ValueReader {
         var constructor = Constructor(code: try number())
         while constructor.code == 0 {
             guard depth + constructor.descriptors.count < Self.depthLimit else {
-                throw AMQPError("a value has more than \(Self.depthLimit) descriptors")
+                throw AMQPError("an AMQP value has more than \(Self.depthLimit) descriptors")
             }
             let descriptor = try value(depth: depth + 1 + constructor.descriptors.count)
             constructor = Constructor(
@@ -55,7 +55,7 @@ public struct ValueReader {
     ) throws(AMQPError) -> AMQPValue {
         count += 1
         guard count <= Self.countLimit else {
-            throw AMQPError("a message has more than \(Self.countLimit) values")
+            throw AMQPError("an AMQP message has more than \(Self.countLimit) values")
         }
         var value = try content(constructor.code, depth: depth)
         for descriptor in constructor.descriptors.reversed() {
@@ -111,12 +111,15 @@ public struct ValueReader {
             let count = try length(isWide)
             // Require at least one byte per element; arrays of zero-width elements are of no use.
             guard place <= limit, count <= limit - place else {
-                throw AMQPError("a list says that it has \(count) parts in \(end) bytes")
+                throw AMQPError(
+                    "an AMQP list declares \(count) elements, which do not fit in \(end) bytes")
             }
             let value = try parts(code, count, depth: depth + 1)
-            guard place == limit else { throw AMQPError("a list has another size than it says") }
+            guard place == limit else {
+                throw AMQPError("the size of an AMQP list does not match its declared size")
+            }
             return value
-        default: throw AMQPError("there is no type \(code)")
+        default: throw AMQPError("unknown AMQP type code \(code)")
         }
     }
 
@@ -126,7 +129,7 @@ public struct ValueReader {
         var values: [AMQPValue] = []
         guard code < 0xE0 else {
             guard depth < Self.depthLimit else {
-                throw AMQPError("values lie deeper in each other than \(Self.depthLimit)")
+                throw AMQPError("AMQP values are nested deeper than \(Self.depthLimit) levels")
             }
             let constructor = try constructor(depth: depth)
             for _ in 0..<count { values.append(try content(constructor, depth: depth)) }
@@ -134,12 +137,12 @@ public struct ValueReader {
         }
         for _ in 0..<count { values.append(try value(depth: depth)) }
         guard code == 0xC1 || code == 0xD1 else { return .list(values) }
-        guard count % 2 == 0 else { throw AMQPError("a map has a key without a value") }
+        guard count % 2 == 0 else { throw AMQPError("an AMQP map has a key without a value") }
         return .map(
             stride(from: 0, to: count, by: 2).map { AMQPEntry(values[$0], values[$0 + 1]) })
     }
 
-    private static let tooShort = AMQPError("a value is cut off")
+    private static let tooShort = AMQPError("an AMQP value is truncated")
 
     private mutating func length(_ isWide: Bool) throws(AMQPError) -> Int {
         isWide ? Int(try number() as UInt32) : Int(try number() as UInt8)

@@ -163,7 +163,7 @@ public final class ByteConnection: Sendable {
         }
         if isWakeDue { inbox.wake() }
         if let limit, inbox.isSilent(since: now - limit) {
-            inbox.end("no answer for \(limit.nanoseconds / 1_000_000) ms")
+            inbox.end("no response for \(limit.nanoseconds / 1_000_000) ms")
             close()
         }
     }

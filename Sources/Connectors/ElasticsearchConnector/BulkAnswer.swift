@@ -24,7 +24,8 @@ enum BulkAnswer {
         let answer = try JSONValue(parsing: body)
         if answer["errors"]?.boolean == false { return items.map { _ in .done } }
         guard let answers = answer["items"]?.array, answers.count == items.count else {
-            throw DataError("the answer does not have an item for each of \(items.count) actions")
+            throw DataError(
+                "the bulk response does not have one item for each of the \(items.count) actions")
         }
         var outcomes = zip(items, answers).map { outcome($0, $1.object?.members.first?.value) }
         // A retried change must not overwrite a newer one, so later changes of that document are
@@ -35,7 +36,8 @@ enum BulkAnswer {
             if case .later = outcomes[index] {
                 waiting.insert(document)
             } else if waiting.contains(document) {
-                outcomes[index] = .later("an earlier change of the document has to come first")
+                outcomes[index] = .later(
+                    "an earlier change to the same document must be retried first")
             }
         }
         return outcomes

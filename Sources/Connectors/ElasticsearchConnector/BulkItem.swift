@@ -79,16 +79,18 @@ struct BulkItems {
             if ignoresKey(record.topic) || record.key.value.isNull { return nil }
             guard !resource.isDataStream else {
                 throw DataError(
-                    "the record has no value, and data streams delete nothing; to leave such "
-                        + "records out set behavior.on.null.values=ignore")
+                    "the record has a null value, but documents cannot be deleted from data "
+                        + "streams; set behavior.on.null.values=ignore to skip such records"
+                )
             }
             // Updates use internal versioning, so the version may be ahead of the offset.
             let version = isUpsert ? nil : try version(record)
             return item(record, .delete, resource, try id(record), version, nil)
         default:
             throw DataError(
-                "the record has no value; set behavior.on.null.values to delete its document, or "
-                    + "to ignore")
+                "the record has a null value; set behavior.on.null.values to delete (to delete its "
+                    + "document) or to ignore"
+            )
         }
     }
 
@@ -127,8 +129,9 @@ struct BulkItems {
         if let number = record.key.value.integer { return String(number) }
         guard let text = record.key.value.string, !text.isEmpty else {
             throw DataError(
-                "a document's id is the record's key, which has to be a string or a whole number; "
-                    + "without such keys set key.ignore=true")
+                "the record key is used as the document id, so it must be a string or an integer; "
+                    + "otherwise set key.ignore=true"
+            )
         }
         return text
     }
@@ -137,7 +140,8 @@ struct BulkItems {
         guard let name = settings.versionHeader, !name.isEmpty else { return record.offset }
         let value = record.headers.last { $0.key.hasSameBytes(as: name) }?.content.value
         guard let value, let version = value.integer ?? value.string.flatMap({ Int64($0) }) else {
-            throw DataError("the header \(name) (external.version.header) has no whole number")
+            throw DataError(
+                "the header \(name) (external.version.header) is missing or is not an integer")
         }
         return version
     }

@@ -15,7 +15,7 @@ struct DocumentWriter {
         let name = "org.apache.kafka.connect.json.JsonConverter"
         let plain = ["schemas.enable": "false", "converter.type": "value"]
         guard let json = try ConnectPlugins.converters[name]?.make(plain) else {
-            throw RunFailure("there is no \(name)")
+            throw RunFailure("the built-in converter \(name) is not registered")
         }
         self.json = json
     }
@@ -39,7 +39,8 @@ struct DocumentWriter {
         case .struct: break
         case .map(var map):
             guard map.entries.allSatisfy({ $0.key.string != nil }) else {
-                throw DataError("a document's fields have names; the value's keys are no strings")
+                throw DataError(
+                    "cannot convert the record value to a document: its map keys are not strings")
             }
             if isDataStream {
                 map["@timestamp"] = timestamp(map, record)
@@ -47,10 +48,13 @@ struct DocumentWriter {
             }
         case .string, .bytes:
             throw DataError(
-                "a document is an object, the value is text; for JSON set value.converter="
-                    + "org.apache.kafka.connect.json.JsonConverter and "
-                    + "value.converter.schemas.enable=false")
-        default: throw DataError("a document is an object, the value is not")
+                "the record value is a string, but a document must be an object; for JSON, set "
+                    + "value.converter=org.apache.kafka.connect.json.JsonConverter and "
+                    + "value.converter.schemas.enable=false"
+            )
+        default:
+            throw DataError(
+                "the record value must be a struct or a map to be indexed as a document")
         }
         return try json.fromConnect(topic: record.topic, data) ?? []
     }

@@ -114,110 +114,144 @@ extension ElasticsearchSettings {
     private static let connection: [SettingText] = [
         .init(
             "connection.url", allowed: .list(of: [], allowsEmpty: false), importance: .high,
-            "Addresses of the cluster's nodes, such as https://search1:9200. Without a scheme they "
-                + "are http. When one does not answer, the next is asked."),
-        .init("connection.username", "User for basic authentication."),
-        .init("connection.password", "The user's password."),
-        .init("connection.api.key", "API key in its encoded form, in the place of a user."),
-        .init("batch.size", default: "2000", allowed: .between(1, 1_000_000), "Records a request."),
+            "The URLs of the Elasticsearch nodes, such as https://search1:9200. The default scheme "
+                + "is http. If a node does not respond, the next one is tried."
+        ),
+        .init("connection.username", "The username for basic authentication."),
+        .init("connection.password", "The password for basic authentication."),
+        .init(
+            "connection.api.key",
+            "The Base64-encoded API key. An alternative to connection.username."),
+        .init(
+            "batch.size", default: "2000", allowed: .between(1, 1_000_000),
+            "The maximum number of records in a bulk request."),
         .init(
             "bulk.size.bytes", default: "5242880", allowed: .between(-1, 2_147_483_647),
-            importance: .low, "Bytes a request; -1 for no limit."),
+            importance: .low, "The maximum size of a bulk request in bytes; -1 for no limit."),
         .init(
             "connection.compression", default: "false", importance: .low,
-            "Requests are compressed with gzip."),
+            "Whether to compress requests with gzip."),
         .init(
             "connection.timeout.ms", default: "1000", allowed: .between(0, 43_200_000),
-            importance: .low, "How long a connection may take to be made."),
+            importance: .low, "The connection timeout in milliseconds."),
         .init(
             "read.timeout.ms", default: "3000", allowed: .between(0, 604_800_000),
-            importance: .low, "How long to wait for an answer."),
+            importance: .low, "The maximum time in milliseconds to wait for a response."),
         .init(
             "max.connection.idle.time.ms", default: "60000", allowed: .between(-1, 86_400_000),
-            importance: .low, "After which a connection without requests is closed."),
-        .init("proxy.host", importance: .low, "A proxy to go through."),
+            importance: .low, "The time in milliseconds after which an idle connection is closed."),
+        .init("proxy.host", importance: .low, "The host of the HTTP proxy to connect through."),
         .init("proxy.port", default: "8080", allowed: .between(1, 65535), importance: .low, ""),
-        .init("proxy.username", importance: .low, "User of the proxy."),
-        .init("proxy.password", importance: .low, "The proxy user's password."),
+        .init("proxy.username", importance: .low, "The username for proxy authentication."),
+        .init("proxy.password", importance: .low, "The password for proxy authentication."),
     ]
 
     private static let conversion: [SettingText] = [
         .init(
             "key.ignore", default: "false", importance: .high,
-            "Document ids are topic+partition+offset, not the records' keys."),
-        .init("topic.key.ignore", importance: .low, "Topics for which key.ignore is true."),
+            "Whether to use topic+partition+offset as the document id instead of the record key."),
+        .init("topic.key.ignore", importance: .low, "The topics for which key.ignore is true."),
         .init(
             "schema.ignore", default: "false", importance: .low,
-            "Indices get no mapping from the records' schemas."),
-        .init("topic.schema.ignore", importance: .low, "Topics for which schema.ignore is true."),
+            "Whether to skip creating index mappings from record schemas."),
+        .init(
+            "topic.schema.ignore", importance: .low, "The topics for which schema.ignore is true."),
         .init(
             "compact.map.entries", default: "true", importance: .low,
-            "Maps with strings as keys become objects, not arrays of key and value."),
+            "Whether maps with string keys are written as objects instead of arrays of key-value "
+                + "entries."
+        ),
         .init(
             "drop.invalid.message", default: "false", importance: .low,
-            "Records that cannot become a document are left out."),
+            "Whether to skip records that cannot be converted to a document."),
         .init(
             "behavior.on.null.values", default: "fail",
             allowed: .oneOfIgnoringCase(["IGNORE", "DELETE", "FAIL"]), importance: .low,
-            "What a record without a value does."),
+            "How to handle a record with a null value (a tombstone)."),
         .init(
             "behavior.on.malformed.documents", default: "fail",
             allowed: .oneOfIgnoringCase(["IGNORE", "WARN", "FAIL"]), importance: .low,
-            "What is done about documents that the index refuses."),
+            "How to handle a document that Elasticsearch rejects as malformed."),
         .init(
             "external.version.header", importance: .low,
-            "Header with the document's version; the record's offset without it."),
+            "The header that contains the document's external version. By default, the record's "
+                + "offset is used."
+        ),
         .init(
             "write.method", default: "insert", allowed: .oneOfIgnoringCase(["INSERT", "UPSERT"]),
             importance: .low,
-            "insert replaces documents, upsert changes the fields that a record has."),
+            "How documents are written: insert replaces the document, upsert updates only the "
+                + "fields in the record."
+        ),
         .init(
             "use.autogenerated.ids", default: "false", importance: .low,
-            "Elasticsearch makes the ids. Records may come twice then."),
+            "Whether Elasticsearch generates the document ids. If so, retries can create duplicate "
+                + "documents."
+        ),
     ]
 
     private static let resources: [SettingText] = [
         .init(
             "data.stream.type", default: "none",
             allowed: .oneOfIgnoringCase(["LOGS", "METRICS", "NONE"]), importance: .low,
-            "Writes to data streams TYPE-DATASET-TOPIC."),
-        .init("data.stream.dataset", importance: .low, "The dataset in a data stream's name."),
+            "The data stream type. If set, records are written to data streams named "
+                + "TYPE-DATASET-TOPIC."
+        ),
+        .init("data.stream.dataset", importance: .low, "The dataset part of the data stream name."),
         .init(
             "data.stream.namespace", default: "${topic}", importance: .low,
-            "The end of a data stream's name."),
+            "The namespace, which is the last part of the data stream name."),
         .init(
             "data.stream.timestamp.field", importance: .low,
-            "Fields to take @timestamp from, the first that is there; the record's time without."),
+            "The fields to take @timestamp from; the first one present is used. Defaults to the "
+                + "record's timestamp."
+        ),
         .init(
             "external.resource.usage", default: "disabled",
             allowed: .oneOfIgnoringCase([
                 "DISABLED", "INDEX", "DATASTREAM", "ALIAS_INDEX", "ALIAS_DATASTREAM",
             ]), importance: .low,
-            "What topic.to.external.resource.mapping names; they have to be there."),
+            "The kind of resource that topic.to.external.resource.mapping refers to. These "
+                + "resources must already exist."
+        ),
         .init(
             "topic.to.external.resource.mapping", importance: .low,
-            "For topics the index, data stream or alias to write to: topic:name,…"),
+            "The existing index, data stream or alias to write each topic to, as a list of "
+                + "topic:name pairs."
+        ),
         .init(
             "topic.index.map", importance: .low,
-            "For topics other names of their indices, which are made where they are missing: "
-                + "topic:index,…"),
+            "The index to write each topic to, as a list of topic:index pairs. Missing indices are "
+                + "created."
+        ),
     ]
 
     private static let security: [SettingText] = [
         .init(
             "elastic.security.protocol", default: "PLAINTEXT",
             allowed: .oneOfIgnoringCase(["PLAINTEXT", "SSL"]),
-            "With SSL the keys elastic.https.* count."),
+            "The security protocol. The elastic.https.* settings apply only with SSL."),
         .init(
             "elastic.https.ssl.truststore.location",
-            "Certificates to trust, as PEM, PKCS12 or JKS; the system's without it."),
-        .init("elastic.https.ssl.truststore.password", "Password of that store."),
-        .init("elastic.https.ssl.keystore.location", "The connector's own certificate and key."),
-        .init("elastic.https.ssl.keystore.password", "Password of that store."),
-        .init("elastic.https.ssl.key.password", "Password of the key."),
+            "The trust store file, in PEM, PKCS12 or JKS format. Defaults to the system's trusted "
+                + "certificates."
+        ),
+        .init("elastic.https.ssl.truststore.password", "The password of the trust store."),
+        .init(
+            "elastic.https.ssl.keystore.location",
+            "The key store file with the client's certificate and private key, in PEM, PKCS12 or "
+                + "JKS format."
+        ),
+        .init("elastic.https.ssl.keystore.password", "The password of the trust store."),
+        .init(
+            "elastic.https.ssl.key.password",
+            "The password of the private key, if it differs from the key store's password."),
         .init(
             "elastic.https.ssl.endpoint.identification.algorithm", default: "https",
-            importance: .low, "Empty to accept certificates of other hosts."),
-        .init("kerberos.user.principal", importance: .low, "Not supported."),
+            importance: .low,
+            "Set to an empty string to disable verification of the server's host name."),
+        .init(
+            "kerberos.user.principal", importance: .low, "Kerberos authentication is not supported."
+        ),
     ]
 }

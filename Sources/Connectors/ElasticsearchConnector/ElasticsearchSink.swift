@@ -72,7 +72,7 @@ public actor ElasticsearchSink: SinkConnector {
         settled[place] = .some(nil)
         task.countSkipped(place.description)
         if settings.onMalformed.lowercased() != "ignore" {
-            task.log.warning("task \(task.id) leaves out \(place): \(reason)")
+            task.log.warning("task \(task.id) skipped the record from \(place): \(reason)")
         }
     }
 
@@ -108,7 +108,9 @@ public actor ElasticsearchSink: SinkConnector {
         }
         if let waiting {
             throw RetriableError(
-                "\(waiting.count) of \(actions.count) documents wait; the first: \(waiting.reason)")
+                "\(waiting.count) of \(actions.count) documents must be retried; the first error: "
+                    + "\(waiting.reason)"
+            )
         }
     }
 
@@ -138,8 +140,9 @@ public actor ElasticsearchSink: SinkConnector {
             let answer = try await client.send("PUT", "\(path)/_mapping", mapping.bytes)
             guard answer.status == 200 else {
                 throw RunFailure(
-                    "the mapping of \(resource.name) cannot be made: \(answer.text); with "
-                        + "schema.ignore=true it is not tried")
+                    "cannot create the mapping for \(resource.name): \(answer.text); set "
+                        + "schema.ignore=true to write without a mapping"
+                )
             }
         }
         mapped.insert(resource.name)
@@ -150,13 +153,16 @@ public actor ElasticsearchSink: SinkConnector {
         guard found.status == 404 else { return }
         guard !resource.isExternal else {
             throw RunFailure(
-                "there is no \(resource.name), which topic.to.external.resource.mapping names")
+                "\(resource.name), which is named in topic.to.external.resource.mapping, does not "
+                    + "exist"
+            )
         }
         let answer = try await client.send(
             "PUT", resource.isDataStream ? "/_data_stream" + path : path)
         // Another task may have created it concurrently.
         guard answer.status == 200 || answer.text.contains("already_exists") else {
-            throw RunFailure("\(resource.name) cannot be made: \(answer.status) \(answer.text)")
+            throw RunFailure(
+                "cannot create \(resource.name) in Elasticsearch: \(answer.status) \(answer.text)")
         }
     }
 }
@@ -172,26 +178,28 @@ extension ElasticsearchSink {
         if !(settings.principal ?? "").isEmpty {
             blame(
                 "kerberos.user.principal",
-                "there is no Kerberos here; use connection.username or connection.api.key")
+                "Kerberos is not supported; use connection.username or connection.api.key")
         }
         if (settings.username == nil) != (settings.password == nil) {
             blame(
                 settings.username == nil ? "connection.username" : "connection.password",
-                "user and password are set together")
+                "connection.username and connection.password must be set together")
         }
         if settings.apiKey != nil, settings.username != nil {
-            blame("connection.api.key", "an API key is in the place of connection.username")
+            blame(
+                "connection.api.key",
+                "set either connection.api.key or connection.username, not both")
         }
         let hasType = settings.streamType.lowercased() != "none"
         if hasType == (settings.streamDataset ?? "").isEmpty {
             blame(
                 hasType ? "data.stream.dataset" : "data.stream.type",
-                "data.stream.type and data.stream.dataset are set together")
+                "data.stream.type and data.stream.dataset must be set together")
         }
         if settings.writeMethod.lowercased() == "upsert",
             hasType || settings.resourceUsage.lowercased().hasSuffix("datastream")
         {
-            blame("write.method", "data streams have no upsert; use insert")
+            blame("write.method", "data streams do not support upsert; use insert")
         }
         do throws(RunFailure) { _ = try ResourceNames(settings) } catch {
             errors.append(("topic.to.external.resource.mapping", error.description))

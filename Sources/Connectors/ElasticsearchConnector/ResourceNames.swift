@@ -55,7 +55,7 @@ struct ResourceNames {
         let entries = (settings.resources ?? []).filter { !$0.isEmpty }
         let isUsed = settings.resourceUsage.lowercased() != "disabled"
         guard isUsed != entries.isEmpty else {
-            throw RunFailure("external.resource.usage and \(key) are only of use together")
+            throw RunFailure("external.resource.usage and \(key) must be set together")
         }
         return try names(entries, key)
     }
@@ -68,7 +68,8 @@ struct ResourceNames {
         for entry in entries where !entry.isEmpty {
             let parts = entry.split(separator: ":", omittingEmptySubsequences: false)
             guard parts.count == 2, !parts[0].isEmpty, !parts[1].isEmpty else {
-                throw RunFailure("Invalid value \(entry) for configuration \(key): not topic:name")
+                throw RunFailure(
+                    "Invalid value \(entry) for configuration \(key): expected topic:name")
             }
             names[String(parts[0])] = String(parts[1])
         }

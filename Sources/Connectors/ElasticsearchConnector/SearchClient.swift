@@ -62,8 +62,9 @@ final class SearchClient: Sendable {
             throw RetriableError("\(method) \(url): \(answer.status) \(answer.text)")
         case 401, 403:
             throw RunFailure(
-                "\(method) \(url): \(answer.status) \(answer.text); see connection.username, "
-                    + "connection.password and connection.api.key")
+                "\(method) \(url): \(answer.status) \(answer.text); check connection.username, "
+                    + "connection.password and connection.api.key"
+            )
         default: return answer
         }
     }

@@ -89,9 +89,10 @@ struct JMSServer: Sendable {
             return nil
         }
         return RunFailure(
-            "\(keys.url): port \(address.port) of \(address.host) speaks \(found). "
-                + "Needed is the port for AMQP 1.0 (amqp://\(address.host):5672) or for STOMP "
-                + "(tcp://\(address.host):61613)")
+            "\(keys.url): port \(address.port) of \(address.host) uses the protocol \(found). Use "
+                + "the port for AMQP 1.0 (amqp://\(address.host):5672) or for STOMP "
+                + "(tcp://\(address.host):61613)"
+        )
     }
 
     /// Connects to the first server that responds and accepts the credentials.

@@ -1,4 +1,5 @@
 import ConnectorNetwork
+import KafkaTLS
 import MartletConnect
 import NIOSSL
 import Synchronization
@@ -56,7 +57,7 @@ final class MQTTSession: Sendable {
             password: settings.password.text)
         connection.write(ClientPacket.connect(login).encoded)
         guard case .connectAck(let hasSession, let code) = try await nextPacket() else {
-            throw MQTTError("the server does not answer a login")
+            throw MQTTError("the server did not respond to the MQTT CONNECT packet with CONNACK")
         }
         if code != 0 { throw Self.refusal(code, settings) }
         receipts.withLock { $0.begin(hasSession: hasSession) }
@@ -70,13 +71,15 @@ final class MQTTSession: Sendable {
 
     private static func refusal(_ code: UInt8, _ settings: MQTTSettings) -> any Error {
         switch code {
-        case 1: RunFailure("mqtt.server.uri: the server does not speak MQTT 3.1.1")
-        case 2: RunFailure("name: the server does not take the connector's name as a client id")
+        case 1: RunFailure("mqtt.server.uri: the server does not support MQTT 3.1.1")
+        case 2: RunFailure("name: the server rejected the connector's name as an MQTT client id")
         case 4, 5:
             RunFailure(
-                "mqtt.username=\(settings.username): the server does not accept the user or "
-                    + "mqtt.password")
-        default: RetriableError("the server refuses connections now (code \(code))")
+                "mqtt.username=\(settings.username): the server rejected the username or "
+                    + "mqtt.password"
+            )
+        default:
+            RetriableError("the MQTT server is not accepting connections (return code \(code))")
         }
     }
 
@@ -121,8 +124,9 @@ final class MQTTSession: Sendable {
             let refused = zip(filters, codes).filter { $0.1 == 0x80 }.map(\.0)
             guard refused.isEmpty else {
                 throw RunFailure(
-                    "mqtt.topics=\(refused.joined(separator: ",")): the server does not allow the "
-                        + "subscription")
+                    "mqtt.topics=\(refused.joined(separator: ",")): the server rejected the "
+                        + "subscription"
+                )
             }
         case .connectAck, .pong: break
         }
@@ -147,7 +151,8 @@ final class MQTTSession: Sendable {
 extension MQTTSettings {
     fileprivate func tlsContext() throws -> NIOSSLContext {
         do { return try stores.context() } catch {
-            throw RunFailure("mqtt.ssl.trust.store.path or mqtt.ssl.key.store.path: \(error)")
+            throw RunFailure(
+                "cannot load mqtt.ssl.trust.store.path or mqtt.ssl.key.store.path: \(error.reason)")
         }
     }
 }

@@ -41,39 +41,51 @@ struct MQTTSettings: ConnectorSettings {
     static let documentation: [SettingText] = [
         .init(
             "mqtt.server.uri",
-            "Servers to try in order: tcp://host:1883, or ssl://host:8883 with TLS."),
+            "The MQTT servers to try, in order: tcp://host:1883, or ssl://host:8883 for TLS."),
         .init(
             "mqtt.topics",
-            "Topics to subscribe to, with + for one level and # for all that follow; "
-                + "$share/GROUP/TOPIC shares the messages with other subscribers of the group."),
-        .init("kafka.topic", allowed: .nonEmptyString, "The topic of Kafka to write to."),
+            "The MQTT topic filters to subscribe to; + matches one level and # all remaining "
+                + "levels. $share/GROUP/TOPIC is a shared subscription."
+        ),
+        .init("kafka.topic", allowed: .nonEmptyString, "The Kafka topic to write to."),
         .init(
             "mqtt.qos", default: "0", allowed: .between(0, 2),
-            "0: messages may be lost; 1 and 2: they are acknowledged once Kafka has them."),
+            "The MQTT quality of service. With 0, messages can be lost; with 1 or 2, they are "
+                + "acknowledged after they are written to Kafka."
+        ),
         .init(
             "mqtt.clean.session.enabled", default: "true",
-            "With false the server keeps messages while the connector is away."),
-        .init("mqtt.username", default: "", "Who logs in; nobody when it is empty."),
+            "Whether to start a clean session. If false, the server retains messages while the "
+                + "connector is offline."
+        ),
+        .init(
+            "mqtt.username", default: "",
+            "The username to authenticate with. Empty to connect anonymously."),
         .init("mqtt.password", default: "", "The password of mqtt.username."),
         .init(
             "mqtt.connect.timeout.seconds", default: "30", allowed: .between(1, 3600),
-            "How long a server may take to answer."),
+            "The maximum time in seconds to wait for a server to accept the connection."),
         .init(
             "mqtt.keepalive.interval.seconds", default: "60", allowed: .between(1, 65_535),
-            "How often the connection is tried while no messages come."),
+            "The interval in seconds between keep-alive pings on an idle connection."),
         .init(
             "mqtt.ssl.trust.store.path", default: "",
-            "Certificates to trust, in PEM, PKCS12 or JKS; those of the system without a file."),
+            "The trust store file, in PEM, PKCS12 or JKS format. Defaults to the system's trusted "
+                + "certificates."
+        ),
         .init(
             "mqtt.ssl.trust.store.password", default: "",
-            "The password of mqtt.ssl.trust.store.path."),
+            "The password of the trust store."),
         .init(
             "mqtt.ssl.key.store.path", default: "",
-            "The client's own key and certificates, in PEM, PKCS12 or JKS."),
+            "The key store file with the client's certificate and private key, in PEM, PKCS12 or "
+                + "JKS format."
+        ),
         .init(
-            "mqtt.ssl.key.store.password", default: "", "The password of mqtt.ssl.key.store.path."),
+            "mqtt.ssl.key.store.password", default: "", "The password of the key store."),
         .init(
-            "mqtt.ssl.key.password", default: "", "The password of the key, where it has its own."),
+            "mqtt.ssl.key.password", default: "",
+            "The password of the private key, if it differs from the key store's password."),
     ]
 
     private static let ports = [
@@ -101,9 +113,9 @@ struct MQTTSettings: ConnectorSettings {
         if servers.isEmpty || addresses.count < servers.count {
             blame(
                 .servers, servers.joined(separator: ","),
-                "servers are tcp://host:1883, or ssl://host:8883 with TLS")
+                "expected tcp://host:1883, or ssl://host:8883 for TLS")
         }
-        if topics.isEmpty { blame(.topics, "", "it has to name a topic") }
+        if topics.isEmpty { blame(.topics, "", "specify at least one topic") }
         for filter in topics {
             if let fault = TopicFilter.fault(filter) { blame(.topics, filter, fault) }
         }

@@ -132,7 +132,7 @@ actor JDBCSink<Name: ClassName>: SinkConnector {
         if found.isEmpty {
             guard settings.creates else {
                 throw RunFailure(
-                    "there is no table \(row.table): make it, or set auto.create=true")
+                    "the table \(row.table) does not exist; create it, or set auto.create=true")
             }
             try await create(row, wanted, connection)
             found = UTF8Set(wanted.map(\.name))
@@ -142,12 +142,14 @@ actor JDBCSink<Name: ClassName>: SinkConnector {
             guard settings.evolves else {
                 let names = missing.map(\.name).joined(separator: ", ")
                 throw RunFailure(
-                    "the table \(row.table) has no \(names): add it, or set auto.evolve=true")
+                    "the table \(row.table) is missing the columns \(names); add them, or set "
+                        + "auto.evolve=true"
+                )
             }
             let parts = try missing.map { column throws(DataError) in
                 "ADD COLUMN IF NOT EXISTS \(try definition(column, mayBeNull: true))"
             }
-            log.info("the table \(row.table) gets \(missing.map(\.name))")
+            log.info("adding the columns \(missing.map(\.name)) to the table \(row.table)")
             try await connection.query(
                 "ALTER TABLE \(row.table.quoted) \(parts.joined(separator: ", "))")
             found.formUnion(missing.map(\.name))
@@ -164,7 +166,7 @@ actor JDBCSink<Name: ClassName>: SinkConnector {
         if !row.keys.isEmpty {
             parts.append("PRIMARY KEY (\(row.keys.map(\.name.asName).joined(separator: ", ")))")
         }
-        log.info("the table \(row.table) is made")
+        log.info("created the table \(row.table)")
         try await connection.query(
             "CREATE TABLE IF NOT EXISTS \(row.table.quoted) (\(parts.joined(separator: ", ")))")
     }

@@ -81,26 +81,45 @@ struct JDBCSinkSettings: ConnectorSettings {
 
     static let documentation: [SettingText] = [
         .init("connection.url", importance: .high, "jdbc:postgresql://host:port/database"),
-        .init("connection.user", importance: .high, "User to log in as."),
-        .init("connection.password", importance: .high, "Password of the user."),
-        .init("insert.mode", default: "insert", importance: .high, "How rows are written."),
-        .init("pk.mode", default: "none", importance: .high, "Where the primary key comes from."),
+        .init("connection.user", importance: .high, "The database user."),
+        .init("connection.password", importance: .high, "The password of the database user."),
+        .init(
+            "insert.mode", default: "insert", importance: .high,
+            "The kind of statement that writes rows: insert, upsert or update."),
+        .init(
+            "pk.mode", default: "none", importance: .high,
+            "The source of the primary key: none, the Kafka coordinates, the record key or the "
+                + "record value."
+        ),
         .init(
             "pk.fields", default: "",
-            "Columns of the key; all fields of a record's key without any."),
-        .init("table.name.format", default: "${topic}", "The table, with ${topic} for the topic."),
-        .init("auto.create", default: "false", "Whether tables that are missing are made."),
-        .init("auto.evolve", default: "false", "Whether columns that are missing are added."),
-        .init("delete.enabled", default: "false", "Whether a null record deletes the row."),
+            "The primary key columns. With pk.mode=record_key, empty means all fields of the key."),
         .init(
-            "batch.size", default: "3000", allowed: .atLeast(1), "The most rows of a transaction."),
-        .init("fields.whitelist", default: "", "Fields of the value to write; all without any."),
+            "table.name.format", default: "${topic}",
+            "The destination table name. ${topic} is replaced with the record's topic."),
+        .init("auto.create", default: "false", "Whether to create missing tables."),
+        .init("auto.evolve", default: "false", "Whether to add missing columns."),
+        .init(
+            "delete.enabled", default: "false",
+            "Whether a record with a null value (a tombstone) deletes the row."),
+        .init(
+            "batch.size", default: "3000", allowed: .atLeast(1),
+            "The maximum number of rows written in one transaction."),
+        .init(
+            "fields.whitelist", default: "",
+            "The fields of the record value to write. Empty means all fields."),
         .init(
             "quote.sql.identifiers", default: "always",
             "With never, table and column names are folded to lowercase, as unquoted names are."),
-        .init("sql.quote.identifiers", default: "true", "The same key in Aiven's connector."),
-        .init("db.timezone", default: "UTC", "Time zone of columns that do not store one."),
-        .init("date.timezone", default: "DB_TIMEZONE", "Time zone of dates: DB_TIMEZONE or UTC."),
+        .init(
+            "sql.quote.identifiers", default: "true",
+            "An alias of quote.sql.identifiers, as in Aiven's connector."),
+        .init(
+            "db.timezone", default: "UTC", "The time zone of timestamp columns without a time zone."
+        ),
+        .init(
+            "date.timezone", default: "DB_TIMEZONE",
+            "The time zone of date values: DB_TIMEZONE or UTC."),
         .init(
             "replace.null.with.default", default: "true",
             "Whether a null field is written as its schema's default value."),
@@ -122,7 +141,8 @@ struct JDBCSinkSettings: ConnectorSettings {
     func zones() throws(JDBCError) -> SQLText.Zones {
         guard let zone = TimeZoneOffsets(zoneName) else {
             throw JDBCError(
-                "unknown time zone '\(zoneName)': give a name such as Europe/Berlin or +01:00",
+                "unknown time zone '\(zoneName)'; use a name such as Europe/Berlin or an offset "
+                    + "such as +01:00",
                 key: CodingKeys.zoneName.rawValue)
         }
         let dates = dateZoneName.uppercased()
@@ -162,14 +182,15 @@ struct JDBCSinkSettings: ConnectorSettings {
             errors.append(
                 (
                     CodingKeys.deletes.rawValue,
-                    "Deleting needs pk.mode=record_key: a null record has nothing but its key"
+                    "delete.enabled=true requires pk.mode=record_key, because a tombstone has only "
+                        + "a key"
                 ))
         }
         if settings.inserts != .insert, settings.keys == .none {
             errors.append(
                 (
                     CodingKeys.keys.rawValue,
-                    "insert.mode=\(settings.inserts.rawValue) needs a key: set pk.mode"
+                    "insert.mode=\(settings.inserts.rawValue) requires a primary key; set pk.mode"
                 ))
         }
         return errors

@@ -118,7 +118,7 @@ struct LogReader {
                 }
             case .errorResponse: throw message.error
             case .copyDone, .readyForQuery:
-                throw PostgresError.disconnected("the server has ended the log")
+                throw PostgresError.disconnected("the server ended the replication stream")
             default: break
             }
         }

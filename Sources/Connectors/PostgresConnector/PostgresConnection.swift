@@ -85,7 +85,9 @@ final class PostgresConnection: Sendable {
             try await socket.startTLS(try address.tls())
         } else if address.encryption.isRequired {
             throw PostgresError.login(
-                "the server has no TLS, which sslmode=\(address.encryption.rawValue) asks for")
+                "the server does not support TLS, which sslmode=\(address.encryption.rawValue) "
+                    + "requires"
+            )
         }
     }
 

@@ -63,10 +63,12 @@ struct PostgresSource: SourceConnector {
 
     static func check(offset: ConnectMap?, of partition: ConnectMap) -> String? {
         guard partition["server"]?.string != nil else {
-            return "The partition has to be {\"server\": \"…\"}, with the connector's topic.prefix"
+            return
+                "The partition must be {\"server\": \"…\"}, with the connector's topic.prefix as "
+                + "the value"
         }
         guard let offset, LogPosition(offset) == nil else { return nil }
-        return "The offset has to be null, or one with a place in the log: {\"lsn\": N, …}"
+        return "The offset must be null, or contain a WAL position: {\"lsn\": N, …}"
     }
 }
 
@@ -112,7 +114,7 @@ struct PostgresChanges: AsyncSequence {
                     phase = .snapshot(reader, session)
                     return records
                 }
-                changes.log.info("all tables are read; changes follow")
+                changes.log.info("the snapshot is complete; streaming changes")
                 if changes.records.settings.snapshots == .initialOnly {
                     phase = .done
                     return nil

@@ -213,115 +213,174 @@ struct PostgresSourceSettings: ConnectorSettings {
     }
 
     static let documentation: [SettingText] = [
-        .init("database.hostname", importance: .high, "Address of the database server."),
-        .init("database.port", default: "5432", allowed: .between(1, 65_535), "Its port."),
+        .init(
+            "database.hostname", importance: .high,
+            "The host name or IP address of the PostgreSQL server."),
+        .init(
+            "database.port", default: "5432", allowed: .between(1, 65_535),
+            "The port of the PostgreSQL server."),
         .init(
             "database.user", importance: .high,
-            "User to log in as; needs REPLICATION, and to read the tables."),
-        .init("database.password", importance: .high, "Password of the user."),
-        .init("database.dbname", importance: .high, "The database to read."),
-        .init("database.sslmode", default: "prefer", "TLS, as libpq's sslmode."),
-        .init("database.sslrootcert", "PEM file of the authorities to trust."),
-        .init("database.sslcert", "PEM file of the client's certificate."),
-        .init("database.sslkey", "PEM file of its key."),
+            "The database user, which needs the REPLICATION attribute and read access to the "
+                + "captured tables."
+        ),
+        .init("database.password", importance: .high, "The password of the database user."),
+        .init("database.dbname", importance: .high, "The database to capture changes from."),
+        .init(
+            "database.sslmode", default: "prefer",
+            "The TLS mode, with the same values as libpq's sslmode."),
+        .init("database.sslrootcert", "The PEM file with the trusted CA certificates."),
+        .init("database.sslcert", "The PEM file with the client certificate."),
+        .init("database.sslkey", "The PEM file with the client's private key."),
         .init(
             "topic.prefix", allowed: .nonEmptyString, importance: .high,
             olderNames: ["database.server.name"],
-            "Beginning of all topics, and the name of the stored position. Never change it."),
-        .init("slot.name", default: "debezium", "Replication slot to read from."),
+            "The prefix of all topic names. It also identifies the stored offsets, so do not "
+                + "change it."
+        ),
+        .init(
+            "slot.name", default: "debezium",
+            "The name of the replication slot to stream changes from."),
         .init(
             "slot.max.retries", default: "6", allowed: .between(0, 2_147_483_647),
-            "The task fails once another client has consumed the slot for this many retry delays."),
+            "The number of retry delays (slot.retry.delay.ms) for which another client may consume "
+                + "the slot before the task fails."
+        ),
         .init(
             "slot.retry.delay.ms", default: "10000", allowed: .between(0, 2_147_483_647),
-            "The length of one such delay, in milliseconds."),
-        .init("slot.drop.on.stop", default: "false", "Not supported: drop the slot yourself."),
+            "The length in milliseconds of each delay that slot.max.retries counts."),
+        .init(
+            "slot.drop.on.stop", default: "false",
+            "Not supported. Drop the slot with pg_drop_replication_slot when it is no longer "
+                + "needed."
+        ),
         .init(
             "slot.failover", default: "false",
-            "Whether the slot is kept on standby servers too; from PostgreSQL 17 on."),
-        .init("publication.name", default: "dbz_publication", "Publication to read."),
+            "Whether to create a failover slot, which is synchronized to standby servers. Requires "
+                + "PostgreSQL 17 or later."
+        ),
+        .init(
+            "publication.name", default: "dbz_publication",
+            "The name of the publication to stream changes from."),
         .init(
             "publication.autocreate.mode", default: "all_tables",
-            "What a publication that is not there is made of: all tables, or those that the lists "
-                + "name (filtered)."),
-        .init("snapshot.mode", default: "initial", "When to read the tables as they are."),
+            "How to create a missing publication: for all tables, for the captured tables only "
+                + "(filtered), or not at all (disabled)."
+        ),
+        .init("snapshot.mode", default: "initial", "When to take a snapshot of the existing rows."),
         .init(
             "snapshot.fetch.size", default: "10240", allowed: .atLeast(1),
-            "Rows to read at a time."),
+            "The number of rows to fetch in one batch during a snapshot."),
         .init(
             "table.include.list", default: "", olderNames: ["table.whitelist"],
-            "Tables to read, as schema.table; patterns."),
+            "Regular expressions for the tables to capture, matched against schema.table."),
         .init(
             "table.exclude.list", default: "", olderNames: ["table.blacklist"],
-            "Tables to leave out; patterns."),
+            "Regular expressions for the tables to exclude, matched against schema.table."),
         .init(
             "schema.include.list", default: "", olderNames: ["schema.whitelist"],
-            "Schemas to read; patterns."),
+            "Regular expressions for the schemas to capture."),
         .init(
             "schema.exclude.list", default: "", olderNames: ["schema.blacklist"],
-            "Schemas to leave out; patterns."),
+            "Regular expressions for the schemas to exclude."),
         .init(
             "column.include.list", default: "", olderNames: ["column.whitelist"],
-            "Columns to read, as schema.table.column; patterns."),
+            "Regular expressions for the columns to capture, matched against schema.table.column."),
         .init(
             "column.exclude.list", default: "", olderNames: ["column.blacklist"],
-            "Columns to leave out; patterns."),
-        .init("message.key.columns", "Other keys than the primary one: table:column,column;…"),
-        .init("tombstones.on.delete", default: "true", "Whether a null record follows a delete."),
+            "Regular expressions for the columns to exclude, matched against schema.table.column."),
+        .init(
+            "message.key.columns",
+            "The columns to use as the record key instead of the primary key, as "
+                + "table:column,column;…"
+        ),
+        .init(
+            "tombstones.on.delete", default: "true",
+            "Whether a delete event is followed by a tombstone."),
         .init(
             "skipped.operations", default: "t",
-            "Changes to leave out: c, u, d, t for truncate, or none."),
-        .init("decimal.handling.mode", default: "precise", "Form of numeric values."),
-        .init("time.precision.mode", default: "adaptive", "Form of dates and times."),
-        .init("binary.handling.mode", default: "bytes", "Form of bytea values."),
-        .init("interval.handling.mode", default: "numeric", "Form of intervals."),
-        .init("hstore.handling.mode", default: "json", "Form of hstore values."),
+            "The operations to skip: c (insert), u (update), d (delete), t (truncate), or none."),
+        .init(
+            "decimal.handling.mode", default: "precise",
+            "The representation of NUMERIC and DECIMAL values in change events."),
+        .init(
+            "time.precision.mode", default: "adaptive",
+            "The representation of dates and times in change events."),
+        .init(
+            "binary.handling.mode", default: "bytes",
+            "The representation of BYTEA values in change events."),
+        .init(
+            "interval.handling.mode", default: "numeric",
+            "The representation of INTERVAL values in change events."),
+        .init(
+            "hstore.handling.mode", default: "json",
+            "The representation of HSTORE values in change events."),
         .init(
             "unavailable.value.placeholder", default: "__debezium_unavailable_value",
-            "Stands for a large value that an update did not touch."),
+            "The placeholder for a TOASTed value that an update did not change."),
         .init(
             "heartbeat.interval.ms", default: "0", allowed: .atLeast(0),
-            "How often to write that the connector lives; 0 for never."),
-        .init("topic.heartbeat.prefix", default: "__debezium-heartbeat", "Topic for that."),
-        .init("heartbeat.action.query", "A statement to run with each heartbeat."),
+            "The interval in milliseconds between heartbeat records; 0 disables them."),
+        .init(
+            "topic.heartbeat.prefix", default: "__debezium-heartbeat",
+            "The prefix of the heartbeat topic's name."),
+        .init("heartbeat.action.query", "An SQL statement to run with each heartbeat."),
         .init(
             "provide.transaction.metadata", default: "false",
-            "Whether records say which transaction they are of, and a topic has its ends."),
-        .init("topic.transaction", default: "transaction", "Topic for that, behind topic.prefix."),
+            "Whether to add transaction metadata to change events, and write BEGIN and END events "
+                + "to the transaction topic."
+        ),
+        .init(
+            "topic.transaction", default: "transaction",
+            "The name of the transaction topic, which is appended to topic.prefix."),
         .init(
             "signal.data.collection",
-            "Table for signals, as schema.table, with the columns id, type and data."),
-        .init("signal.enabled.channels", default: "source", "Only source: the table for signals."),
+            "The signal table, as schema.table. It must have the columns id, type and data."),
+        .init(
+            "signal.enabled.channels", default: "source",
+            "The signal channels. Only source, the signal table, is supported."),
         .init(
             "incremental.snapshot.chunk.size", default: "1024", allowed: .atLeast(1),
-            "Rows that an incremental snapshot reads at a time."),
+            "The number of rows in each chunk of an incremental snapshot."),
         .init(
             "incremental.snapshot.watermarking.strategy", default: "insert_insert",
-            "Whether the mark behind a chunk is a row of its own, or deletes the first one."),
-        .init("include.unknown.datatypes", default: "false", "Not supported yet."),
-        .init("topic.delimiter", default: ".", "What stands between the parts of topics."),
+            "Whether a snapshot chunk's window is closed by inserting a second watermark row or by "
+                + "deleting the first."
+        ),
+        .init(
+            "include.unknown.datatypes", default: "false",
+            "Not supported. Columns of unknown types are omitted from change events."),
+        .init(
+            "topic.delimiter", default: ".",
+            "The delimiter between the prefix, schema and table in topic names."),
         .init(
             "publish.via.partition.root", default: "false",
             "Whether a new publication sends changes of partitions under the root table's name."),
         .init(
             "martlet.publication.check.interval.ms", default: "10000", allowed: .atLeast(0),
-            "How often to check the publication for missing tables; 0 for only at start."),
+            "The interval in milliseconds between checks for tables that are missing from the "
+                + "publication; 0 checks only at startup."
+        ),
         .init(
             "offset.mismatch.strategy", default: "no_validation",
             "If the slot is ahead of the stored offset, trust_slot and trust_greater_lsn skip the "
                 + "missing changes; no_validation and trust_offset fail the task."),
         .init(
             "snapshot.include.collection.list", default: "",
-            "Patterns of the captured tables that the initial snapshot reads; empty for all."),
+            "Regular expressions for the captured tables to include in the initial snapshot. Empty "
+                + "means all."
+        ),
         .init(
             "snapshot.select.statement.overrides", default: "",
-            "Tables whose snapshot runs the SELECT in this key followed by .schema.table."),
+            "The tables whose snapshot uses a custom SELECT, given in "
+                + "snapshot.select.statement.overrides.SCHEMA.TABLE."
+        ),
         .init(
             "message.prefix.include.list", default: "",
-            "Patterns of the logical decoding message prefixes to capture."),
+            "Regular expressions for the prefixes of logical decoding messages to capture."),
         .init(
             "message.prefix.exclude.list", default: "",
-            "Patterns of the logical decoding message prefixes to skip."),
+            "Regular expressions for the prefixes of logical decoding messages to skip."),
         .init(
             "skip.messages.without.change", default: "false",
             "Whether to skip updates that change no captured column; needs REPLICA IDENTITY FULL."),
@@ -340,24 +399,28 @@ extension PostgresSourceSettings {
         }
         refuse(
             .signals, when: settings.signalTable.map { $0.schema.isEmpty } ?? false,
-            "'\(settings.signals ?? "")' has to be schema.table, such as public.debezium_signal")
+            "Expected schema.table, such as public.debezium_signal, got '\(settings.signals ?? "")'"
+        )
         refuse(
             .signalChannels, when: settings.signalChannels != ["source"],
-            "Signals come by the table signal.data.collection alone: leave it at source")
+            "Only the source channel (the table in signal.data.collection) is supported")
         refuse(
             .unknownTypes, when: settings.unknownTypes,
-            "Columns of other types are left out: leave it false")
+            "Capturing columns of unknown types is not supported; set it to false")
         refuse(
-            .hstores, when: settings.hstores == .map, "Only json works here: values as JSON text")
+            .hstores, when: settings.hstores == .map,
+            "Only json is supported, which represents hstore values as JSON strings")
         refuse(
             .dropsSlot, when: settings.dropsSlot,
-            "The slot stays, for the next start needs it: drop it with pg_drop_replication_slot")
+            "Dropping the slot on stop is not supported, because a restart would lose changes; "
+                + "drop it with pg_drop_replication_slot"
+        )
         let isName = settings.slot.utf8.allSatisfy {
             (97...122).contains($0) || (48...57).contains($0) || $0 == 95
         }
         refuse(
             .slot, when: !isName || settings.slot.isEmpty,
-            "Slots have names of a to z, 0 to 9 and _, not '\(settings.slot)'")
+            "A slot name can contain only a-z, 0-9 and _, got '\(settings.slot)'")
         refuse(
             .mismatchStrategy,
             when: mismatchStrategies[settings.mismatchStrategy.lowercased()] == nil,

@@ -30,7 +30,8 @@ struct RowStatement {
         let row = record.value.value
         guard !row.isNull else {
             guard settings.deletes else {
-                throw DataError("a null record: delete.enabled=true has it delete the row")
+                throw DataError(
+                    "the record has a null value; set delete.enabled=true to delete its row")
             }
             try takeKey(record, settings)
             columns = nil
@@ -38,8 +39,10 @@ struct RowStatement {
         }
         guard case .struct(let fields) = row else {
             throw DataError(
-                "a value without a schema: the JDBC sink needs a struct, as from a converter "
-                    + "with schemas.enable=true")
+                "the record value has no schema, but the JDBC sink requires a struct; use a "
+                    + "converter that provides schemas, such as JsonConverter with "
+                    + "schemas.enable=true"
+            )
         }
         try takeKey(record, settings)
         for field in fields.schema.fields
@@ -95,11 +98,15 @@ struct RowStatement {
     ) throws(DataError) {
         let names = settings.keyFields
         guard let schema = part.schema, !part.value.isNull else {
-            throw DataError("the record's \(what) has no schema, or is null: there is no key")
+            throw DataError(
+                "cannot derive the primary key: the record's \(what) is null or has no schema")
         }
         guard case .struct(let fields) = part.value else {
             guard names.count == 1 else {
-                throw DataError("the record's \(what) is one value: name its column in pk.fields")
+                throw DataError(
+                    "the record's \(what) is a primitive, so pk.fields must name exactly one "
+                        + "column for it"
+                )
             }
             keys = [try Self.column(names[0], schema, settings)]
             values = [try SQLText.value(part.value, schema, zones)]
@@ -107,7 +114,8 @@ struct RowStatement {
         }
         for name in names.isEmpty ? schema.fields.map(\.name) : names {
             guard let field = schema.field(name) else {
-                throw DataError("pk.fields has \(name), which the record's \(what) has not")
+                throw DataError(
+                    "pk.fields names the field \(name), which is not in the record's \(what)")
             }
             keys.append(try Self.column(name, field.schema, settings))
             try append(field, of: fields, settings)

@@ -30,7 +30,7 @@ enum SQLText {
         case .date(let milliseconds): return Array(time(milliseconds, schema, zones).utf8)
         case .array(let elements):
             guard let items = schema.valueSchema else {
-                throw DataError("an array of unknown type")
+                throw DataError("cannot write an array that has no element schema")
             }
             var text = [UInt8(ascii: "{")]
             for element in elements {
@@ -39,7 +39,10 @@ enum SQLText {
             }
             return text + [UInt8(ascii: "}")]
         case .map, .struct:
-            throw DataError("a \(schema.type.rawValue) has no column: flatten it with a transform")
+            throw DataError(
+                "a field of type \(schema.type.rawValue) has no SQL column type; flatten it with a "
+                    + "transform"
+            )
         }
     }
 
@@ -107,11 +110,14 @@ enum SQLText {
         case .bytes: return "BYTEA"
         case .array:
             guard let items = schema.valueSchema else {
-                throw DataError("an array of unknown type")
+                throw DataError("cannot write an array that has no element schema")
             }
             return try type(items) + "[]"
         case .map, .struct:
-            throw DataError("a \(schema.type.rawValue) has no column: flatten it with a transform")
+            throw DataError(
+                "a field of type \(schema.type.rawValue) has no SQL column type; flatten it with a "
+                    + "transform"
+            )
         }
     }
 }

@@ -59,7 +59,8 @@ struct SlotSession {
             "CREATE_REPLICATION_SLOT \(settings.slot.asName) LOGICAL pgoutput"
                 + (try await Self.canFailOver(changes, control) ? " (FAILOVER)" : ""))
         guard let row = rows.first, let start = row[1].string.flatMap({ LSN($0) }) else {
-            throw PostgresError.malformed("the position of the new slot")
+            throw PostgresError.malformed(
+                "the position of the new replication slot is missing or invalid")
         }
         (confirmed, snapshotName) = (start, row[2].string)
     }
@@ -110,7 +111,7 @@ struct SlotSession {
         guard isWanted else { return nil }
         // The snapshot supersedes the stored offset, which must not advance the slot any more.
         changes.stored.set(nil)
-        changes.log.info("reading all tables of \(settings.database)")
+        changes.log.info("taking a snapshot of the database \(settings.database)")
         return try await SnapshotReader(
             try await PostgresConnection.open(settings.address()), changes.records, types,
             snapshot: snapshotName, slotPosition: confirmed, changes.log)
@@ -126,7 +127,8 @@ struct SlotSession {
             log, control, changes.records, types, publication, after: position, changes.stored,
             changes.log)
         guard try await ReplicationSlot.read(settings, control)?.confirmed == confirmed else {
-            throw RetriableError("the slot \(settings.slot) moved before streaming started")
+            throw RetriableError(
+                "the replication slot \(settings.slot) advanced before streaming started")
         }
         return reader
     }

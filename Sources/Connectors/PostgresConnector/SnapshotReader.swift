@@ -47,7 +47,7 @@ struct SnapshotReader {
                 (extract(epoch FROM now()) * 1000000)::bigint
             """)
         guard let row = rows.first, let end = row[1].string.flatMap({ LSN($0) }) else {
-            throw PostgresError.malformed("the end of the log")
+            throw PostgresError.malformed("the current WAL position is missing or invalid")
         }
         position = LogPosition(
             place: end,

@@ -42,7 +42,7 @@ public enum ReplicationFrame: Sendable {
             let end = LSN(try reader.integer())
             _ = try reader.range(8)
             self = .keepalive(end: end, wantsAnswer: try reader.integer(UInt8.self) != 0)
-        case let kind: throw .malformed("a frame of kind \(kind) in the log")
+        case let kind: throw .malformed("unknown replication message type \(kind)")
         }
     }
 }

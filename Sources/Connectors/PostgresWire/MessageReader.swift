@@ -10,7 +10,7 @@ struct MessageReader {
     /// Consumes the next `count` bytes and returns their range.
     mutating func range(_ count: Int) throws(PostgresError) -> Range<Int> {
         guard count >= 0, count <= bytes.count - position else {
-            throw .malformed("a message ends within a field")
+            throw .malformed("a message is truncated")
         }
         defer { position += count }
         return position..<position + count
@@ -27,7 +27,7 @@ struct MessageReader {
 
     mutating func text() throws(PostgresError) -> String {
         guard let end = bytes[position...].firstIndex(of: 0) else {
-            throw .malformed("a text has no end")
+            throw .malformed("a string has no terminating NUL byte")
         }
         defer { position = end + 1 }
         return String(decoding: bytes[position..<end], as: UTF8.self)

@@ -49,12 +49,12 @@ extension PostgresError: CustomStringConvertible {
     public var description: String {
         switch self {
         case .server(let code, let message, let detail, let hint):
-            ["PostgreSQL says: \(message) (\(code))", detail, hint].compactMap { $0 }
+            ["PostgreSQL error: \(message) (\(code))", detail, hint].compactMap { $0 }
                 .joined(separator: "; ")
         case .missingPartition(let message): "\(message): create the partition"
-        case .disconnected(let reason): "no connection to PostgreSQL: \(reason)"
-        case .login(let reason): "PostgreSQL's login: \(reason)"
-        case .malformed(let reason): "PostgreSQL sent what cannot be read: \(reason)"
+        case .disconnected(let reason): "PostgreSQL is unavailable: \(reason)"
+        case .login(let reason): "cannot authenticate to PostgreSQL: \(reason)"
+        case .malformed(let reason): "invalid response from PostgreSQL: \(reason)"
         }
     }
 }

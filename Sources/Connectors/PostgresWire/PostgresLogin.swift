@@ -73,7 +73,9 @@ public struct PostgresLogin: Sendable {
             } catch { throw .login("\(error)") }
         default:
             throw .login(
-                "the server wants authentication \(kind); scram-sha-256, md5 and password work")
+                "the server requires the unsupported authentication type \(kind); use "
+                    + "scram-sha-256, md5 or password"
+            )
         }
     }
 
@@ -82,14 +84,20 @@ public struct PostgresLogin: Sendable {
         "the server ended the SCRAM exchange without proving that it knows the password")
 
     private func known() throws(PostgresError) -> Secret {
-        guard let password else { throw .login("the server asks \(user) for a password") }
+        guard let password else {
+            throw .login(
+                "the server requires a password for the user \(user), but none is configured")
+        }
         return password
     }
 
     private mutating func beginSASL(_ offered: [String]) throws(PostgresError) -> [UInt8] {
         let mechanism = SaslMechanism.scramSHA256.rawValue
         guard offered.contains(mechanism) else {
-            throw .login("the server offers \(offered), not \(mechanism)")
+            throw .login(
+                "the server offers the SASL mechanisms \(offered), but only \(mechanism) is "
+                    + "supported"
+            )
         }
         // PostgreSQL takes the user name from the startup message, but still requires one here.
         let client = SaslClient(

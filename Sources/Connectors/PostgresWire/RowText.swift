@@ -54,7 +54,7 @@ public struct RowText: Sendable {
             case UInt8(ascii: "t"):
                 let length = try reader.integer(Int32.self)
                 fields.append(.text(try reader.range(Int(length))))
-            case let kind: throw .malformed("a column of kind \(kind)")
+            case let kind: throw .malformed("unknown column value type \(kind) in a replicated row")
             }
         }
     }

@@ -46,7 +46,7 @@ public struct MessageSplitter: Sendable {
             let length = bytes[start + 1..<start + 5].reduce(0) { $0 << 8 | Int($1) }
             guard (4...Self.limit).contains(length) else {
                 throw .malformed(
-                    "a message of \(length) bytes: does the port belong to PostgreSQL?")
+                    "invalid message length \(length); check that the port belongs to PostgreSQL")
             }
             guard bytes.count - start > length else { break }
             let body = Array(bytes[start + 5..<start + 1 + length])

@@ -127,104 +127,149 @@ extension S3Settings {
         storage + formats + rotation + folders + unsupported
 
     private static let storage: [SettingText] = [
-        .init("s3.bucket.name", allowed: .nonEmptyString, importance: .high, "The bucket."),
-        .init("s3.region", default: "us-west-2", "The bucket's region."),
-        .init("store.url", "Address of a store that is not Amazon's, such as http://minio:9000."),
+        .init(
+            "s3.bucket.name", allowed: .nonEmptyString, importance: .high,
+            "The name of the S3 bucket."),
+        .init("s3.region", default: "us-west-2", "The AWS region of the bucket."),
+        .init(
+            "store.url",
+            "The endpoint URL of an S3-compatible object store, such as http://minio:9000."),
         .init(
             "s3.path.style.access.enabled", default: "true", importance: .low,
-            "The bucket stands in the path, not in the host's name."),
-        .init("s3.wan.mode", default: "false", "Uses the bucket's accelerated address."),
+            "Whether to use path-style requests, which put the bucket name in the path instead of "
+                + "the host name."
+        ),
+        .init(
+            "s3.wan.mode", default: "false", "Whether to use the S3 Transfer Acceleration endpoint."
+        ),
         .init(
             "aws.access.key.id", importance: .high,
-            "Access key. Without it, those of the environment or of ~/.aws/credentials are used."),
-        .init("aws.secret.access.key", importance: .high, "The secret of the access key."),
+            "The AWS access key id. By default, credentials are read from the environment or from "
+                + "~/.aws/credentials."
+        ),
+        .init("aws.secret.access.key", importance: .high, "The AWS secret access key."),
         .init(
             "s3.credentials.provider.class", importance: .low,
-            "Taken for the classes whose places are searched anyway."),
+            "The credentials provider class. Only providers for the default sources (config, "
+                + "environment, profile file) are accepted, and all of these sources are searched."
+        ),
         .init(
             "s3.part.size", default: "26214400", allowed: .between(5_242_880, 2_147_483_647),
-            importance: .high, "Bytes of a part; smaller files are sent in one request."),
+            importance: .high,
+            "The part size in bytes for multipart uploads. Smaller files are uploaded in one "
+                + "request."
+        ),
         .init(
             "s3.ssea.name", allowed: .oneOf(["", "AES256", "aws:kms"]), importance: .low,
-            "Encryption by the store."),
-        .init("s3.sse.kms.key.id", importance: .low, "The key for aws:kms."),
-        .init("s3.sse.customer.key", importance: .low, "A key of one's own, with AES256."),
-        .init("s3.acl.canned", importance: .low, "Who may read the objects, such as private."),
-        .init("s3.proxy.url", importance: .low, "A proxy to go through: http://host:port."),
-        .init("s3.proxy.user", importance: .low, "User of the proxy."),
-        .init("s3.proxy.password", importance: .low, "The proxy user's password."),
+            "The server-side encryption algorithm."),
+        .init(
+            "s3.sse.kms.key.id", importance: .low,
+            "The AWS KMS key id for server-side encryption with aws:kms."),
+        .init(
+            "s3.sse.customer.key", importance: .low,
+            "The customer-provided key for server-side encryption with AES256 (SSE-C)."),
+        .init(
+            "s3.acl.canned", importance: .low,
+            "The canned ACL to apply to new objects, such as private."),
+        .init(
+            "s3.proxy.url", importance: .low,
+            "The URL of the HTTP proxy to connect through, as http://host:port."),
+        .init("s3.proxy.user", importance: .low, "The username for proxy authentication."),
+        .init("s3.proxy.password", importance: .low, "The password for proxy authentication."),
     ]
 
     private static let formats: [SettingText] = [
         .init(
             "format.class", importance: .high,
-            "What the files are: io.confluent.connect.s3.format.json.JsonFormat, "
-                + "….avro.AvroFormat, ….parquet.ParquetFormat or ….bytearray.ByteArrayFormat."),
+            "The file format: io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
+                + "….parquet.ParquetFormat or ….bytearray.ByteArrayFormat."
+        ),
         .init(
             "s3.compression.type", default: "none", allowed: .oneOfIgnoringCase(["NONE", "GZIP"]),
-            importance: .low, "Compression of the files."),
+            importance: .low, "The compression type of JSON and byte array files."),
         .init(
             "s3.compression.level", default: "-1", allowed: .between(-1, 9), importance: .low,
-            "From 1 to 9; -1 for the usual one."),
+            "The gzip compression level, from 1 to 9; -1 for the default."),
         .init(
             "avro.codec", default: "null", allowed: .oneOf(["null", "deflate"]), importance: .low,
-            "Compression of Avro files."),
+            "The compression codec of Avro files."),
         .init(
             "parquet.codec", default: "snappy", importance: .low,
-            "Compression of Parquet files: none, snappy, gzip or zstd."),
+            "The compression codec of Parquet files: none, snappy, gzip or zstd."),
         .init(
             "json.decimal.format", default: "BASE64",
-            allowed: .oneOfIgnoringCase(["BASE64", "NUMERIC"]), "How JSON has decimals."),
+            allowed: .oneOfIgnoringCase(["BASE64", "NUMERIC"]),
+            "Whether decimals are serialized to JSON as Base64 bytes or as numbers."),
         .init(
             "format.bytearray.extension", default: ".bin", importance: .low,
-            "End of the names of files with bytes."),
+            "The file name extension for ByteArrayFormat."),
         .init(
             "behavior.on.null.values", default: "fail",
             allowed: .oneOfIgnoringCase(["IGNORE", "FAIL"]), importance: .low,
-            "What a record without a value does."),
+            "How to handle a record with a null value (a tombstone)."),
     ]
 
     private static let rotation: [SettingText] = [
         .init(
             "flush.size", allowed: .atLeast(1), importance: .high,
-            "Records of a partition after which its files are finished."),
+            "The number of records of a topic partition after which its open files are committed."),
         .init(
             "rotate.interval.ms", default: "-1", importance: .high,
-            "Files are finished by a record that is so much later than their first."),
+            "The maximum span of record timestamps in a file, in milliseconds. A later record "
+                + "causes the open files to be committed."
+        ),
         .init(
             "rotate.schedule.interval.ms", default: "-1",
-            "Files are finished by the clock, counted from midnight. Records may come twice after "
-                + "a crash."),
+            "The wall-clock interval in milliseconds, counted from midnight, at which files are "
+                + "committed. With it, a crash can cause duplicate records."
+        ),
         .init(
             "append.late.data", default: "false", importance: .low,
-            "Late records go to the folder of the present."),
+            "Whether late records are written to the current time partition instead of their own."),
     ]
 
     private static let folders: [SettingText] = [
-        .init("topics.dir", default: "topics", importance: .high, "The folder above all others."),
-        .init("directory.delim", default: "/", "Stands between folders."),
-        .init("file.delim", default: "+", "Stands between the parts of a file's name."),
+        .init(
+            "topics.dir", default: "topics", importance: .high,
+            "The top-level directory in the bucket."),
+        .init("directory.delim", default: "/", "The delimiter between directories in object keys."),
+        .init(
+            "file.delim", default: "+",
+            "The delimiter between the topic, partition and offset in file names."),
         .init(
             "filename.offset.zero.pad.width", default: "10", allowed: .between(0, 19),
-            importance: .low, "Digits of the offset in a file's name."),
+            importance: .low,
+            "The number of digits to which the offset in file names is zero-padded."),
         .init(
             "partitioner.class",
             default: "io.confluent.connect.storage.partitioner.DefaultPartitioner",
             importance: .high,
-            "What the folders are: DefaultPartitioner, FieldPartitioner, TimeBasedPartitioner, "
-                + "DailyPartitioner or HourlyPartitioner."),
-        .init("partition.field.name", "Fields for FieldPartitioner."),
+            "The partitioner that assigns records to directories: DefaultPartitioner, "
+                + "FieldPartitioner, TimeBasedPartitioner, DailyPartitioner or HourlyPartitioner."
+        ),
+        .init("partition.field.name", "The record fields that FieldPartitioner partitions by."),
         .init(
-            "partition.duration.ms", default: "-1", "Time of one folder for TimeBasedPartitioner."),
+            "partition.duration.ms", default: "-1",
+            "The time span in milliseconds of each directory of TimeBasedPartitioner."),
         .init(
             "path.format",
-            "Folders of TimeBasedPartitioner: 'year'=YYYY/'month'=MM/'day'=dd/'hour'=HH."),
-        .init("locale", "Language of names in path.format; only English."),
-        .init("timezone", "Time zone of folders and of the schedule, such as Europe/Paris."),
+            "The directory pattern of TimeBasedPartitioner, such as "
+                + "'year'=YYYY/'month'=MM/'day'=dd/'hour'=HH."
+        ),
+        .init(
+            "locale",
+            "The locale of month and weekday names in path.format. Only English is supported."),
+        .init(
+            "timezone",
+            "The time zone for time-based partitioning and scheduled rotation, such as "
+                + "Europe/Paris."
+        ),
         .init(
             "timestamp.extractor", default: "Wallclock",
-            "Time of a record: Wallclock, Record or RecordField."),
-        .init("timestamp.field", default: "timestamp", "The field for RecordField."),
+            "The source of a record's timestamp: Wallclock, Record or RecordField."),
+        .init(
+            "timestamp.field", default: "timestamp",
+            "The record field that contains the timestamp, with timestamp.extractor=RecordField."),
     ]
 
     /// Recognized keys for which only some values are supported.
@@ -232,23 +277,24 @@ extension S3Settings {
         .init(
             "schema.compatibility", default: "NONE",
             allowed: .oneOfIgnoringCase(["NONE", "BACKWARD", "FULL"]),
-            "A file has records of one schema. Those of an older one get files of their own, which "
-                + "readers with the newest schema can read."),
+            "The schema compatibility rule. Each file has one schema; records with an older schema "
+                + "are written to separate files instead of being projected to the newest."
+        ),
         .init(
             "store.kafka.keys", default: "false", allowed: .oneOfIgnoringCase(["FALSE"]),
-            importance: .low, "Files for keys are not supported."),
+            importance: .low, "Storing record keys in separate files is not supported."),
         .init(
             "store.kafka.headers", default: "false", allowed: .oneOfIgnoringCase(["FALSE"]),
-            importance: .low, "Files for headers are not supported."),
+            importance: .low, "Storing record headers in separate files is not supported."),
         .init(
             "s3.object.tagging", default: "false", allowed: .oneOfIgnoringCase(["FALSE"]),
-            importance: .low, "Tags are not supported."),
+            importance: .low, "Object tagging is not supported."),
         .init(
             "s3.schema.partition.affix.type", default: "NONE",
             allowed: .oneOfIgnoringCase(["NONE"]), importance: .low,
-            "Names of schemas in paths are not supported."),
+            "Including schema names in paths is not supported."),
         .init(
             "hive.integration", default: "false", allowed: .oneOfIgnoringCase(["FALSE"]),
-            importance: .low, "Hive is not supported."),
+            importance: .low, "Hive integration is not supported."),
     ]
 }

@@ -69,7 +69,11 @@ public actor S3Sink: SinkConnector {
                 guard let upload = object.upload else { continue }
                 do { try await client.abort(object.key, upload) } catch {
                     task.log.warning(
-                        "task \(task.id) leaves parts of \(object.key) behind: \(error)")
+                        """
+                        task \(task.id) cannot abort the multipart upload of \(object.key), so its \
+                        parts remain in the bucket: \(error)
+                        """
+                    )
                 }
             }
         }
@@ -129,8 +133,9 @@ public actor S3Sink: SinkConnector {
         if record.value.value.isNull {
             if settings.onNull.lowercased() == "ignore" { return nil }
             throw DataError(
-                "the record has no value; to leave such records out set "
-                    + "behavior.on.null.values=ignore")
+                "the record has a null value; set behavior.on.null.values=ignore to skip such "
+                    + "records"
+            )
         }
         let time = try times.time(record.record, now: now)
         let entry = Rotation.Entry(
@@ -215,7 +220,12 @@ public actor S3Sink: SinkConnector {
         let now = Self.now
         for (partition, open) in files where open.isEnding || open.rotation.isDue(now) {
             do { try await end(open) } catch {
-                task.log.warning("task \(task.id) cannot finish files of \(partition): \(error)")
+                task.log.warning(
+                    """
+                    task \(task.id) cannot commit the open files of partition \(partition): \
+                    \(error)
+                    """
+                )
             }
         }
     }

@@ -53,8 +53,8 @@ import Testing
 
     @Test func rejectsAvroThatExpands() throws {
         #expect(try read("Avro", doublingAvro(5), []).struct != nil)
-        expectError("written out") { try read("Avro", doublingAvro(28), []) }
-        expectError("holds itself") {
+        expectError("are expanded") { try read("Avro", doublingAvro(28), []) }
+        expectError("is recursive") {
             try read(
                 "Avro",
                 #"{"type":"record","name":"L","fields":[{"name":"n","type":"L","default":{}}]}"#, []
@@ -87,7 +87,7 @@ import Testing
         }
         let doubling = { chain($0) { "M\($0) a = 1; M\($0) b = 2;" } }
         #expect(try read("Protobuf", doubling(5), []).struct != nil)
-        expectError("written out") { try read("Protobuf", doubling(40), []) }
+        expectError("are expanded") { try read("Protobuf", doubling(40), []) }
         expectError("nested deeper") { try read("Protobuf", chain(2000) { "M\($0) a = 1;" }, []) }
         let fields = (1...1000).map { "int32 f\($0) = \($0);" }.joined()
         let wide = "syntax = \"proto3\"; message A { repeated B b = 1; } message B { \(fields) }"
@@ -106,7 +106,7 @@ import Testing
         }
         let doubling = { chain($0) { #"{"type":"object","properties":{"a":\#($0),"b":\#($0)}}"# } }
         #expect(try read("JsonSchema", doubling(5), Array("{}".utf8)).struct != nil)
-        expectError("written out") { try read("JsonSchema", doubling(30), Array("{}".utf8)) }
+        expectError("are expanded") { try read("JsonSchema", doubling(30), Array("{}".utf8)) }
         let hundred = "[" + repeatElement("null", count: 100).joined(separator: ",") + "]"
         let defaults = (0..<6).reduce(#"{"type":"string","default":"x"}"#) { inner, _ in
             #"{"type":"array","items":\#(inner),"default":\#(hundred)}"#

@@ -11,7 +11,7 @@ import Testing
         value["age"] = nil
         try value.validate()
         value["name"] = .int64(1)
-        #expect(throws: DataError("field name is of type int64, its schema wants string")) {
+        #expect(throws: DataError("field name is of type int64, but its schema is string")) {
             try value.validate()
         }
     }

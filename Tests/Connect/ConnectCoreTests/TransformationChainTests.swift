@@ -76,7 +76,7 @@ import Testing
         #expect(failure?.className == name)
         #expect(
             failure?.cause
-                == DataError("Flatten needs a map where there is no schema, found string"))
+                == DataError("Flatten requires a map for data without a schema, but got string"))
     }
 
     @Test func `plugins have the aliases that Connect gives them`() {

@@ -85,7 +85,7 @@ private actor Buffering: SinkConnector {
     }
 
     @Test(arguments: [
-        ("the batch's offset", "values are missing"), ("claims to be exact", "values came again"),
+        ("the batch's offset", "first missing value"), ("claims to be exact", "duplicate values"),
     ])
     func flawsOfSourcesAreFound(flaw: String, words: String) async {
         let failure = await #expect(throws: ConnectorTest.Failure.self) {
@@ -102,7 +102,7 @@ private actor Buffering: SinkConnector {
             test.timeout = .milliseconds(100)
             _ = try await test.read(Numbers.self, expecting: [.int64(-7)])
         }
-        #expect(failure?.description.contains("the first: int64(-7)") == true)
+        #expect(failure?.description.contains("the first missing value: int64(-7)") == true)
     }
 
     private func write(flushes: Bool) async throws -> ConnectorTest.Outcome {

@@ -63,7 +63,7 @@ import Testing
     func otherProtocolsAreRefused(greeting: String) {
         var parser = AMQPParser()
         parser.append(Array(greeting.utf8))
-        #expect(throws: AMQPError("the server does not speak AMQP 1.0")) { try parser.next() }
+        #expect(throws: AMQPError("the server does not support AMQP 1.0")) { try parser.next() }
     }
 
     @Test func framesHaveALimit() throws {

@@ -42,9 +42,10 @@ import Testing
 
     @Test(
         arguments: [
-            ([], "cut off"), ([0x70, 1], "cut off"), ([0xB0, 0xFF, 0xFF, 0xFF, 0xFF], "cut off"),
-            ([0xC0, 2, 9, 0x40], "9 parts"), ([0xC0, 3, 1, 0x40, 0x40], "another size"),
-            ([0xC1, 2, 1, 0x40], "without a value"), ([0x99], "no type 153"),
+            ([], "truncated"), ([0x70, 1], "truncated"),
+            ([0xB0, 0xFF, 0xFF, 0xFF, 0xFF], "truncated"),
+            ([0xC0, 2, 9, 0x40], "9 elements"), ([0xC0, 3, 1, 0x40, 0x40], "declared size"),
+            ([0xC1, 2, 1, 0x40], "without a value"), ([0x99], "type code 153"),
         ] as [([UInt8], String)])
     func whatIsNoValueIsRefused(bytes: [UInt8], reason: String) {
         let error = #expect(throws: AMQPError.self) { try read(bytes) }

@@ -168,7 +168,7 @@ import Testing
         let error = #expect(throws: (any Error).self) {
             try poll.records([row(["7.25", "::1"])], isEnd: true)
         }
-        #expect("\(try #require(error))".contains("the value 7.25 of price does not fit"))
+        #expect("\(try #require(error))".contains("the value 7.25 of column price does not fit"))
     }
 
     @Test func otherTypesAreThoseOfTheDriver() throws {

@@ -25,16 +25,17 @@ import Testing
     }
 
     @Test(arguments: [
-        ("execute-snapshot", "{}", "has to name tables"),
-        ("execute-snapshot", "{", "no JSON"), ("execute-snapshot", "[]", "no JSON object"),
-        ("execute-snapshot", #"{"data-collections": ["a("]}"#, "no regular expression"),
+        ("execute-snapshot", "{}", "must name tables"),
+        ("execute-snapshot", "{", "not valid JSON"),
+        ("execute-snapshot", "[]", "not a JSON object"),
+        ("execute-snapshot", #"{"data-collections": ["a("]}"#, "not a valid regular expression"),
         ("execute-snapshot", #"{"data-collections": ["a"], "type": "blocking"}"#, "'blocking'"),
         ("execute-snapshot", #"{"data-collections": ["a"], "surrogate-key": "b"}"#, "surrogate"),
         (
             "execute-snapshot",
             #"{"data-collections": ["a"], "additional-conditions": [{"filter": "x"}]}"#, "filter"
         ),
-        ("log", "{}", "message"), ("dance", "{}", "there is no type 'dance'"),
+        ("log", "{}", "message"), ("dance", "{}", "unknown signal type 'dance'"),
     ])
     func mistakesInSignalsAreNamed(type: String, data: String, words: String) throws {
         let error = #expect(throws: DataError.self) { try Signal(type: type, data: data) }

@@ -44,6 +44,6 @@ import Testing
         let body: [UInt8] = fields.reduce(into: []) { $0 += Array($1.utf8) + [0] } + [0]
         let error = ServerMessage(.errorResponse, body).error
         #expect(error.code == "42P01" && !error.isRetriable)
-        #expect(error.description == "PostgreSQL says: no table (42P01); make it")
+        #expect(error.description == "PostgreSQL error: no table (42P01); make it")
     }
 }

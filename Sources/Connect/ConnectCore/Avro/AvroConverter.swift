@@ -13,7 +13,7 @@ struct AvroConverter: Converter {
         RegistryKeys.all + [
             PluginKey(
                 "use.latest.version", .boolean, default: "false", importance: .low,
-                "Not supported: data are written by their own schema.")
+                "Not supported: records are always serialized with their own schema.")
         ]
 
     init(_ properties: [String: String]) throws(ConfigError) {
@@ -21,7 +21,10 @@ struct AvroConverter: Converter {
         guard !config.flag("use.latest.version") else {
             throw .invalidValue(
                 name: "use.latest.version", value: "true",
-                reason: "Data are written by their own schema here: leave it false")
+                reason:
+                    "The Avro converter always serializes records with their own schema; set it to "
+                    + "false"
+            )
         }
         link = try RegistryLink(properties, config, .avro)
         texts = RecentItems(limit: RegistryLink.limit)
@@ -60,7 +63,10 @@ struct AvroConverter: Converter {
     mutating func toConnect(topic: String, _ bytes: [UInt8]?) throws(DataError) -> SchemaAndValue {
         guard let bytes else { return .null }
         guard let (prefix, start) = MessagePrefix.read(bytes, hasIndexes: false) else {
-            throw DataError("the data of \(topic) name no Avro schema: they were written otherwise")
+            throw DataError(
+                "a record in topic \(topic) does not start with a Schema Registry id, so it was "
+                    + "not written by an Avro serializer; check the converter setting"
+            )
         }
         guard let reader = readers[prefix.schemaID] else {
             throw link.ask(.schema(id: prefix.schemaID, withVersions: false))

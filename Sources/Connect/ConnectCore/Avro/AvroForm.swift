@@ -129,8 +129,10 @@ package struct AvroForm {
         for part in full.split(separator: ".", omittingEmptySubsequences: false)
         where !Self.isName(part) {
             throw DataError(
-                "Avro does not allow the name \(full): SetSchemaMetadata gives another one, and "
-                    + "Debezium's schema.name.adjustment.mode=avro")
+                "the schema name \(full) is not valid in Avro; rename the schema with the "
+                    + "SetSchemaMetadata transform, or set Debezium's "
+                    + "schema.name.adjustment.mode=avro"
+            )
         }
         guard names.insert(full).inserted else {
             throw DataError("two different structs are named \(full), which Avro does not allow")
@@ -159,8 +161,9 @@ package struct AvroForm {
         for field in schema.fields {
             guard Self.isName(field.name) else {
                 throw DataError(
-                    "Avro does not allow the name \(field.name) of a field of \(full): ReplaceField "
-                        + "renames it")
+                    "the name of field \(field.name) in \(full) is not valid in Avro; rename the "
+                        + "field with the ReplaceField transform"
+                )
             }
             var member = JSONObject()
             member["name"] = .string(field.name)

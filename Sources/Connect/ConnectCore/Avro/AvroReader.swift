@@ -161,7 +161,7 @@ package struct AvroReader: Sendable {
         ) throws(DataError) -> Node {
             if name == AvroForm.namespace + ".Anything" { return .anything }
             guard let definition = schema.definitions[name] else {
-                throw DataError("the Avro schema has no type \(name)")
+                throw DataError("the Avro schema does not define the type \(name)")
             }
             let properties = definition.properties
             switch definition.kind {
@@ -183,7 +183,7 @@ package struct AvroReader: Sendable {
             case .record(let fields, _):
                 guard open.insert(name).inserted else {
                     throw DataError(
-                        "the Avro type \(name) holds itself: Connect has no such schemas")
+                        "the Avro type \(name) is recursive, which Connect schemas do not support")
                 }
                 defer { open.remove(name) }
                 var builder = SchemaBuilder(.struct)
@@ -195,7 +195,10 @@ package struct AvroReader: Sendable {
                     let node = try node(
                         field.type, isOptional: false, defaultValue: field.defaultValue)
                     guard let schema = node.schema else {
-                        throw DataError("the field \(field.name) has no schema")
+                        throw DataError(
+                            "Avro field \(field.name) holds schemaless data, which a Connect "
+                                + "struct cannot contain"
+                        )
                     }
                     builder.field(field.name, schema)
                     nodes.append(node)
@@ -267,14 +270,20 @@ package struct AvroReader: Sendable {
 
         mutating func number() throws(DataError) -> Int {
             guard let number = reader.next() else {
-                throw DataError("Avro, byte \(reader.position): a number does not end")
+                throw DataError(
+                    "invalid Avro data at byte \(reader.position): a varint is truncated or too "
+                        + "long"
+                )
             }
             return number
         }
 
         mutating func data(_ count: Int) throws(DataError) -> ArraySlice<UInt8> {
             guard let data = reader.take(count) else {
-                throw DataError("Avro, byte \(reader.position): \(count) bytes are not there")
+                throw DataError(
+                    "invalid Avro data at byte \(reader.position): cannot read a value of \(count) "
+                        + "bytes"
+                )
             }
             return data
         }
@@ -313,7 +322,7 @@ package struct AvroReader: Sendable {
         case .enumeration(let symbols, _):
             let index = try input.number()
             guard symbols.indices.contains(index) else {
-                throw DataError("Avro: an enum has no symbol \(index)")
+                throw DataError("invalid Avro data: enum index \(index) is out of range")
             }
             return .string(symbols[index])
         case .fixed(let size, _): return .bytes(Array(try input.data(size)))
@@ -361,7 +370,7 @@ package struct AvroReader: Sendable {
     }
 
     private static func noBranch(_ index: Int) -> DataError {
-        DataError("Avro: a union has no branch \(index)")
+        DataError("invalid Avro data: union branch \(index) is out of range")
     }
 
     private static func read(

@@ -67,7 +67,7 @@ package enum AvroWriter {
     ) throws(DataError) {
         if schema.name == AvroForm.union {
             guard let index = fields.values.firstIndex(where: { !$0.isNull }) else {
-                throw DataError("a union without a value")
+                throw DataError("all branches of a union are null, but one must have a value")
             }
             let isNullFirst = schema.isOptional && schema.defaultValue.isNull
             bytes.append(zigZag: Int64(index + (isNullFirst ? 1 : 0)))
@@ -101,7 +101,8 @@ package enum AvroWriter {
             case .array: 7
             case .map: 8
             case .struct, .decimal, .date:
-                throw DataError("a \(value.typeName) needs a schema")
+                throw DataError(
+                    "cannot serialize a value of type \(value.typeName) to Avro without a schema")
             }
         for index in 0..<9 {
             bytes.append(zigZag: index == place ? 1 : 0)

@@ -24,8 +24,9 @@ struct SchemaBudget {
         used += size
         guard used <= Self.maxSize else {
             throw DataError(
-                "the schema exceeds \(Self.maxSize) bytes once each use of a named type is written "
-                    + "out: simplify it")
+                "the schema exceeds \(Self.maxSize) bytes when all references to named types are "
+                    + "expanded; simplify it"
+            )
         }
     }
 

@@ -22,26 +22,31 @@ struct JSONConverter: Converter, HeaderConverter {
         .converterType,
         PluginKey(
             "schemas.enable", .boolean, default: "true", importance: .high, group: "Schemas",
-            displayName: "Enable Schemas", "Each message carries its schema."),
+            displayName: "Enable Schemas",
+            "Whether each serialized record includes its schema along with the payload."),
         PluginKey(
             "schemas.cache.size", .int, default: "1000", allowed: .atLeast(0), importance: .high,
             group: "Schemas",
-            displayName: "Schema Cache Size", "Most schemas that the converter remembers."),
+            displayName: "Schema Cache Size",
+            "The maximum number of schemas that the converter caches."),
         PluginKey(
             "schema.content", .string, default: nil, importance: .high, group: "Schemas",
             displayName: "Schema Content",
-            "JSON schema of all messages that a sink reads; they are payloads alone then. Needs "
-                + "schemas.enable."),
+            "The schema, as JSON, of all records that a sink reads; records then contain only the "
+                + "payload. Requires schemas.enable=true."
+        ),
         PluginKey(
             "decimal.format", .string, default: "BASE64",
             allowed: .oneOfIgnoringCase(["BASE64", "NUMERIC"]), importance: .low,
             group: "Serialization",
             displayName: "Decimal Format",
-            "How decimals are written: bytes in base64, or numbers. Both are read."),
+            "Whether decimals are serialized as Base64 bytes or as JSON numbers. Both formats are "
+                + "accepted on input."
+        ),
         PluginKey(
             "replace.null.with.default", .boolean, default: "true", importance: .low,
             group: "Serialization", displayName: "Replace null with default",
-            "A null field gets its default value, where it has one."),
+            "Whether to replace a null field with the default value of its schema, if it has one."),
     ]
 
     init(_ properties: [String: String]) throws(ConfigError) {
@@ -139,8 +144,10 @@ struct JSONConverter: Converter, HeaderConverter {
 
     private var noEnvelope: DataError {
         DataError(
-            "JSON with schemas is an object of \"schema\" and \"payload\" and nothing else; for "
-                + "plain JSON set schemas.enable=false in the converter's config")
+            "with schemas.enable=true, JsonConverter requires a JSON object with only the fields "
+                + "\"schema\" and \"payload\"; for plain JSON, set schemas.enable=false in the "
+                + "converter's config"
+        )
     }
 
     /// Reads a message's schema, with a fast path for the same text as in the previous message.

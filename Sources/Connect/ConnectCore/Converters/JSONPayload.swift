@@ -93,7 +93,7 @@ extension JSONReader {
     private func decimal(_ number: JSONNumber) throws(DataError) -> ConnectDecimal {
         if let small = number.small { return ConnectDecimal(small) }
         guard let decimal = ConnectDecimal(text(number)) else {
-            throw failure("\(text(number)) is out of range")
+            throw failure("the number \(text(number)) is out of range")
         }
         return decimal
     }
@@ -105,7 +105,9 @@ extension JSONReader {
         // Charge even if the value stays null, since reading the struct substitutes the default.
         try options.budget.charge(schema.defaultWeight)
         if options.fillsDefaults, !schema.defaultValue.isNull { return schema.defaultValue }
-        guard schema.isOptional else { throw failure("null where \(schema) is required") }
+        guard schema.isOptional else {
+            throw failure("the value is null, but its schema (\(schema)) is not optional")
+        }
         return .null
     }
 
@@ -117,7 +119,7 @@ extension JSONReader {
         if let small = number.small, let value = Value(exactly: small) { return value }
         let decimal = try decimal(number)
         guard let whole = decimal.exactInteger, let value = Value(exactly: whole) else {
-            throw failure("\(decimal) is no \(schema)")
+            throw failure("\(decimal) is not a valid value for the schema \(schema)")
         }
         return value
     }
@@ -129,7 +131,7 @@ extension JSONReader {
         case "NaN": return .nan
         case "Infinity": return .infinity
         case "-Infinity": return -.infinity
-        case let text: throw failure("\"\(text)\" is no number")
+        case let text: throw failure("expected a number, got \"\(text)\"")
         }
     }
 
@@ -139,7 +141,7 @@ extension JSONReader {
         let hasBlanks = text.utf8.contains { $0 <= 0x20 }
         let digits = hasBlanks ? text.filter { !$0.isWhitespace } : text
         guard let bytes = Base64.decode(digits) else {
-            throw failure("a string is not base64")
+            throw failure("expected bytes, but the string is not valid Base64")
         }
         return bytes
     }
@@ -155,7 +157,7 @@ extension JSONReader {
             return .decimal(ConnectDecimal(unscaled: try binary(), scale: try schema.decimalScale))
         }
         guard let number = try number().small else {
-            throw failure("\(schema) needs a whole number")
+            throw failure("expected an integer for the schema \(schema)")
         }
         switch type {
         case .date:
@@ -200,7 +202,7 @@ extension JSONReader {
             let value = try value(schema.valueSchema, &options)
             var isFirst = false
             if try next(until: .closingBracket, isFirst: &isFirst) {
-                throw failure("an entry of a map has more than a key and a value")
+                throw failure("a map entry must be an array of exactly one key and one value")
             }
             entries.set(key, value)
         }

@@ -97,7 +97,7 @@ extension JSONReader {
     ) throws(DataError) -> (schema: ConnectSchema, field: String?)? {
         if null() { return nil }
         guard depth < Self.maxSchemaDepth else {
-            throw failure("a schema is nested deeper than \(Self.maxSchemaDepth) levels")
+            throw failure("the schema is nested deeper than \(Self.maxSchemaDepth) levels")
         }
         let places = try places()
         let end = position
@@ -112,7 +112,7 @@ extension JSONReader {
                     try builder.build(), fillsDefaults: context.fillsDefaults)
             }
             return (try context.budget.admit(try builder.build()), try text(places["field"]))
-        } catch { throw DataError("schema of type \(builder.type.rawValue): \(error)") }
+        } catch { throw DataError("invalid schema of type \(builder.type.rawValue): \(error)") }
     }
 
     /// Scans an object and returns the start position of each member's value.
@@ -130,9 +130,11 @@ extension JSONReader {
     }
 
     private mutating func type(at place: Int?) throws(DataError) -> SchemaType {
-        guard let name = try text(place) else { throw failure("a schema has no \"type\"") }
+        guard let name = try text(place) else {
+            throw failure("the schema is missing the field \"type\"")
+        }
         guard let type = SchemaType(nameInJSON: name) else {
-            throw failure("\"\(name)\" is no type of a schema")
+            throw failure("unknown schema type \"\(name)\"")
         }
         return type
     }
@@ -149,14 +151,16 @@ extension JSONReader {
             builder.keySchema = try schema(at: places["keys"], "keys", &context, depth)
             builder.valueSchema = try schema(at: places["values"], "values", &context, depth)
         case .struct:
-            guard let place = places["fields"] else { throw failure("a struct has no \"fields\"") }
+            guard let place = places["fields"] else {
+                throw failure("the struct schema is missing the array \"fields\"")
+            }
             position = place
             try open(.bracket)
             var isFirst = true
             while try next(until: .closingBracket, isFirst: &isFirst) {
                 let found = try schema(&context, depth: depth + 1)
                 guard let found, let name = found.field else {
-                    throw failure("a field of a struct has no name in \"field\"")
+                    throw failure("a field of the struct schema is missing its name (\"field\")")
                 }
                 builder.field(name, found.schema)
             }
@@ -171,7 +175,7 @@ extension JSONReader {
             position = place
             if let found = try schema(&context, depth: depth + 1) { return found.schema }
         }
-        throw failure("a schema has no \"\(member)\"")
+        throw failure("the schema is missing the field \"\(member)\"")
     }
 
     private mutating func readDescription(

@@ -29,7 +29,8 @@ struct JSONWriter {
         if let schema {
             if let type = schema.logicalType { return try append(value, type, schema) }
             guard value.type == schema.type else {
-                throw DataError("a value of type \(value.typeName) where \(schema) is expected")
+                throw DataError(
+                    "expected a value of schema \(schema), got a value of type \(value.typeName)")
             }
         }
         switch value {
@@ -44,7 +45,7 @@ struct JSONWriter {
         case .string(let value): bytes.append(quoted: value)
         case .bytes(let value): append(base64: value)
         case .decimal(let value): value.append(to: &bytes)
-        case .date: throw DataError("JSON without schemas has no form for dates")
+        case .date: throw DataError("cannot serialize a date to JSON without a schema")
         case .array(let elements): try append(elements, schema?.valueSchema)
         case .map(let map): try append(map, schema)
         case .struct(let value): try append(value, schema)
@@ -56,7 +57,9 @@ struct JSONWriter {
             if fillsDefaults, !schema.defaultValue.isNull {
                 return try append(schema.defaultValue, schema)
             }
-            guard schema.isOptional else { throw DataError("null where \(schema) is required") }
+            guard schema.isOptional else {
+                throw DataError("the value is null, but its schema (\(schema)) is not optional")
+            }
         }
         append("null")
     }
@@ -84,7 +87,9 @@ struct JSONWriter {
             append(base64: try schema.unscaled(value))
         case (_, .date(let milliseconds)):
             JavaNumbers.append(try type.number(ofDate: milliseconds), to: &bytes)
-        default: throw DataError("a value of type \(value.typeName) where \(schema) is expected")
+        default:
+            throw DataError(
+                "expected a value of schema \(schema), got a value of type \(value.typeName)")
         }
     }
 
@@ -109,7 +114,7 @@ struct JSONWriter {
             if index > 0 { bytes.append(.comma) }
             if isObject {
                 guard let key = entry.key.string else {
-                    throw DataError("a key of type \(entry.key.typeName) in a map of strings")
+                    throw DataError("expected a map key of type string, got \(entry.key.typeName)")
                 }
                 bytes.append(quoted: key)
                 bytes.append(.colon)
@@ -129,7 +134,8 @@ struct JSONWriter {
         _ value: ConnectStruct, _ schema: ConnectSchema?
     ) throws(DataError) {
         guard schema == nil || value.schema == schema else {
-            throw DataError("a struct of another schema than \(value.schema)")
+            throw DataError(
+                "the struct's own schema differs from the expected schema (\(value.schema))")
         }
         bytes.append(.brace)
         for field in value.schema.fields {

@@ -7,8 +7,8 @@ public enum PlainJSON {
         do throws(ConfigError) {
             let plain = ["schemas.enable": "false", "converter.type": "value"]
             if let converter = try ConnectPlugins.converters[name]?.make(plain) { return converter }
-        } catch { preconditionFailure("no converter for JSON: \(error)") }
-        preconditionFailure("there is no \(name)")
+        } catch { preconditionFailure("cannot create the built-in JSON converter: \(error)") }
+        preconditionFailure("the built-in converter \(name) is not registered")
     }()
 
     /// Encodes a value as compact JSON. Returns `null` if the value cannot be encoded without a

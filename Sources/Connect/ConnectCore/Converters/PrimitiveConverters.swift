@@ -8,7 +8,7 @@ struct ByteArrayConverter: Converter, HeaderConverter {
         if data.value.isNull { return nil }
         guard let bytes = data.value.bytes else {
             throw DataError(
-                "ByteArrayConverter cannot write a value of type \(data.value.typeName)")
+                "ByteArrayConverter requires bytes, but got a value of type \(data.value.typeName)")
         }
         return bytes
     }
@@ -45,17 +45,20 @@ struct PrimitiveConverter: Converter, HeaderConverter {
         case (.float64, .float64(let value)): return bigEndian(value.bitPattern)
         default:
             throw DataError(
-                "\(kind.rawValue)Converter cannot write a value of type \(data.value.typeName)")
+                "\(kind.rawValue)Converter cannot serialize a value of type \(data.value.typeName)")
         }
     }
 
     func toConnect(topic: String, _ bytes: [UInt8]?) throws(DataError) -> SchemaAndValue {
         guard let bytes else { return SchemaAndValue(schema, .null) }
         guard bytes.count == size else {
-            throw DataError("\(kind.rawValue)Converter needs \(size) bytes, not \(bytes.count)")
+            throw DataError(
+                "\(kind.rawValue)Converter expected \(size) bytes, but got \(bytes.count)")
         }
         let bits = bytes.reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-        if kind == .boolean, bits > 1 { throw DataError("byte \(bits) is no boolean: 0 or 1") }
+        if kind == .boolean, bits > 1 {
+            throw DataError("BooleanConverter expected the byte 0 or 1, but got \(bits)")
+        }
         let value: ConnectValue =
             switch kind {
             case .boolean: .boolean(bits != 0)

@@ -18,7 +18,7 @@ struct StringConverter: Converter, HeaderConverter {
             "converter.encoding", .string, default: "UTF-8",
             allowed: .oneOfIgnoringCase(Encoding.allCases.map(\.rawValue) + ["UTF8"]),
             importance: .high,
-            displayName: "Encoding", "Character set of the strings."),
+            displayName: "Encoding", "The character set used to encode and decode strings."),
     ]
 
     init(_ properties: [String: String]) throws(ConfigError) {

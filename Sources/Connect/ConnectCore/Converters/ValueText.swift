@@ -64,7 +64,7 @@ extension ConnectValue {
         get throws(DataError) {
             switch self {
             case .string(let value): return value
-            case .bytes: throw DataError("bytes have no text; ByteArrayConverter writes them")
+            case .bytes: throw DataError("cannot convert bytes to a string; use ByteArrayConverter")
             case .date(let milliseconds): return DatePattern.javaDate.string(milliseconds)
             case .array(let elements):
                 var texts: [String] = []

@@ -9,12 +9,18 @@ extension LogicalType {
             let (days, rest) = milliseconds.quotientAndRemainder(
                 dividingBy: Self.millisecondsPerDay)
             guard rest == 0, let days = Int32(exactly: days) else {
-                throw DataError("\(ConnectValue.dateText(milliseconds)) is no date without a time")
+                throw DataError(
+                    "\(ConnectValue.dateText(milliseconds)) is not a valid Date value: its time of "
+                        + "day must be zero"
+                )
             }
             return Int64(days)
         case .time:
             guard (0...Self.millisecondsPerDay).contains(milliseconds) else {
-                throw DataError("\(ConnectValue.dateText(milliseconds)) is no time of day")
+                throw DataError(
+                    "\(ConnectValue.dateText(milliseconds)) is not a valid Time value: its date "
+                        + "must be 1970-01-01"
+                )
             }
             return milliseconds
         case .timestamp, .decimal: return milliseconds
@@ -29,7 +35,7 @@ extension ConnectSchema {
     public var decimalScale: Int32 {
         get throws(DataError) {
             guard let text = parameter("scale"), let scale = Int32(text) else {
-                throw DataError("the Decimal schema has no parameter \"scale\" with a number")
+                throw DataError("the Decimal schema requires the integer parameter \"scale\"")
             }
             return scale
         }
@@ -41,7 +47,8 @@ extension ConnectSchema {
     public func unscaled(_ value: ConnectDecimal) throws(DataError) -> [UInt8] {
         let scale = try decimalScale
         guard value.scale == scale else {
-            throw DataError("\(value) has scale \(value.scale), its schema has \(scale)")
+            throw DataError(
+                "the decimal \(value) has scale \(value.scale), but its schema has scale \(scale)")
         }
         return value.unscaled
     }

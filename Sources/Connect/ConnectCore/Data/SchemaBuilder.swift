@@ -66,7 +66,7 @@ public struct SchemaBuilder: Sendable {
     public func build() throws(DataError) -> ConnectSchema {
         var names = UTF8Set()
         for field in fields {
-            guard !field.name.isEmpty else { throw DataError("a field of a struct has no name") }
+            guard !field.name.isEmpty else { throw DataError("a struct field must have a name") }
             guard names.insert(field.name).inserted else {
                 throw DataError("the struct has two fields named \(field.name)")
             }

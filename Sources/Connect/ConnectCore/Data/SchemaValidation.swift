@@ -12,20 +12,25 @@ extension ConnectSchema {
             throw DataError("\(place) is null, but its schema (\(self)) is not optional")
         }
         guard accepts(value) else {
-            throw DataError("\(place) is of type \(value.typeName), its schema wants \(self)")
+            throw DataError("\(place) is of type \(value.typeName), but its schema is \(self)")
         }
         switch value {
         case .struct(let value):
             guard value.schema == self else {
-                throw DataError("\(place) is a struct of another schema than \(self)")
+                throw DataError(
+                    "\(place) is a struct whose own schema differs from the expected schema "
+                        + "(\(self))"
+                )
             }
             try value.validate()
         case .array(let elements):
-            guard let valueSchema else { throw DataError("\(place): array without element schema") }
+            guard let valueSchema else {
+                throw DataError("\(place) is an array, but its schema has no element schema")
+            }
             for element in elements { try valueSchema.validate(element, at: "element of \(place)") }
         case .map(let map):
             guard let keySchema, let valueSchema else {
-                throw DataError("\(place): map without schemas of keys and values")
+                throw DataError("\(place) is a map, but its schema has no key or value schema")
             }
             for entry in map.entries {
                 try keySchema.validate(entry.key, at: "key of \(place)")

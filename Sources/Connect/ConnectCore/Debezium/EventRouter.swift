@@ -28,51 +28,64 @@ struct EventRouter: Transformation {
     private var topics = RecentItems<UTF8Key, String>(limit: 1000)
 
     static let keys: [PluginKey] = [
-        column("id", "id", "the event's id, which becomes a header"),
-        column("key", "aggregateid", "the message's key"),
-        column("payload", "payload", "the message's value"),
+        column("id", "id", "the event id, which is added as a header"),
+        column("key", "aggregateid", "the record key"),
+        column("payload", "payload", "the record value"),
         PluginKey(
             "table.field.event.timestamp", .string, default: nil,
-            "Column with the message's timestamp; none takes the time of the change event."),
+            "The column that contains the record timestamp. By default, the timestamp of the "
+                + "change event is used."
+        ),
         PluginKey(
             "table.fields.additional.placement", .list, default: "",
             check: { value in
                 let isValid = (value.list ?? []).allSatisfy { Placement($0) != nil }
                 return isValid
-                    ? nil : "Must be columns with header, envelope or partition, such as a:header:b"
-            }, "Further columns, where they go, and their names there."),
+                    ? nil
+                    : "Expected a list of column:placement[:alias] entries, where placement is "
+                        + "header, envelope or partition"
+            },
+            "Additional columns to include, as column:placement[:alias]. The placement is header, "
+                + "envelope or partition."
+        ),
         PluginKey(
             "table.fields.additional.error.on.missing", .boolean, default: "true",
-            "A further column that is not there is an error."),
+            "Whether the record fails if one of the additional columns is missing."),
         PluginKey(
             "table.op.invalid.behavior", .string, default: "warn",
             allowed: .oneOf(["warn", "error", "fatal"]),
-            "Updated rows are left out, or with `fatal` are an error."),
+            "How to handle an update of an outbox row: `warn` and `error` skip it, `fatal` fails "
+                + "the record."
+        ),
         PluginKey(
             "table.expand.json.payload", .boolean, default: "false",
-            "A payload that is JSON text becomes a struct."),
+            "Whether to parse a JSON string payload into a struct."),
         PluginKey(
             "table.json.payload.null.behavior", .string, default: "ignore",
             allowed: .oneOf(["ignore", "optional_bytes"]),
-            "Whether fields that are null in such a payload are left out or kept as bytes."),
+            "Whether null fields of an expanded JSON payload are omitted or kept as optional bytes."
+        ),
         PluginKey(
             "route.by.field", .string, default: "aggregatetype", importance: .high,
-            "Column that decides the topic."),
+            "The column whose value determines the destination topic."),
         PluginKey(
             "route.topic.regex", .string, default: "(?<routedByValue>.*)", importance: .low,
-            check: JavaPattern.check, "Matches the value of that column."),
+            check: JavaPattern.check,
+            "The regular expression that is matched against the value of the route.by.field column."
+        ),
         PluginKey(
             "route.topic.replacement", .string, default: "outbox.event.${routedByValue}",
-            importance: .high, "The topic, with groups of the regular expression."),
+            importance: .high,
+            "The destination topic, which can refer to capture groups of route.topic.regex."),
         PluginKey(
             "route.tombstone.on.empty.payload", .boolean, default: "false", importance: .high,
-            "An empty payload makes a tombstone."),
+            "Whether an empty or null payload produces a tombstone."),
     ]
 
     private static func column(_ name: String, _ column: String, _ what: String) -> PluginKey {
         PluginKey(
             "table.field.event.\(name)", .string, default: column, importance: .low,
-            "Column with \(what).")
+            "The outbox column that contains \(what).")
     }
 
     init(_ properties: [String: String]) throws(ConfigError) {
@@ -93,11 +106,14 @@ struct EventRouter: Transformation {
         case "d": return .drop
         case "u":
             if config.text("table.op.invalid.behavior") != "fatal" { return .drop }
-            throw DataError("EventRouter: a row of the outbox table was updated")
+            throw DataError(
+                "EventRouter: a row of the outbox table was updated, but only inserts are "
+                    + "expected; see table.op.invalid.behavior"
+            )
         default: break
         }
         guard case .struct(let row) = event.row("after").value else {
-            throw DataError("EventRouter: the event has no row")
+            throw DataError("EventRouter: the change event has no `after` row")
         }
         let id = try column(row, "table.field.event.id")
         let payload = expanded(try column(row, "table.field.event.payload"))
@@ -122,7 +138,8 @@ struct EventRouter: Transformation {
     ) throws(DataError) -> SchemaAndValue {
         let name = config.text(key) ?? ""
         guard let field = row.schema.field(name) else {
-            throw DataError("EventRouter: there is no column \(name), which \(key) names")
+            throw DataError(
+                "EventRouter: the outbox row has no column \(name), which is named in \(key)")
         }
         return SchemaAndValue(field.schema, row.value(of: field))
     }
@@ -138,7 +155,8 @@ struct EventRouter: Transformation {
         case "io.debezium.time.Timestamp": return time
         case "io.debezium.time.MicroTimestamp": return time / 1000
         case "io.debezium.time.NanoTimestamp": return time / 1_000_000
-        default: throw DataError("EventRouter: the column in \(key) is no timestamp")
+        default:
+            throw DataError("EventRouter: the column named in \(key) does not contain a timestamp")
         }
     }
 
@@ -151,7 +169,10 @@ struct EventRouter: Transformation {
         for placement in placements {
             guard let field = row.schema.field(placement.column) else {
                 if !config.flag("table.fields.additional.error.on.missing") { continue }
-                throw DataError("EventRouter: there is no column \(placement.column)")
+                throw DataError(
+                    "EventRouter: the outbox row has no column \(placement.column), which is named "
+                        + "in table.fields.additional.placement"
+                )
             }
             let data = SchemaAndValue(field.schema, row.value(of: field))
             switch placement.target {

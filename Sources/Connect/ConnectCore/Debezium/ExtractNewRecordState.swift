@@ -28,25 +28,27 @@ struct ExtractNewRecordState: Transformation {
         PluginKey(
             "delete.tombstone.handling.mode", .string, default: nil,
             allowed: .oneOf(Deletes.allCases.map(\.rawValue)),
-            "What a deleted row becomes: nothing, null, or its old state with `__deleted`."),
+            "How to handle a delete event: drop it, convert it to a tombstone, or rewrite it as "
+                + "the old row with a `__deleted` field."
+        ),
         PluginKey(
             "delete.handling.mode", .string, default: nil,
             allowed: .oneOf(["drop", "none", "rewrite"]), importance: .low,
-            "Name until Debezium 2 of what the key above sets."),
+            "The name that Debezium used for delete.tombstone.handling.mode up to version 2."),
         PluginKey(
             "drop.tombstones", .boolean, default: "true", importance: .low,
-            "Belongs to delete.handling.mode."),
+            "Whether to drop tombstones. Applies only together with delete.handling.mode."),
         PluginKey(
             "route.by.field", .string, default: "", importance: .low,
-            "Field of the row whose value is the topic."),
+            "The row field whose value is used as the destination topic."),
         list("add.fields", "fields"),
         PluginKey(
             "add.fields.prefix", .string, default: "__", importance: .low,
-            "Put before the names of fields that are added."),
+            "The prefix for the names of fields added by add.fields."),
         list("add.headers", "headers"),
         PluginKey(
             "add.headers.prefix", .string, default: "__", importance: .low,
-            "Put before the names of headers that are added."),
+            "The prefix for the names of headers added by add.headers."),
         .replacesNull,
     ]
 
@@ -55,14 +57,18 @@ struct ExtractNewRecordState: Transformation {
             name, .list, default: "", importance: .low,
             check: { value in
                 let isValid = (value.list ?? []).allSatisfy { EventField($0, prefix: "") != nil }
-                return isValid ? nil : "Must be fields such as op, source.ts_ms or table:name"
-            }, "Parts of the event that the row gets as \(what).")
+                return isValid
+                    ? nil
+                    : "Expected a list of change event fields, such as op, source.ts_ms or "
+                        + "table:name"
+            }, "Metadata fields of the change event to add to the record as \(what).")
     }
 
     init(_ properties: [String: String]) throws(ConfigError) {
         for key in properties.keys.sorted() where key.hasPrefix("drop.fields.") {
             throw .notAllowed(
-                name: key, reason: "\(key) is not supported; ReplaceField drops fields")
+                name: key,
+                reason: "\(key) is not supported; drop fields with the ReplaceField transform")
         }
         let config = try PluginConfig(properties, Self.keys)
         deletes = Self.deletes(config)

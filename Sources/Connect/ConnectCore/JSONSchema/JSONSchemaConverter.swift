@@ -28,7 +28,7 @@ struct JSONSchemaConverter: Converter {
     ) throws(DataError) -> [UInt8]? {
         guard let schema = data.schema else {
             if data.value.isNull { return nil }
-            throw DataError("data without a schema cannot be written with a JSON Schema")
+            throw DataError("cannot serialize a value without a schema with JsonSchemaConverter")
         }
         var writer = JSONSchemaDataWriter(settings)
         guard try writer.append(data.value, schema) else { return nil }
@@ -48,7 +48,10 @@ struct JSONSchemaConverter: Converter {
     mutating func toConnect(topic: String, _ bytes: [UInt8]?) throws(DataError) -> SchemaAndValue {
         guard let bytes else { return .null }
         guard let (prefix, start) = MessagePrefix.read(bytes, hasIndexes: false) else {
-            throw DataError("the data of \(topic) name no JSON Schema: they were written otherwise")
+            throw DataError(
+                "a record in topic \(topic) does not start with a Schema Registry id, so it was "
+                    + "not written by a JSON Schema serializer; check the converter setting"
+            )
         }
         guard let source = sources[prefix.schemaID], case .json(var schema) = source.schema else {
             throw link.ask(.schema(id: prefix.schemaID, withVersions: true))

@@ -25,7 +25,7 @@ struct JSONSchemaDataReader {
             if !schema.defaultValue.isNull { return schema.defaultValue }
             // A missing member becomes null even if required; downstream code may reject it.
             if json == nil || schema.isOptional { return .null }
-            throw DataError("null where \(schema) is required")
+            throw DataError("the value is null, but its schema (\(schema)) is not optional")
         }
         if let type = schema.logicalType { return try logical(json, type, schema) }
         switch (schema.type, json) {
@@ -49,7 +49,7 @@ struct JSONSchemaDataReader {
                     ? try union(json, schema) : try structure(json, schema))
         default: break
         }
-        throw DataError("\(json.kind) where \(schema) is expected")
+        throw DataError("expected a value of schema \(schema), got \(json.kind)")
     }
 
     // MARK: Primitives
@@ -62,7 +62,7 @@ struct JSONSchemaDataReader {
                 ?? ConnectDecimal(json.description)?.exactInteger.map({ Int($0) }),
             case let value = ConnectValue.integer(Int64(number), schema.type),
             value.integer == Int64(number)
-        else { throw DataError("\(json) is no \(schema)") }
+        else { throw DataError("\(json) is not a valid value for the schema \(schema)") }
         return value
     }
 
@@ -79,7 +79,9 @@ struct JSONSchemaDataReader {
     }
 
     private func bytes(_ text: String) throws(DataError) -> [UInt8] {
-        guard let bytes = Base64.decode(text) else { throw DataError("a string is not base64") }
+        guard let bytes = Base64.decode(text) else {
+            throw DataError("expected bytes, but the string is not valid Base64")
+        }
         return bytes
     }
 
@@ -94,9 +96,11 @@ struct JSONSchemaDataReader {
                     ConnectDecimal(unscaled: try bytes(text), scale: try schema.decimalScale))
             default: break
             }
-            throw DataError("\(json) is no \(schema)")
+            throw DataError("\(json) is not a valid value for the schema \(schema)")
         }
-        guard let number = json.integer else { throw DataError("\(json) is no \(schema)") }
+        guard let number = json.integer else {
+            throw DataError("\(json) is not a valid value for the schema \(schema)")
+        }
         if type == .date, let days = Int32(exactly: number) { return .date(days: days) }
         guard type != .date, type != .time || 0...86_400_000 ~= number else {
             throw DataError("\(number) is out of range for \(schema)")
@@ -118,12 +122,12 @@ struct JSONSchemaDataReader {
         } else if keys.type != .string || keys.isOptional, let list = json.array {
             for entry in list {
                 guard let key = entry["key"], let item = entry["value"] else {
-                    throw DataError("an entry of a map has a key and a value, not \(entry)")
+                    throw DataError("expected a map entry with a key and a value, got \(entry)")
                 }
                 entries.set(try value(key, keys), try value(item, values))
             }
         } else {
-            throw DataError("\(json.kind) where \(schema) is expected")
+            throw DataError("expected a value of schema \(schema), got \(json.kind)")
         }
         return JavaHashOrder.filled(entries.entries)
     }
@@ -132,7 +136,7 @@ struct JSONSchemaDataReader {
         _ json: JSONValue, _ schema: ConnectSchema
     ) throws(DataError) -> ConnectStruct {
         guard let object = json.object else {
-            throw DataError("\(json.kind) where \(schema) is expected")
+            throw DataError("expected a value of schema \(schema), got \(json.kind)")
         }
         try budget.charge(schema.fields.count)
         var values: [ConnectValue] = []
@@ -158,7 +162,9 @@ struct JSONSchemaDataReader {
             let count = try commonMembers(json, field.schema)
             if count > most { (best, most) = (field, count) }
         }
-        guard let best else { throw DataError("\(json.kind) is none of the union's types") }
+        guard let best else {
+            throw DataError("the value (\(json.kind)) matches none of the union's types")
+        }
         var union = ConnectStruct(schema)
         union.set(best.index, try value(json, best.schema))
         return union

@@ -32,7 +32,8 @@ struct JSONSchemaDataWriter {
         case .map(let map) where schema.type == .map: try append(map, schema)
         case .struct(let value) where schema.type == .struct:
             guard value.schema == schema else {
-                throw DataError("a struct of another schema than \(schema)")
+                throw DataError(
+                    "the struct's own schema differs from the expected schema (\(schema))")
             }
             if JSONSchemaNames.isUnion(schema) { return try appendBranch(of: value) }
             try append(value)

@@ -20,16 +20,17 @@ struct JSONSchemaSettings: Sendable {
         RegistryKeys.data + [
             RegistryKeys.flag(
                 "object.additional.properties", true,
-                "Schemas of objects allow members that they do not name."),
+                "Whether generated object schemas allow additional properties."),
             RegistryKeys.flag(
                 "use.optional.for.nonrequired", false,
-                "Properties that are not required may be null."),
+                "Whether properties that are not required become optional fields."),
             RegistryKeys.flag(
-                "flatten.singleton.unions", true, "A union of one type is that type."),
+                "flatten.singleton.unions", true,
+                "Whether a union with a single type is converted to that type."),
             PluginKey(
                 "decimal.format", .string, default: "BASE64",
                 allowed: .oneOfIgnoringCase(["BASE64", "NUMERIC"]), importance: .low,
-                "Decimals are bytes in base64, or numbers."),
+                "Whether decimals are serialized to JSON as Base64 bytes or as numbers."),
         ]
 
     init(_ config: PluginConfig) {

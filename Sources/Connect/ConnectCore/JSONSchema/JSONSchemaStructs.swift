@@ -34,10 +34,10 @@ struct JSONSchemaStructs {
         _ index: Int, version: Int32? = nil, isOptional: Bool = false, isBare: Bool = false
     ) throws(DataError) -> ConnectSchema {
         guard open.count < SchemaLimits.depth else {
-            throw DataError("schemas are nested deeper than \(SchemaLimits.depth) levels")
+            throw DataError("the JSON schema is nested deeper than \(SchemaLimits.depth) levels")
         }
         guard !open.contains(index) else {
-            throw DataError("the schema holds itself, which Connect has no schema for")
+            throw DataError("the JSON schema is recursive, which Connect schemas do not support")
         }
         try budget.charge(1)
         open.append(index)
@@ -70,7 +70,10 @@ struct JSONSchemaStructs {
         case .array(let rules): builder = try array(rules, node.json)
         case .object(let rules): builder = try object(rules, node.json)
         case .anything, .nothing, .null, .negation, .conditional:
-            throw DataError("Connect has no type for \(node.json): give it a type")
+            throw DataError(
+                "cannot convert the JSON schema \(node.json) to a Connect schema; add a \"type\" "
+                    + "to it"
+            )
         }
         if isBare {
             builder.version = version
@@ -114,7 +117,7 @@ struct JSONSchemaStructs {
         }
         guard let type = SchemaType(rawValue: name), type.isPrimitive, type != .string,
             type != .boolean
-        else { throw DataError("\"connect.type\" is \(name), which is no type of numbers") }
+        else { throw DataError("\"connect.type\" must name a numeric type, but is \(name)") }
         return SchemaBuilder(type)
     }
 
@@ -156,7 +159,8 @@ struct JSONSchemaStructs {
         _ rules: JSONSchemaNode.ArrayRules, _ json: JSONValue
     ) throws(DataError) -> SchemaBuilder {
         guard let items = rules.items else {
-            throw DataError("Connect has no type for an array without \"items\": \(json)")
+            throw DataError(
+                "cannot convert an array schema without \"items\" to a Connect schema: \(json)")
         }
         if json["connect.type"]?.string == "map", case .object(let entry) = nodes[items].shape,
             let key = entry.property("key"), let value = entry.property("value")
@@ -171,7 +175,10 @@ struct JSONSchemaStructs {
     ) throws(DataError) -> SchemaBuilder {
         if json["connect.type"]?.string == "map" {
             guard let values = rules.additional.node else {
-                throw DataError("a map needs \"additionalProperties\" with the type of its values")
+                throw DataError(
+                    "the JSON schema of a map must define the type of its values in "
+                        + "\"additionalProperties\""
+                )
             }
             return SchemaBuilder(map: .string, try schema(values))
         }
@@ -229,7 +236,7 @@ struct JSONSchemaStructs {
         if chosen == nil, first("const") != nil { chosen = text ?? number }
         if chosen == nil, let values = first("enum") { chosen = text == nil ? number : values }
         guard let chosen = chosen ?? number ?? text ?? first("a reference") else {
-            throw DataError("Connect has no type for \(node.json)")
+            throw DataError("cannot convert the JSON schema \(node.json) to a Connect schema")
         }
         return try schema(
             chosen, version: version, isOptional: isOptional,

@@ -9,8 +9,9 @@ struct FieldPath: Sendable {
     static let versionKey = PluginKey(
         "field.syntax.version", .string, default: "V1", allowed: .oneOfIgnoringCase(["V1", "V2"]),
         importance: .high,
-        "V1 takes a name as it is. V2 takes dots as steps into nested fields; a name with dots "
-            + "stands between backticks.")
+        "The syntax of field names. V1 takes a name literally. V2 treats dots as a path to a "
+            + "nested field; enclose a name that contains dots in backticks."
+    )
 
     /// - Throws: `ConfigError` naming the key if a backtick is unmatched.
     init(_ text: String, _ config: PluginConfig, key: String) throws(ConfigError) {
@@ -22,7 +23,7 @@ struct FieldPath: Sendable {
         guard let steps = Self.steps(Array(text)) else {
             throw .invalidValue(
                 name: key, value: text,
-                reason: "A backtick has no counterpart; write \\` for one that is part of a name")
+                reason: "Unmatched backtick; write \\` for a backtick that is part of a name")
         }
         self.steps = steps
     }
@@ -77,7 +78,11 @@ struct FieldPath: Sendable {
             switch current[step] {
             case .struct(let next): current = next
             case nil, .null: return .null
-            case let other?: throw DataError("\(text): \(step) is \(other.typeName), no struct")
+            case let other?:
+                throw DataError(
+                    "cannot resolve the field path \(text): expected a struct at \(step), got "
+                        + "\(other.typeName)"
+                )
             }
         }
         guard let last = steps.last, let field = current.schema.field(last) else { return .null }
@@ -91,7 +96,11 @@ struct FieldPath: Sendable {
             switch current[step] {
             case .map(let next): current = next
             case nil, .null: return .null
-            case let other?: throw DataError("\(text): \(step) is \(other.typeName), no map")
+            case let other?:
+                throw DataError(
+                    "cannot resolve the field path \(text): expected a map at \(step), got "
+                        + "\(other.typeName)"
+                )
             }
         }
         return steps.last.flatMap { current[$0] } ?? .null

@@ -27,7 +27,7 @@ extension PluginKey {
     /// A key shared by many transforms.
     static let replacesNull = PluginKey(
         "replace.null.with.default", .boolean, default: "true",
-        "A null field gets its default value, where it has one.")
+        "Whether to replace a null field with the default value of its schema, if it has one.")
 }
 
 extension ConnectStruct {
@@ -48,7 +48,7 @@ extension SchemaAndValue {
     /// - Throws: `DataError` naming the transform and the actual type.
     func requireStruct(_ transform: String) throws(DataError) -> ConnectStruct {
         guard case .struct(let value) = value else {
-            throw DataError("\(transform) needs a struct, found \(value.typeName)")
+            throw DataError("\(transform) requires a struct, but got \(value.typeName)")
         }
         return value
     }
@@ -57,7 +57,7 @@ extension SchemaAndValue {
     func requireMap(_ transform: String) throws(DataError) -> ConnectMap {
         guard case .map(let value) = value else {
             throw DataError(
-                "\(transform) needs a map where there is no schema, found \(value.typeName)")
+                "\(transform) requires a map for data without a schema, but got \(value.typeName)")
         }
         return value
     }

@@ -36,7 +36,7 @@ public struct TransformationChain: Sendable {
         for alias in properties["transforms"]?.commaSeparated ?? [] {
             let prefix = "transforms.\(alias)."
             if stages.contains(where: { $0.alias == alias }) {
-                throw .invalidList(name: "transforms", reason: "has \(alias) twice")
+                throw .invalidList(name: "transforms", reason: "Duplicate alias \(alias)")
             }
             var stage = Stage(
                 alias: alias, className: properties[prefix + "type"] ?? "",
@@ -80,7 +80,8 @@ extension PluginTable {
         guard let plugin = self[name] else {
             let known = plugins.map(\.className).joined(separator: ", ")
             throw .invalidValue(
-                name: prefix + "type", value: name, reason: "No such class; there are \(known)")
+                name: prefix + "type", value: name,
+                reason: "Unknown class; the available classes are \(known)")
         }
         var own: [String: String] = [:]
         for (key, value) in properties where key.hasPrefix(prefix) {

@@ -33,7 +33,7 @@ struct ProtobufConverter: Converter {
     ) throws(DataError) -> [UInt8]? {
         if data.value.isNull { return nil }
         guard let schema = data.schema else {
-            throw DataError("data without a schema cannot be written in Protobuf")
+            throw DataError("cannot serialize a value without a schema with ProtobufConverter")
         }
         let settings = settings
         let form = try forms.value(schema) { schema throws(DataError) in
@@ -44,7 +44,8 @@ struct ProtobufConverter: Converter {
         var indexes = form.indexes
         if case .protobuf(let latest)? = target.latest {
             guard let found = latest.indexes(of: form.name) else {
-                throw DataError("the latest schema of \(topic) has no message \(form.name)")
+                throw DataError(
+                    "the latest schema for topic \(topic) does not define the message \(form.name)")
             }
             indexes = found
         }
@@ -59,14 +60,19 @@ struct ProtobufConverter: Converter {
         guard let bytes else { return .null }
         guard let (prefix, start) = MessagePrefix.read(bytes, hasIndexes: true) else {
             throw DataError(
-                "the data of \(topic) name no Protobuf schema: they were written otherwise")
+                "a record in topic \(topic) does not start with a Schema Registry id, so it was "
+                    + "not written by a Protobuf serializer; check the converter setting"
+            )
         }
         guard let source = sources[prefix.schemaID], case .protobuf(var schema) = source.schema
         else {
             throw link.ask(.schema(id: prefix.schemaID, withVersions: true))
         }
         guard let name = schema.message(at: prefix.messageIndexes) else {
-            throw DataError("the schema of \(topic) has no message \(prefix.messageIndexes)")
+            throw DataError(
+                "a record in topic \(topic) refers to the message at index "
+                    + "\(prefix.messageIndexes), which its Protobuf schema does not define"
+            )
         }
         let subject = try link.subject(topic, record: name)
         let key = Message(

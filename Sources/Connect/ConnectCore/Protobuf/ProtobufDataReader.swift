@@ -34,7 +34,7 @@ private struct MessageDecoder {
         _ schema: ConnectSchema, _ depth: Int
     ) throws(DataError) -> ConnectValue {
         guard depth < SchemaLimits.depth else {
-            throw DataError("messages are nested deeper than \(SchemaLimits.depth) levels")
+            throw DataError("Protobuf messages are nested deeper than \(SchemaLimits.depth) levels")
         }
         let joined = ranges.count == 1 ? bytes : ranges.flatMap { bytes[$0] }
         let reader = ProtobufReader(joined, ranges.count == 1 ? ranges[0] : joined.indices)
@@ -48,7 +48,8 @@ private struct MessageDecoder {
                     unscaled: parts.data, scale: Int32(truncatingIfNeeded: parts.numbers[3] ?? 0)))
         case .date, .time, .timestamp:
             return .date(try Self.milliseconds(try Self.parts(reader).numbers, node))
-        case .scalar, .enumeration, .map: throw DataError("\(schema) is no message")
+        case .scalar, .enumeration, .map:
+            throw DataError("the schema \(schema) does not describe a Protobuf message")
         }
     }
 
@@ -131,7 +132,7 @@ private struct MessageDecoder {
         return values
     }
 
-    private static let damage = DataError("the bytes are not those of its type")
+    private static let damage = DataError("the Protobuf wire type does not match the field's type")
 
     private mutating func append(
         _ value: ProtobufReader.Value, _ bytes: [UInt8], _ field: Field,
@@ -203,7 +204,7 @@ private struct MessageDecoder {
             case .scalar(.bytes): return .bytes(Array(bytes[range]))
             case .scalar(.string):
                 guard let text = String(validating: bytes[range], as: UTF8.self) else {
-                    throw DataError("a string is not UTF-8")
+                    throw DataError("a Protobuf string is not valid UTF-8")
                 }
                 return .string(text)
             default: throw Self.damage
@@ -260,18 +261,23 @@ private struct MessageDecoder {
                 case let days = CalendarDate.days(Int(parts[0]), Int(parts[1]), Int(parts[2])),
                 case let time = Int64(days) * LogicalType.millisecondsPerDay,
                 CalendarDate(milliseconds: time).day == parts[2]
-            else { throw DataError("\(parts[0])-\(parts[1])-\(parts[2]) is no date") }
+            else { throw DataError("\(parts[0])-\(parts[1])-\(parts[2]) is not a valid date") }
             return time
         case .time:
             guard (0..<24).contains(parts[0]), (0..<60).contains(parts[1]),
                 (0..<60).contains(parts[2]), (0..<1_000_000_000).contains(parts[3])
-            else { throw DataError("\(parts[0]):\(parts[1]):\(parts[2]) is no time of day") }
+            else {
+                throw DataError("\(parts[0]):\(parts[1]):\(parts[2]) is not a valid time of day")
+            }
             return ((parts[0] * 60 + parts[1]) * 60 + parts[2]) * 1000 + parts[3] / 1_000_000
         default:
             // The valid range is the years 1 to 9999.
             guard (-62_135_596_800...253_402_300_799).contains(parts[0]),
                 (0..<1_000_000_000).contains(parts[1])
-            else { throw DataError("\(parts[0]) seconds and \(parts[1]) ns are no timestamp") }
+            else {
+                throw DataError(
+                    "\(parts[0]) seconds and \(parts[1]) nanoseconds are not a valid timestamp")
+            }
             return parts[0] * 1000 + parts[1] / 1_000_000
         }
     }

@@ -17,7 +17,8 @@ struct ProtobufDataWriter {
         switch (plan, value) {
         case (.message(let parts), .struct(let value)):
             guard value.schema == schema else {
-                throw DataError("a struct of another schema than \(schema)")
+                throw DataError(
+                    "the struct's own schema differs from the expected schema (\(schema))")
             }
             try write(value, parts, to: &writer)
         case (.wrapped(let scalar), _):
@@ -48,7 +49,7 @@ struct ProtobufDataWriter {
     }
 
     private static func misfit(_ value: ConnectValue, _ schema: ConnectSchema) -> DataError {
-        DataError("a value of type \(value.typeName) where \(schema) is expected")
+        DataError("expected a value of schema \(schema), got a value of type \(value.typeName)")
     }
 
     /// Writes the numbers as fields 1, 2, …, omitting zeros.
@@ -102,12 +103,14 @@ struct ProtobufDataWriter {
     private func chosen(
         _ value: ConnectValue, _ members: [ProtobufPlan.Part]
     ) throws(DataError) -> (ProtobufPlan.Part, ConnectSchema, ConnectValue) {
-        guard let union = value.struct else { throw DataError("a union is a struct") }
+        guard let union = value.struct else {
+            throw DataError("the value of a Protobuf oneof must be a struct")
+        }
         for field in union.schema.fields {
             let member = ignoresDefaults ? union.values[field.index] : union.value(of: field)
             if !member.isNull { return (members[field.index], field.schema, member) }
         }
-        throw DataError("a union without a value")
+        throw DataError("all branches of a union are null, but one must have a value")
     }
 
     private func write(
@@ -142,7 +145,9 @@ struct ProtobufDataWriter {
     ) throws(DataError) {
         var packed = ProtobufWriter()
         for element in elements {
-            guard !element.isNull else { throw DataError("Protobuf has no null in lists") }
+            guard !element.isNull else {
+                throw DataError("a repeated Protobuf field cannot contain null")
+            }
             switch plan {
             case .scalar, .enumeration:
                 guard element.type == schema.type else { throw Self.misfit(element, schema) }
@@ -190,7 +195,9 @@ struct ProtobufDataWriter {
         case (.enumeration(let numbers), .string(let name)):
             guard let number = numbers[name] else {
                 throw DataError(
-                    "\(name) is none of \(numbers.keys.sorted().joined(separator: ", "))")
+                    "\(name) is not a symbol of the enum; expected one of "
+                        + "\(numbers.keys.sorted().joined(separator: ", "))"
+                )
             }
             return .varint(UInt64(bitPattern: Int64(number)))
         case (_, .boolean(let value)): return .varint(value ? 1 : 0)
@@ -199,7 +206,7 @@ struct ProtobufDataWriter {
         default: break
         }
         guard let number = value.integer else {
-            throw DataError("a value of type \(value.typeName) is no number")
+            throw DataError("expected a number, got a value of type \(value.typeName)")
         }
         if case .scalar(let scalar) = plan { return ProtobufNumber(number, scalar) }
         return .varint(UInt64(bitPattern: number))

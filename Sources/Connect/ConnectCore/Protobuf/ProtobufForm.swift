@@ -26,7 +26,8 @@ struct ProtobufForm {
         if schema.type == .struct { return try form.file(schema) }
         guard let scalar = ProtobufForm.scalar(schema), schema.logicalType == nil else {
             throw DataError(
-                "Protobuf has no message for \(schema) on its own: HoistField puts it into a struct"
+                "cannot convert the top-level schema \(schema) to a Protobuf message; wrap the "
+                    + "value in a struct with the HoistField transform"
             )
         }
         return wrapper(wrappable(scalar))
@@ -47,8 +48,9 @@ struct ProtobufForm {
         let name = settings.scrubsNames ? ProtobufNames.scrubbed(name) : name
         guard AvroForm.isName(name) else {
             throw DataError(
-                "Protobuf does not allow the name \(name) of \(what): scrub.invalid.names=true "
-                    + "replaces what it does not allow")
+                "the name \(name) of \(what) is not valid in Protobuf; set "
+                    + "scrub.invalid.names=true to replace invalid characters"
+            )
         }
         return name
     }
@@ -80,7 +82,7 @@ struct ProtobufForm {
         // Validate here, so that a schema that a registry would reject is reported with the
         // struct's name.
         do throws(DataError) { _ = try ProtobufSchema(text) } catch {
-            throw DataError("\(schema) cannot be a message: \(error)")
+            throw DataError("cannot convert the schema \(schema) to a Protobuf message: \(error)")
         }
         return Made(
             text: text, name: (names + [message.name]).joined(separator: "."), indexes: [0],
@@ -109,7 +111,8 @@ struct ProtobufForm {
         if let name = (message.allFields.map(\.name) + message.oneofs.map(\.name))
             .first(where: types.contains)
         {
-            throw DataError("\(name) is a field and a type of \(message.name)")
+            throw DataError(
+                "\(name) is the name of both a field and a nested type of message \(message.name)")
         }
         return ProtobufPlan.Parts(parts)
     }
@@ -138,8 +141,9 @@ struct ProtobufForm {
                 let number = Self.tag(field.schema)
             else {
                 throw DataError(
-                    "\(field.name) cannot be in a union: it has no number (\(ProtobufNames.tag)), or "
-                        + "is a list")
+                    "field \(field.name) cannot be part of a Protobuf oneof: it is a list, or "
+                        + "lacks a field number (\(ProtobufNames.tag))"
+                )
             }
             let name = try checked(field.name, "a field of a union")
             let made = try type(of: field.schema, name, in: &message, isMember: true)
@@ -177,7 +181,7 @@ struct ProtobufForm {
     ) throws(DataError) -> Typed {
         if let logical = schema.logicalType { return logicalType(logical, schema) }
         switch schema.type {
-        case .array: throw DataError("Protobuf has no lists of lists")
+        case .array: throw DataError("Protobuf does not support lists of lists")
         case .map: return try map(schema, in: &message)
         case .struct: return try structure(schema, field, in: &message)
         case .string, .int32:
@@ -188,7 +192,9 @@ struct ProtobufForm {
             }
         default: break
         }
-        guard let scalar = Self.scalar(schema) else { throw DataError("no type for \(schema)") }
+        guard let scalar = Self.scalar(schema) else {
+            throw DataError("cannot convert the schema \(schema) to a Protobuf type")
+        }
         var options: [ProtobufOption] = []
         if schema.type == .int8 || schema.type == .int16 {
             options = [Self.meta([("connect.type", schema.type.rawValue)])]
@@ -276,7 +282,7 @@ struct ProtobufForm {
         if name == field { name += "Message" }
         var inner = ProtobufMessage(name)
         guard name != message.name else {
-            throw DataError("a struct within \(name) has the same name")
+            throw DataError("the struct \(name) contains a struct with the same name")
         }
         let parts = try fill(&inner, schema)
         try add(inner, to: &message)
@@ -296,7 +302,8 @@ struct ProtobufForm {
             return file.canonicalText
         }
         guard text(other) == text(inner) else {
-            throw DataError("two different structs of \(message.name) are named \(inner.name)")
+            throw DataError(
+                "message \(message.name) contains two different structs named \(inner.name)")
         }
     }
 
@@ -321,7 +328,10 @@ struct ProtobufForm {
         for parameter in schema.parameters where parameter.name.hasPrefix(prefix) {
             let name = String(parameter.name.dropFirst(prefix.count))
             guard let number = Int(parameter.value) else {
-                throw DataError("\(parameter.name) is \(parameter.value), which is no number")
+                throw DataError(
+                    "the schema parameter \(parameter.name) must be an integer, but is "
+                        + "\(parameter.value)"
+                )
             }
             made.constants.append(.init(name, number))
             numbers[name] = number

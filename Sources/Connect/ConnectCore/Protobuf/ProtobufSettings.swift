@@ -31,29 +31,41 @@ struct ProtobufSettings: Sendable {
     static let keys: [PluginKey] =
         RegistryKeys.data + [
             RegistryKeys.flag(
-                "enhanced.protobuf.schema.support", false, "Names of structs have their package."),
+                "enhanced.protobuf.schema.support", false,
+                "Whether struct names include the Protobuf package."),
             RegistryKeys.flag(
                 "scrub.invalid.names", false,
-                "Characters that Protobuf does not allow in names are replaced."),
-            RegistryKeys.flag("int.for.enums", false, "Enums are numbers, not names."),
+                "Whether to replace characters that are not valid in Protobuf names."),
             RegistryKeys.flag(
-                "optional.for.nullables", false, "Fields that may be null are optional."),
+                "int.for.enums", false,
+                "Whether enums are converted to integers instead of strings."),
             RegistryKeys.flag(
-                "optional.for.proto2", true, "Optional fields of proto2 that are not set are null."
+                "optional.for.nullables", false,
+                "Whether nullable fields are declared with the `optional` keyword."),
+            RegistryKeys.flag(
+                "optional.for.proto2", true,
+                "Whether unset optional proto2 fields are converted to null."
             ),
             RegistryKeys.flag(
                 "wrapper.for.nullables", false,
-                "Fields that may be null are messages such as google.protobuf.StringValue."),
+                "Whether nullable fields use wrapper messages such as "
+                    + "google.protobuf.StringValue."),
             RegistryKeys.flag(
                 "wrapper.for.raw.primitives", true,
-                "Such a message on its own is read as the value in it."),
+                "Whether a top-level wrapper message is converted to the primitive value that it "
+                    + "contains."
+            ),
             RegistryKeys.flag(
                 "generate.struct.for.nulls", false,
-                "Messages that are not set are read as structs of default values."),
+                "Whether unset message fields are converted to structs of default values instead "
+                    + "of null."
+            ),
             RegistryKeys.flag(
-                "generate.index.for.unions", true, "Names of unions end in their place: _0."),
+                "generate.index.for.unions", true,
+                "Whether union names end with their index, such as _0."),
             RegistryKeys.flag(
-                "flatten.unions", false, "The fields of a union are those of its struct."),
+                "flatten.unions", false,
+                "Whether the fields of a oneof become fields of the enclosing struct."),
         ]
 
     init(_ config: PluginConfig) {

@@ -41,10 +41,11 @@ struct ProtobufStructMaker {
         _ name: String
     ) throws(DataError) -> (ProtobufStructs, SchemaBuilder) {
         guard case .message(let message)? = types[name]?.kind else {
-            throw DataError("the schema has no message \(name)")
+            throw DataError("the Protobuf schema does not define the message \(name)")
         }
         guard !open.contains(name) else {
-            throw DataError("message \(name) holds itself, which Connect has no schema for")
+            throw DataError(
+                "the Protobuf message \(name) is recursive, which Connect schemas do not support")
         }
         open.append(name)
         try SchemaBudget.check(depth: open.count)
@@ -206,7 +207,9 @@ struct ProtobufStructMaker {
     ) throws(DataError) -> (ProtobufStructs.Node, SchemaBuilder) {
         var parts: [ProtobufStructs.Field] = []
         for field in fields { parts.append(try self.field(field, in: scope, union: nil)) }
-        guard parts.count == 2 else { throw DataError("\(entry) is no entry of a map") }
+        guard parts.count == 2 else {
+            throw DataError("\(entry) is not a valid Protobuf map entry")
+        }
         var builder = SchemaBuilder(map: parts[0].schema, parts[1].schema)
         let short = entry.split(separator: ".").last.map(String.init) ?? entry
         builder.name = ProtobufNames.map(of: settings.keepsPackages ? entry : short)

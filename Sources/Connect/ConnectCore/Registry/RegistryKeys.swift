@@ -19,48 +19,56 @@ enum RegistryKeys {
     static let all: [PluginKey] = [
         .converterType,
         PluginKey(
-            required: "schema.registry.url", .list, importance: .high, "Addresses of it."),
+            required: "schema.registry.url", .list, importance: .high,
+            "The URLs of the schema registry."),
         PluginKey(
             "basic.auth.credentials.source", .string, default: "URL",
             allowed: .oneOf(["URL", "USER_INFO", "SASL_INHERIT"]), importance: .medium,
-            "Where user and password are: in the address, or in basic.auth.user.info."),
+            "Where the registry's basic authentication credentials come from: the URL or "
+                + "basic.auth.user.info."
+        ),
         PluginKey(
             "basic.auth.user.info", .password, default: nil, importance: .medium, "user:password"),
         PluginKey(
             "auto.register.schemas", .boolean, default: "true", importance: .medium,
-            "Schemas that are new are registered."),
+            "Whether to register new schemas automatically."),
         PluginKey(
             "normalize.schemas", .boolean, default: "false", importance: .medium,
-            "Schemas that differ in an order without a meaning are the same."),
+            "Whether the registry normalizes schemas, so that insignificant differences in "
+                + "ordering are ignored."
+        ),
         PluginKey(
             "key.subject.name.strategy", .string, default: SubjectNames.classes[0],
             allowed: .oneOf(SubjectNames.classes), importance: .low,
-            "How the subjects of keys are called."),
+            "The strategy that derives the subject name for record keys."),
         PluginKey(
             "value.subject.name.strategy", .string, default: SubjectNames.classes[0],
             allowed: .oneOf(SubjectNames.classes), importance: .low,
-            "How those of values are called."),
+            "The strategy that derives the subject name for record values."),
     ]
 
     /// The keys of converters that can use a subject's latest registered schema.
     static let latest: [PluginKey] = [
         PluginKey(
             "use.latest.version", .boolean, default: "false", importance: .low,
-            "Data are read, and without auto.register.schemas written, by the subject's latest "
-                + "schema."),
+            "Whether to deserialize with the subject's latest schema and, if auto.register.schemas "
+                + "is false, also to serialize with it."
+        ),
         PluginKey(
             "latest.compatibility.strict", .boolean, default: "true", importance: .low,
-            "Data that the latest schema cannot read are refused."),
+            "Whether to reject records whose schema is not backward compatible with the latest "
+                + "schema."
+        ),
     ]
 
     /// The keys that control how converters map data types.
     static let data: [PluginKey] = [
         flag(
             "generalized.sum.type.support", false,
-            "Enums and unions have the same form as in the other schema languages."),
+            "Whether enums and unions use the representation that all schema formats share."),
         flag(
             "ignore.default.for.nullables", false,
-            "Null is written as null, and not as the field's default."),
+            "Whether a null field is serialized as null instead of its default value."),
     ]
 
     static func flag(_ name: String, _ isOn: Bool, _ documentation: String) -> PluginKey {
@@ -83,7 +91,7 @@ enum RegistryKeys {
     static func refuseMissing(_ properties: [String: String]) throws(ConfigError) {
         for (key, idle) in missing.sorted(by: { $0.key < $1.key }) {
             guard let value = properties[key], value.lowercased() != idle else { continue }
-            throw .notAllowed(name: key, reason: "\(key) is not supported: leave it out")
+            throw .notAllowed(name: key, reason: "\(key) is not supported; remove it")
         }
     }
 }

@@ -65,8 +65,9 @@ struct RegistryLink: Sendable {
         if subjects == .topic { return subject(ofTopic: topic) }
         guard let record else {
             throw DataError(
-                "the schema of \(topic) has no name, which \(subjects.rawValue) needs: "
-                    + "SetSchemaMetadata gives it one")
+                "\(subjects.rawValue) requires a named schema, but the schema for topic \(topic) "
+                    + "has no name; set one with the SetSchemaMetadata transform"
+            )
         }
         return subjects == .record ? record : "\(topic)-\(record)"
     }
@@ -98,7 +99,7 @@ struct RegistryLink: Sendable {
     /// Records a pending lookup, and returns the error that aborts the conversion.
     mutating func ask(_ question: SchemaLookup.Question) -> DataError {
         lookup = SchemaLookup(registry: address, question: question)
-        return DataError("the schema registry was not asked")
+        return DataError("the conversion requires a schema registry lookup that has not completed")
     }
 
     mutating func takeLookup() -> SchemaLookup? { lookup.take() }
@@ -139,7 +140,9 @@ struct RegistryLink: Sendable {
         let own = try ParsedSchema(language, new.text, checks: .structure)
         guard let difference = try latest.differences(reading: own, .backward).first else { return }
         throw DataError(
-            "the latest schema of \(new.subject) cannot read these data: \(difference.reason). "
-                + "latest.compatibility.strict=false writes them all the same")
+            "the record's schema is not compatible with the latest schema of subject "
+                + "\(new.subject): \(difference.reason). Set latest.compatibility.strict=false to "
+                + "skip this check"
+        )
     }
 }

@@ -14,7 +14,9 @@ struct Cast: PartTransformation {
     static let keys: [PluginKey] = [
         PluginKey(
             required: "spec", .list, allowed: .list(of: [], allowsEmpty: false), check: checkSpec,
-            "Fields with their new types, such as `a:int32,b:string`, or one type for the whole."),
+            "The fields to cast and their target types, such as `a:int32,b:string`, or a single "
+                + "type to cast the entire key or value to."
+        ),
         .replacesNull,
     ]
 
@@ -32,11 +34,11 @@ struct Cast: PartTransformation {
         for entry in entries {
             let parts = entry.split(separator: ":")
             guard parts.count == 2 || parts.count == 1 && entries.count == 1 else {
-                return "Must be one type, or pairs of a field and a type, such as a:int32,b:string"
+                return "Expected a single type, or field:type pairs such as a:int32,b:string"
             }
             guard target(parts[parts.count - 1]) != nil else {
                 let names = targets.map(\.rawValue).joined(separator: ", ")
-                return "\(parts[parts.count - 1]) is none of the types \(names)"
+                return "Unsupported type \(parts[parts.count - 1]); expected one of \(names)"
             }
         }
         return nil

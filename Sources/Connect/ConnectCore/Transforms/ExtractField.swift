@@ -7,7 +7,8 @@ struct ExtractField: PartTransformation {
     private let fillsDefault: Bool
 
     static let keys: [PluginKey] = [
-        PluginKey(required: "field", .string, importance: .medium, "Field that is taken."),
+        PluginKey(
+            required: "field", .string, importance: .medium, "The name of the field to extract."),
         .replacesNull, FieldPath.versionKey,
     ]
 
@@ -26,7 +27,7 @@ struct ExtractField: PartTransformation {
             return .keep
         }
         guard let field = path.field(in: schema) else {
-            throw DataError("ExtractField: \(schema) has no field \(path.text)")
+            throw DataError("ExtractField: the schema \(schema) has no field \(path.text)")
         }
         var value = ConnectValue.null
         if !data.value.isNull {

@@ -15,7 +15,7 @@ struct HasHeaderKey: Predicate {
     static let keys: [PluginKey] = [
         PluginKey(
             required: "name", .string, allowed: .nonEmptyString, importance: .medium,
-            "Name of the header.")
+            "The name of the header to look for.")
     ]
 
     init(_ properties: [String: String]) throws(ConfigError) {
@@ -43,7 +43,7 @@ struct TopicNameMatches: Predicate {
         PluginKey(
             required: "pattern", .string, allowed: .nonEmptyString, importance: .medium,
             check: JavaPattern.check,
-            "Matches the whole topic.")
+            "The regular expression that the entire topic name must match.")
     ]
 
     init(_ properties: [String: String]) throws(ConfigError) {

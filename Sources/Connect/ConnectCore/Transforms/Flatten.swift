@@ -7,7 +7,9 @@ struct Flatten: PartTransformation {
     private var schemas = RecentItems<ConnectSchema, ConnectSchema>(limit: 16)
 
     static let keys: [PluginKey] = [
-        PluginKey("delimiter", .string, default: ".", "Text between the names of a path.")
+        PluginKey(
+            "delimiter", .string, default: ".",
+            "The delimiter between the names of nested fields in a flattened field name.")
     ]
 
     init(_ part: RecordPart, _ config: PluginConfig) {
@@ -51,7 +53,7 @@ struct Flatten: PartTransformation {
     ) throws(DataError) {
         for entry in map.entries {
             guard case .string(let name) = entry.key else {
-                throw DataError("Flatten: a key of type \(entry.key.typeName) is no name")
+                throw DataError("Flatten: map keys must be strings, but got \(entry.key.typeName)")
             }
             if case .map(let inner) = entry.value {
                 try addEntries(of: inner, path(prefix, name), to: &entries)
@@ -75,7 +77,7 @@ struct Flatten: PartTransformation {
             case .struct:
                 try addFields(
                     of: field.schema, name, isOptional, defaultValue.struct, to: &builder)
-            case .map: throw DataError("Flatten: field \(name) is a map, which has no fixed fields")
+            case .map: throw DataError("Flatten: cannot flatten field \(name) because it is a map")
             default:
                 var fieldBuilder = SchemaBuilder(field.schema)
                 fieldBuilder.isOptional = isOptional

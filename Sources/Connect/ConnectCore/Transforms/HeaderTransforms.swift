@@ -11,16 +11,20 @@ struct HeaderFrom: PartTransformation {
     private var schemas = RecentItems<ConnectSchema, ConnectSchema>(limit: 16)
 
     static let keys: [PluginKey] = [
-        PluginKey(required: "fields", .list, check: checkList, "Fields, in the order of headers."),
-        PluginKey(required: "headers", .list, check: checkList, "Names of the headers."),
+        PluginKey(
+            required: "fields", .list, check: checkList,
+            "The fields to copy or move, in the same order as `headers`."),
+        PluginKey(
+            required: "headers", .list, check: checkList,
+            "The header names, in the same order as `fields`."),
         PluginKey(
             required: "operation", .string, allowed: .oneOf(["move", "copy"]),
-            "`move` takes the fields out of the record, `copy` leaves them there."),
+            "Whether to `move` the fields, which removes them from the record, or to `copy` them."),
         .replacesNull,
     ]
 
     private static func checkList(_ value: ConfigValue) -> String? {
-        value.list?.isEmpty ?? true ? "Must name at least one" : nil
+        value.list?.isEmpty ?? true ? "Must not be empty" : nil
     }
 
     init(_ part: RecordPart, _ config: PluginConfig) throws(ConfigError) {
@@ -54,7 +58,7 @@ struct HeaderFrom: PartTransformation {
         let old = try data.requireStruct("HeaderFrom")
         for (name, header) in zip(fields, headers) {
             guard let field = old.schema.field(name) else {
-                throw DataError("HeaderFrom: \(old.schema) has no field \(name)")
+                throw DataError("HeaderFrom: the schema \(old.schema) has no field \(name)")
             }
             let value = old.value(of: field, fillsDefault: fillsDefaults)
             record.headers.append(ConnectHeader(header, SchemaAndValue(field.schema, value)))
@@ -83,10 +87,12 @@ struct InsertHeader: Transformation {
     private let header: ConnectHeader
 
     static let keys: [PluginKey] = [
-        PluginKey(required: "header", .string, "Name of the header."),
+        PluginKey(required: "header", .string, "The name of the header to insert."),
         PluginKey(
             required: "value.literal", .string,
-            "Its value; `7`, `true` or `[1,2]` are taken for what they look like."),
+            "The header value. Literals such as `7`, `true` or `[1,2]` are parsed as a number, "
+                + "boolean or array."
+        ),
     ]
 
     init(_ properties: [String: String]) throws(ConfigError) {
@@ -109,7 +115,7 @@ struct DropHeaders: Transformation {
     static let keys: [PluginKey] = [
         PluginKey(
             required: "headers", .list, allowed: .list(of: [], allowsEmpty: false),
-            "Names of the headers that are removed.")
+            "The names of the headers to remove.")
     ]
 
     init(_ properties: [String: String]) throws(ConfigError) {

@@ -8,7 +8,8 @@ struct HoistField: PartTransformation {
 
     static let keys: [PluginKey] = [
         PluginKey(
-            required: "field", .string, importance: .medium, "Name of the field that is made.")
+            required: "field", .string, importance: .medium,
+            "The name of the single field in the resulting struct or map.")
     ]
 
     init(_ part: RecordPart, _ config: PluginConfig) {
@@ -30,7 +31,8 @@ struct HoistField: PartTransformation {
             return try builder.build()
         }
         if data.value.isNull, !schema.isOptional, schema.defaultValue.isNull {
-            throw DataError("HoistField: null where \(schema) is required")
+            throw DataError(
+                "HoistField: the value is null, but its schema (\(schema)) is not optional")
         }
         record[part] = SchemaAndValue(updated, .struct(ConnectStruct(updated, [data.value])))
         return .keep

@@ -24,16 +24,21 @@ struct InsertField: PartTransformation {
 
     static let keys: [PluginKey] = [
         key(.topic, "the topic"), key(.partition, "the partition"),
-        key(.offset, "the offset; for sinks only"), key(.timestamp, "the record's timestamp"),
-        key(.literal, "a fixed text"),
-        PluginKey("static.value", .string, default: nil, "Text of the field in static.field."),
+        key(.offset, "the offset (sink connectors only)"),
+        key(.timestamp, "the record's timestamp"),
+        key(.literal, "static.value"),
+        PluginKey(
+            "static.value", .string, default: nil,
+            "The string value of the field named in static.field."),
         .replacesNull,
     ]
 
     private static func key(_ source: Source, _ what: String) -> PluginKey {
         PluginKey(
             source.rawValue, .string, default: nil,
-            "Name of a field for \(what). With ! at the end the field is required, else optional.")
+            "The name of the field to insert for \(what). Append ! to make the field required; it "
+                + "is optional otherwise."
+        )
     }
 
     init(_ part: RecordPart, _ config: PluginConfig) throws(ConfigError) {
@@ -49,7 +54,7 @@ struct InsertField: PartTransformation {
         }
         if insertions.isEmpty {
             let names = Source.allCases.map(\.rawValue).joined(separator: ", ")
-            throw .conflict("InsertField needs one of \(names)")
+            throw .conflict("InsertField requires at least one of \(names)")
         }
         if insertions.contains(where: { $0.source == .literal }), config.text("static.value") == nil
         {
@@ -92,7 +97,7 @@ struct InsertField: PartTransformation {
         case .partition: return record.partition.map { .int32($0) } ?? .null
         case .offset:
             guard let offset = record.offset else {
-                throw DataError("InsertField: offset.field works for sinks only")
+                throw DataError("InsertField: offset.field is supported only in sink connectors")
             }
             return .int64(offset)
         case .timestamp: return record.timestamp.map { .date($0) } ?? .null

@@ -11,10 +11,10 @@ struct MaskField: PartTransformation {
     static let keys: [PluginKey] = [
         PluginKey(
             required: "fields", .list, allowed: .list(of: [], allowsEmpty: false),
-            "Fields that are masked."),
+            "The names of the fields to mask."),
         PluginKey(
             "replacement", .string, default: nil, allowed: .nonEmptyString, importance: .low,
-            "Value for all of the fields, which must be numbers or strings."),
+            "The replacement value for all masked fields, which must be numbers or strings."),
         .replacesNull,
     ]
 
@@ -47,9 +47,9 @@ struct MaskField: PartTransformation {
     private func mask(_ value: ConnectValue, _ field: String) throws(DataError) -> ConnectValue {
         if value.isNull { return .null }
         guard let masked = replacement.map({ replace(value, $0) }) ?? empty(value) else {
-            let by = replacement.map { " by \"\($0)\"" } ?? ""
+            let by = replacement.map { " with \"\($0)\"" } ?? ""
             throw DataError(
-                "MaskField: field \(field) of type \(value.typeName) cannot be masked\(by)")
+                "MaskField: cannot mask field \(field) of type \(value.typeName)\(by)")
         }
         return masked
     }

@@ -19,13 +19,13 @@ struct ReplaceField: PartTransformation {
     static let keys: [PluginKey] = [
         PluginKey(
             "exclude", .list, default: "", allowed: .list(of: [], allowsEmpty: true),
-            "Fields that are left out, also when they are in include."),
+            "The fields to drop. Takes precedence over `include`."),
         PluginKey(
             "include", .list, default: "", allowed: .list(of: [], allowsEmpty: true),
-            "The only fields that stay."),
+            "The fields to keep. If set, all other fields are dropped."),
         PluginKey(
             "renames", .list, default: "", check: checkRenames,
-            "Fields with their new names, such as `old:new,a:b`."),
+            "The fields to rename, as pairs such as `old:new,a:b`."),
         .replacesNull,
     ]
 
@@ -40,7 +40,7 @@ struct ReplaceField: PartTransformation {
 
     private static func checkRenames(_ value: ConfigValue) -> String? {
         let isValid = (value.list ?? []).allSatisfy { $0.split(separator: ":").count == 2 }
-        return isValid ? nil : "Must be pairs of an old and a new name, such as old:new,a:b"
+        return isValid ? nil : "Expected pairs of old and new names, such as old:new,a:b"
     }
 
     /// Returns a field's new name, or nil if it is dropped.

@@ -9,8 +9,10 @@ struct SetSchemaMetadata: PartTransformation {
     private var schemas = RecentItems<ConnectSchema, ConnectSchema>(limit: 16)
 
     static let keys: [PluginKey] = [
-        PluginKey("schema.name", .string, default: nil, importance: .high, "The new name."),
-        PluginKey("schema.version", .int, default: nil, importance: .high, "The new version."),
+        PluginKey(
+            "schema.name", .string, default: nil, importance: .high, "The schema name to set."),
+        PluginKey(
+            "schema.version", .int, default: nil, importance: .high, "The schema version to set."),
         .replacesNull,
     ]
 
@@ -20,7 +22,7 @@ struct SetSchemaMetadata: PartTransformation {
         version = config.numberIfSet("schema.version").map { Int32(truncatingIfNeeded: $0) }
         fillsDefaults = config.flag("replace.null.with.default")
         if name == nil, version == nil {
-            throw .conflict("SetSchemaMetadata needs schema.name, schema.version or both")
+            throw .conflict("SetSchemaMetadata requires schema.name, schema.version or both")
         }
     }
 

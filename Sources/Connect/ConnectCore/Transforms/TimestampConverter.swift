@@ -27,17 +27,19 @@ struct TimestampConverter: PartTransformation {
     static let keys: [PluginKey] = [
         PluginKey(
             "field", .string, default: "", importance: .high,
-            "Field with the moment; none when the whole key or value is one."),
+            "The field that contains the timestamp. Empty if the entire key or value is the "
+                + "timestamp."
+        ),
         PluginKey(
             required: "target.type", .string, allowed: .oneOf(Form.allCases.map(\.rawValue)),
-            "What the moment becomes."),
+            "The timestamp representation to convert to."),
         PluginKey(
             "format", .string, default: "", check: DatePattern.check,
-            "Pattern of Java's SimpleDateFormat for text that is read or written, in UTC."),
+            "The SimpleDateFormat pattern used to parse and format timestamp strings, in UTC."),
         PluginKey(
             "unix.precision", .string, default: "milliseconds", allowed: .oneOf(units.map(\.key)),
             importance: .low,
-            "Unit of Unix times that are read or written."),
+            "The unit of Unix timestamps, for both input and output."),
         .replacesNull,
     ]
 
@@ -51,7 +53,7 @@ struct TimestampConverter: PartTransformation {
         let pattern = config.text("format") ?? ""
         format = pattern.isEmpty ? nil : try DatePattern(pattern, of: "format")
         if target == .string, format == nil {
-            throw .conflict("TimestampConverter needs format when target.type is string")
+            throw .conflict("TimestampConverter requires `format` when target.type is string")
         }
     }
 
@@ -134,7 +136,9 @@ struct TimestampConverter: PartTransformation {
         case (.time, _): return .time
         case (_, .string): return .string
         case (_, .int64): return .unix
-        default: throw DataError("TimestampConverter: \(schema) is no form of a moment")
+        default:
+            throw DataError(
+                "TimestampConverter: cannot convert a value of schema \(schema) to a timestamp")
         }
     }
 
@@ -164,13 +168,18 @@ struct TimestampConverter: PartTransformation {
         case (.int64(let time), nil), (.int64(let time), .unix): return fromUnix(time)
         case (.string(let text), nil), (.string(let text), .string):
             guard let format else {
-                throw DataError("TimestampConverter needs format to read \"\(text)\"")
+                throw DataError("TimestampConverter: set `format` to parse the string \"\(text)\"")
             }
             guard let moment = format.milliseconds(text) else {
-                throw DataError("TimestampConverter: \"\(text)\" is not as format says")
+                throw DataError(
+                    "TimestampConverter: \"\(text)\" does not match the pattern in `format`")
             }
             return moment
-        default: throw DataError("TimestampConverter: \(value.typeName) is no form of a moment")
+        default:
+            throw DataError(
+                "TimestampConverter: cannot convert a value of type \(value.typeName) to a "
+                    + "timestamp"
+            )
         }
     }
 
@@ -198,7 +207,7 @@ extension DatePattern {
         do throws(DataError) {
             _ = try DatePattern(value.text ?? "")
             return nil
-        } catch { return "No pattern of SimpleDateFormat: \(error)" }
+        } catch { return "Invalid SimpleDateFormat pattern: \(error)" }
     }
 
     /// Compiles the pattern that is the value of a config key.

@@ -9,10 +9,13 @@ struct RegexRouter: Transformation {
 
     static let keys: [PluginKey] = [
         PluginKey(
-            required: "regex", .string, check: JavaPattern.check, "Matches the whole topic."),
+            required: "regex", .string, check: JavaPattern.check,
+            "The regular expression that the entire topic name must match."),
         PluginKey(
             required: "replacement", .string,
-            "The new topic; `$1` stands for the first group, `${name}` for a named one."),
+            "The new topic name. `$1` refers to the first capture group, `${name}` to a named "
+                + "group."
+        ),
     ]
 
     init(_ properties: [String: String]) throws(ConfigError) {
@@ -39,11 +42,13 @@ struct TimestampRouter: Transformation {
     static let keys: [PluginKey] = [
         PluginKey(
             "topic.format", .string, default: "${topic}-${timestamp}", importance: .high,
-            "The new topic, with `${topic}` and `${timestamp}` for the record's own."),
+            "The new topic name. `${topic}` and `${timestamp}` are replaced with the record's "
+                + "topic and timestamp."
+        ),
         PluginKey(
             "timestamp.format", .string, default: "yyyyMMdd", importance: .high,
             check: DatePattern.check,
-            "Pattern of Java's SimpleDateFormat for the timestamp, in UTC."),
+            "The SimpleDateFormat pattern used to format the timestamp, in UTC."),
     ]
 
     init(_ properties: [String: String]) throws(ConfigError) {

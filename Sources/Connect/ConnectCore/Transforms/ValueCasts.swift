@@ -29,14 +29,14 @@ extension ConnectValue {
             return .float32(Float(try value.real()))
         case .float64: return .float64(try value.real())
         case .boolean: return .boolean(try value.truth)
-        default: throw DataError("Cast: \(type.rawValue) is no type to cast to")
+        default: throw DataError("Cast: cannot cast to the type \(type.rawValue)")
         }
     }
 
     private func parsed<Number>(
         _ text: String, _ number: Number?, _ type: SchemaType
     ) throws(DataError) -> Number {
-        guard let number else { throw DataError("\"\(text)\" is no \(type.rawValue)") }
+        guard let number else { throw DataError("cannot cast \"\(text)\" to \(type.rawValue)") }
         return number
     }
 
@@ -44,7 +44,8 @@ extension ConnectValue {
         get throws(DataError) {
             switch self {
             case .bytes, .date: return headerText
-            case .array, .map, .struct: throw DataError("Cast: \(typeName) cannot become a string")
+            case .array, .map, .struct:
+                throw DataError("Cast: cannot cast a value of type \(typeName) to a string")
             default: return try javaText
             }
         }
@@ -54,7 +55,7 @@ extension ConnectValue {
         switch self {
         case .string(let text):
             guard let number = Number(text) else {
-                throw DataError("\"\(text)\" is no whole number of \(Number.bitWidth) bits")
+                throw DataError("cannot cast \"\(text)\" to a \(Number.bitWidth)-bit integer")
             }
             return number
         case .float32, .float64:
@@ -67,7 +68,9 @@ extension ConnectValue {
         case .boolean(let value): return value ? 1 : 0
         case .decimal(let value): return Number(truncatingIfNeeded: value.truncated)
         default:
-            guard let integer else { throw DataError("Cast: \(typeName) cannot become a number") }
+            guard let integer else {
+                throw DataError("Cast: cannot cast a value of type \(typeName) to a number")
+            }
             return Number(truncatingIfNeeded: integer)
         }
     }
@@ -80,7 +83,9 @@ extension ConnectValue {
         case .decimal(let value): return Double(value.description) ?? .nan
         case .string(let text): return try parsed(text, JavaNumbers.double(text), .float64)
         default:
-            guard let integer else { throw DataError("Cast: \(typeName) cannot become a number") }
+            guard let integer else {
+                throw DataError("Cast: cannot cast a value of type \(typeName) to a number")
+            }
             return Double(integer)
         }
     }

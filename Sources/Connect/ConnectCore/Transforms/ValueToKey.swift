@@ -9,7 +9,7 @@ struct ValueToKey: Transformation {
     static let keys: [PluginKey] = [
         PluginKey(
             required: "fields", .list, allowed: .list(of: [], allowsEmpty: false),
-            "Fields of the value that the key gets."),
+            "The fields of the record value from which the key is built."),
         .replacesNull, FieldPath.versionKey,
     ]
 

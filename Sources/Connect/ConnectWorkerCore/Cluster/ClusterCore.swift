@@ -204,8 +204,8 @@ public struct ClusterCore: Sendable {
     private mutating func lead(_ leadership: WorkerGroup.Leadership, _ new: GroupAssignment) {
         effects += statuses.leftovers(of: catalog.all).map { .write($0) }
         let trace =
-            "Its worker has left the group. Another one takes over in \(new.delayMs) ms, unless "
-            + "it comes back before (scheduled.rebalance.max.delay.ms)"
+            "The assigned worker has left the group. The work is reassigned in \(new.delayMs) ms "
+            + "unless that worker rejoins first (scheduled.rebalance.max.delay.ms)"
         func status(_ old: PlacedStatus?) -> PlacedStatus {
             PlacedStatus(
                 RunStatus(.unassigned, trace: trace), workerID: old?.workerID ?? workerID,

@@ -150,7 +150,7 @@ package struct ConnectMember: MemberMachine {
         let offers: [Member.Offer]
         do throws(WireError) {
             offers = try group.offers().map { .init(name: $0.name, metadata: $0.metadata) }
-        } catch { throw .invalidState("what the worker runs cannot be written: \(error)") }
+        } catch { throw .invalidState("cannot encode the worker's group metadata: \(error)") }
         askedAt = now
         try member.join(offers, at: node, &network, now)
     }
@@ -173,7 +173,9 @@ package struct ConnectMember: MemberMachine {
                     return
                 }
                 shares = found
-            } catch { throw .malformedResponse("a worker's metadata: \(error)") }
+            } catch {
+                throw .malformedResponse("invalid group metadata from a Connect worker: \(error)")
+            }
         }
         guard let node = member.readyCoordinator(&network, now) else { return }
         waitsSince = nil
@@ -201,7 +203,8 @@ package struct ConnectMember: MemberMachine {
 
     private mutating func take(_ bytes: [UInt8], _ now: ClientInstant) {
         do throws(WireError) { try group.take(bytes) } catch {
-            return fail(.malformedResponse("the worker's assignment: \(error)"))
+            return fail(
+                .malformedResponse("invalid assignment from the Connect group leader: \(error)"))
         }
         let delay = group.assignment?.delayMs ?? 0
         sharesAgainAt = delay > 0 ? now + .milliseconds(Int64(delay)) : nil

@@ -13,8 +13,12 @@ public struct ClientOverridePolicy: Sendable {
     static let keys: [PluginKey] = [
         .init(
             policyKey, .string, default: "All",
-            "Client settings that connectors may override: All, None, Principal or Allowlist."),
-        .init(allowlistKey, .list, default: "", "The settings that Allowlist permits."),
+            "The policy that determines which client settings connectors can override: All, None, "
+                + "Principal or Allowlist."
+        ),
+        .init(
+            allowlistKey, .list, default: "",
+            "The client settings that connectors can override under the Allowlist policy."),
     ]
 
     private let name: String

@@ -5,7 +5,7 @@ extension WorkerSettings.Mode {
     static let standaloneKeys: [PluginKey] = [
         .init(
             required: "offset.storage.file.filename", .string, allowed: .nonEmptyString,
-            "File for the offsets of sources."),
+            "The file in which source connector offsets are stored."),
         .init(
             ExactlyOnceSources.key, .string, default: "disabled",
             check: { value in
@@ -13,7 +13,8 @@ extension WorkerSettings.Mode {
                     ? nil
                     : "Standalone workers cannot provide exactly-once semantics: use "
                         + "connect-distributed, or leave it disabled"
-            }, "Only disabled."),
+            }, "Must be disabled: standalone workers do not support exactly-once source connectors."
+        ),
     ]
 
     private static let signatureAlgorithm = "HmacSHA256"
@@ -22,50 +23,65 @@ extension WorkerSettings.Mode {
         [
             .init(
                 required: "group.id", .string, allowed: .nonEmptyString,
-                "Workers with the same one share connectors. No group of consumers may have it."),
+                "The id of the Connect cluster that this worker joins. It must differ from all "
+                    + "consumer group ids."
+            ),
             .init(
                 "session.timeout.ms", .int, default: "10000", allowed: .atLeast(1),
-                "Milliseconds without a heartbeat after which a worker counts as lost."),
+                "The time in milliseconds without a heartbeat after which a worker is removed from "
+                    + "the group."
+            ),
             .init(
                 "heartbeat.interval.ms", .int, default: "3000", allowed: .atLeast(1),
-                "Milliseconds from one heartbeat to the next."),
+                "The interval in milliseconds between heartbeats to the group coordinator."),
             .init(
                 "rebalance.timeout.ms", .int, default: "60000", allowed: .atLeast(1),
-                "How long the group waits for a worker that has to stop something."),
+                "The maximum time in milliseconds for each worker to stop its revoked tasks and "
+                    + "rejoin during a rebalance."
+            ),
             .init(
                 "scheduled.rebalance.max.delay.ms", .int, default: "300000", allowed: .atLeast(0),
-                "How long the connectors and tasks of a lost worker wait for it."),
+                "The maximum time in milliseconds to wait for a departed worker to return before "
+                    + "its connectors and tasks are reassigned."
+            ),
             .init(
                 "worker.sync.timeout.ms", .int, default: "3000", allowed: .atLeast(0),
-                "How long the leader waits for the rest of the config topic."),
+                "The maximum time in milliseconds that the leader waits to read to the end of the "
+                    + "config topic."
+            ),
             .init(
                 "connect.protocol", .string, default: "sessioned",
                 allowed: .oneOf(["eager", "compatible", "sessioned"]),
-                "How workers share connectors: all of a group have to know it."),
+                "The rebalance protocol. All workers of the cluster must support it."),
             .init(
                 "inter.worker.key.ttl.ms", .int, default: "3600000", allowed: .atLeast(1),
-                "Milliseconds until workers sign their requests with another key."),
+                "The lifetime in milliseconds of the session key with which workers sign internal "
+                    + "requests."
+            ),
             .init(
                 "inter.worker.key.size", .int, default: "256", allowed: .between(40, 65_536),
-                "Bits of that key."),
+                "The size in bits of the session key that signs internal requests."),
             .init(
                 "inter.worker.key.generation.algorithm", .string, default: signatureAlgorithm,
-                allowed: .oneOf([signatureAlgorithm]), "Algorithm of that key."),
+                allowed: .oneOf([signatureAlgorithm]),
+                "The algorithm used to generate the session key that signs internal requests."),
             .init(
                 "inter.worker.signature.algorithm", .string, default: signatureAlgorithm,
-                allowed: .oneOf([signatureAlgorithm]), "Algorithm for signing."),
+                allowed: .oneOf([signatureAlgorithm]),
+                "The algorithm used to sign internal requests."),
             .init(
                 "inter.worker.verification.algorithms", .list, default: signatureAlgorithm,
                 check: { value in
                     value.list?.contains(signatureAlgorithm) == true
                         ? nil : "Must include \(signatureAlgorithm), the only supported algorithm"
-                }, "Algorithms of the signatures to accept."),
+                }, "The signature algorithms that are accepted for internal requests."),
             .init(
                 ExactlyOnceSources.key, .string, default: "disabled",
                 allowed: .oneOfIgnoringCase(
                     ExactlyOnceSources.allCases.map { $0.rawValue.uppercased() }),
-                "Whether sources deliver each record once: first preparing in all workers, then "
-                    + "enabled."),
+                "Whether source connectors write with exactly-once semantics. To turn it on in a "
+                    + "running cluster, set all workers to preparing, then to enabled."
+            ),
         ] + topic("config", partitions: nil) + topic("offset", partitions: "25")
         + topic("status", partitions: "5")
 
@@ -74,16 +90,22 @@ extension WorkerSettings.Mode {
         let common: [PluginKey] = [
             .init(
                 required: "\(prefix)topic", .string, allowed: .nonEmptyString,
-                "Topic for the \(name) data of the group. It is made where there is none."),
+                "The topic that stores the cluster's \(name) data. It is created if it does not "
+                    + "exist."
+            ),
             .init(
                 "\(prefix)replication.factor", .int, default: "3", allowed: .atLeast(-1),
-                "Copies of that topic, if it has to be made; -1 for the broker's default."),
+                "The replication factor used to create the \(name) topic; -1 for the broker's "
+                    + "default."
+            ),
         ]
         guard let partitions else { return common }
         return common + [
             .init(
                 "\(prefix)partitions", .int, default: partitions, allowed: .atLeast(-1),
-                "Its partitions, if it has to be made; -1 for the broker's default.")
+                "The number of partitions used to create the \(name) topic; -1 for the broker's "
+                    + "default."
+            )
         ]
     }
 }

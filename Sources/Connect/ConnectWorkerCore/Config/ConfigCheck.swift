@@ -113,10 +113,18 @@ public struct ConfigCheck: Sendable {
         let letters = config["errors.deadletterqueue.topic.name"] ?? ""
         guard !letters.isEmpty else { return }
         if topics.contains(letters) {
-            blame("topics", "The dead letter queue \(letters) is among the topics to read")
+            blame(
+                "topics",
+                "The dead letter queue \(letters) must not be one of the topics that the connector "
+                    + "consumes"
+            )
         }
         if !pattern.isEmpty, letters.isMatched(by: pattern) {
-            blame("topics.regex", "The dead letter queue \(letters) is among the topics to read")
+            blame(
+                "topics.regex",
+                "The dead letter queue \(letters) must not be one of the topics that the connector "
+                    + "consumes"
+            )
         }
     }
 
@@ -130,7 +138,8 @@ public struct ConfigCheck: Sendable {
             entries[index].value = given
             if !entries[index].errors.isEmpty {
                 entries[index].errors = [
-                    "Invalid value for configuration \(name): what \(given) stands for cannot be used"
+                    "Invalid value for configuration \(name): the value that \(given) resolves to "
+                        + "is not valid"
                 ]
             }
         }

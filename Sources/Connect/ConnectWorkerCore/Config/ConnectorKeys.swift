@@ -19,31 +19,35 @@ struct ConnectorKeys {
         ShownKey(
             .init(
                 required: "name", .string, group: common, displayName: "Connector name",
-                check: checkName, "Name of the connector, unique among all of the cluster."),
+                check: checkName,
+                "The name of the connector, which must be unique in "
+                    + "the cluster."),
             order: 1, width: .medium),
         ShownKey(
             .init(
                 required: "connector.class", .string, group: common,
                 displayName: "Connector class",
-                "Class of the connector: its full name in Java, the name without the package, or "
-                    + "that without Connector at its end."),
+                "The connector class: its fully qualified Java name, its simple name, or the "
+                    + "simple name without the suffix Connector."
+            ),
             order: 2, width: .long),
         ShownKey(
             .init(
                 "connector.plugin.version", .string, default: nil, group: common,
-                displayName: "Connector version", "No effect: there is one version of each."),
+                displayName: "Connector version",
+                "Has no effect, because only one version of each plugin is available."),
             order: 3, width: .medium),
         ShownKey(
             .init(
                 "tasks.max", .int, default: "1", allowed: .atLeast(1), importance: .high,
                 group: common,
-                displayName: "Tasks max", "The most tasks that the connector may have."),
+                displayName: "Tasks max", "The maximum number of tasks for this connector."),
             order: 4, width: .short),
         ShownKey(
             .init(
                 "tasks.max.enforce", .boolean, default: "true", importance: .low, group: common,
                 displayName: "Enforce tasks max",
-                "No effect: no connector has more tasks than tasks.max."),
+                "Has no effect, because no connector creates more tasks than tasks.max."),
             order: 5, width: .short),
     ]
 
@@ -72,14 +76,17 @@ struct ConnectorKeys {
                     group: Self.common, displayName: "\(title) converter class",
                     check: { value in
                         find(value.text ?? "") == nil
-                            ? "There is no such class here; there are \(all)" : nil
-                    }, "What turns \(kind)s into bytes and back; the worker's without it."),
+                            ? "Unknown class; the available classes are \(all)" : nil
+                    },
+                    "The converter that serializes and deserializes record \(kind)s. Defaults to "
+                        + "the worker's converter."
+                ),
                 order: order, width: .short, recommended: classes),
             ShownKey(
                 .init(
                     "\(name).plugin.version", .string, default: nil, importance: .low,
                     group: Self.common, displayName: "\(title) converter version",
-                    "No effect: there is one version of each."),
+                    "Has no effect, because only one version of each plugin is available."),
                 order: order + 1, width: .short),
         ]
     }
@@ -89,50 +96,58 @@ struct ConnectorKeys {
             .init(
                 "transforms", .list, default: "", importance: .low, group: "Transforms",
                 displayName: "Transforms", check: checkAliases,
-                "Names of the transforms that each record passes, in their order."),
+                "The aliases of the transforms to apply to each record, in order."),
             order: 12, width: .long),
         ShownKey(
             .init(
                 "predicates", .list, default: "", importance: .low, group: "Predicates",
                 displayName: "Predicates", check: checkAliases,
-                "Names of the predicates that transforms refer to."),
+                "The aliases of the predicates that transforms refer to."),
             order: 13, width: .long),
         ShownKey(
             .init(
                 "config.action.reload", .string, default: "restart",
                 allowed: .oneOf(["none", "restart"]), importance: .low, group: common,
                 displayName: "Reload Action",
-                "No effect: values of config providers are read when the connector starts."),
+                "Has no effect, because values from config providers are read only when the "
+                    + "connector starts."
+            ),
             order: 14, width: .medium),
         ShownKey(
             .init(
                 "errors.retry.timeout", .long, default: "0", group: errors,
                 displayName: "Retry Timeout for Errors",
-                "Milliseconds for which a converter or transform is tried again; -1 for ever. "
-                    + "Those of Martlet have nothing that another attempt would change."),
+                "The time in milliseconds for which a failed conversion or transform is retried; "
+                    + "-1 for no limit. Has no effect, because the built-in converters and "
+                    + "transforms have no retriable errors."
+            ),
             order: 1, width: .medium),
         ShownKey(
             .init(
                 "errors.retry.delay.max.ms", .long, default: "60000", group: errors,
                 displayName: "Maximum Delay Between Retries for Errors",
-                "The longest wait between two attempts, in milliseconds."),
+                "The maximum delay in milliseconds between retries."),
             order: 2, width: .medium),
         ShownKey(
             .init(
                 "errors.tolerance", .string, default: "none", allowed: .oneOf(["none", "all"]),
                 group: errors, displayName: "Error Tolerance",
-                "What a record that fails does: none ends the task, all leaves the record out."),
+                "How to handle a record that cannot be processed: none fails the task, all skips "
+                    + "the record."
+            ),
             order: 3, width: .short),
         ShownKey(
             .init(
                 "errors.log.enable", .boolean, default: "false", group: errors,
-                displayName: "Log Errors", "Whether the log has the records that are left out."),
+                displayName: "Log Errors",
+                "Whether to log each error that causes a record to be skipped."),
             order: 4, width: .short),
         ShownKey(
             .init(
                 "errors.log.include.messages", .boolean, default: "false", group: errors,
                 displayName: "Log Error Details",
-                "Whether it has their topic, partition, offset and time, too."),
+                "Whether logged errors include the record's topic, partition, offset and timestamp."
+            ),
             order: 5, width: .short),
     ]
 
@@ -142,7 +157,7 @@ struct ConnectorKeys {
                 "topic.creation.groups", .list, default: "", importance: .low,
                 group: "Topic Creation",
                 displayName: "Topic Creation Groups", check: checkAliases,
-                "Names of the groups of rules for topics that the connector creates."),
+                "The aliases of the groups of settings for topics that the connector creates."),
             order: 1, width: .long),
         ShownKey(
             .init(
@@ -150,32 +165,33 @@ struct ConnectorKeys {
                 allowed: .oneOfIgnoringCase(["REQUESTED", "REQUIRED"]),
                 group: "Exactly Once Support",
                 displayName: "Exactly once support",
-                "required refuses the connector where records may come twice: in workers without "
-                    + "exactly.once.source.support=enabled, and from sources that cannot "
-                    + "avoid it."),
+                "If set to required, the connector is rejected unless it supports exactly-once "
+                    + "delivery and the worker has exactly.once.source.support=enabled."
+            ),
             order: 2, width: .short),
         ShownKey(
             .init(
                 "transaction.boundary", .string, default: "poll",
                 allowed: .oneOfIgnoringCase(["INTERVAL", "POLL", "CONNECTOR"]),
                 group: "Exactly Once Support", displayName: "Transaction Boundary",
-                "When the transactions of an exactly-once source end: with each batch, or after an "
-                    + "interval."),
+                "When an exactly-once source commits its transactions: after each batch (poll), or "
+                    + "periodically (interval)."
+            ),
             order: 3, width: .short),
         ShownKey(
             .init(
                 "transaction.boundary.interval.ms", .long, default: nil, allowed: .atLeast(0),
                 importance: .low,
                 group: "Exactly Once Support", displayName: "Transaction boundary interval",
-                "How many milliseconds a transaction lasts, with transaction.boundary=interval; "
-                    + "offset.flush.interval.ms of the worker without it."
+                "The interval in milliseconds between commits with transaction.boundary=interval. "
+                    + "Defaults to the worker's offset.flush.interval.ms."
             ), order: 4, width: .short),
         ShownKey(
             .init(
                 "offsets.storage.topic", .string, default: nil, allowed: .nonEmptyString,
                 importance: .low,
                 group: "offsets.topic", displayName: "Offsets topic",
-                "A topic of the connector's own for its offsets. No effect in a standalone worker."),
+                "A separate topic for this connector's offsets. Has no effect in standalone mode."),
             order: 1, width: .long),
     ]
 
@@ -184,32 +200,37 @@ struct ConnectorKeys {
             .init(
                 "topics", .list, default: "", allowed: .list(of: [], allowsEmpty: true),
                 importance: .high,
-                group: common, displayName: "Topics", "The topics to read."),
+                group: common, displayName: "Topics", "The topics to consume."),
             order: 4, width: .long),
         ShownKey(
             .init(
                 "topics.regex", .string, default: "", importance: .high, group: common,
                 displayName: "Topics regex", check: checkPattern,
-                "A regular expression for the whole names of the topics to read, in the place of "
-                    + "topics."),
+                "A regular expression that matches the entire names of the topics to consume. An "
+                    + "alternative to `topics`."
+            ),
             order: 4, width: .long),
         ShownKey(
             .init(
                 "errors.deadletterqueue.topic.name", .string, default: "", group: errors,
                 displayName: "Dead Letter Queue Topic Name",
-                "The topic that gets the records which fail; none without a name."),
+                "The dead letter queue topic for records that cannot be processed. Empty disables "
+                    + "the dead letter queue."
+            ),
             order: 6, width: .medium),
         ShownKey(
             .init(
                 "errors.deadletterqueue.topic.replication.factor", .short, default: "3",
                 group: errors, displayName: "Dead Letter Queue Topic Replication Factor",
-                "Copies of that topic, where the connector creates it."),
+                "The replication factor used to create the dead letter queue topic."),
             order: 7, width: .medium),
         ShownKey(
             .init(
                 "errors.deadletterqueue.context.headers.enable", .boolean, default: "false",
                 group: errors, displayName: "Enable Error Context Headers",
-                "Whether its records have headers that say what went wrong, and where."),
+                "Whether records in the dead letter queue have headers that describe the error and "
+                    + "the record's origin."
+            ),
             order: 8, width: .medium),
     ]
 }

@@ -88,7 +88,7 @@ extension ConnectorSettings {
     public static var keys: [PluginKey] {
         let shape = SettingsShape()
         do { _ = try Self(from: ShapeDecoder(shape: shape)) } catch {
-            preconditionFailure("the keys of \(Self.self) cannot be found: \(error)")
+            preconditionFailure("cannot derive the config keys of \(Self.self): \(error)")
         }
         let texts = Dictionary(documentation.map { ($0.name, $0) }, uniquingKeysWith: { $1 })
         return shape.fields.map { field in
@@ -111,7 +111,7 @@ extension ConnectorSettings {
     public init(config: [String: String]) throws(ConfigError) {
         let values = try PluginConfig(config, Self.keys)
         do { self = try Self(from: ValuesDecoder(values: values)) } catch {
-            throw .conflict("\(Self.self) cannot be made of the config: \(error)")
+            throw .conflict("cannot decode the connector config as \(Self.self): \(error)")
         }
         take(config)
     }

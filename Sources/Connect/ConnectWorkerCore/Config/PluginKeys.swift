@@ -10,10 +10,12 @@ struct PluginKeys {
         let extra: [PluginKey] = [
             .init(
                 "predicate", .string, default: nil,
-                "Name of the predicate that says which records to transform; all without one."),
+                "The alias of the predicate that selects the records to transform. By default, all "
+                    + "records are transformed."
+            ),
             .init(
                 "negate", .boolean, default: "false",
-                "Whether to transform the records that the predicate does not take."),
+                "Whether to transform the records that do not match the predicate instead."),
         ]
         return aliases("transforms").flatMap {
             keys("transforms", "Transforms", $0, catalog.transformations, extra)
@@ -48,11 +50,16 @@ struct PluginKeys {
             guard let predicate = config["\(prefix)predicate"] else {
                 guard config["\(prefix)negate"] != nil else { return [] }
                 return [
-                    ("\(prefix)negate", "\(prefix)negate needs a predicate: set \(prefix)predicate")
+                    (
+                        "\(prefix)negate",
+                        "\(prefix)negate requires a predicate; set \(prefix)predicate"
+                    )
                 ]
             }
             guard !aliases("predicates").contains(predicate) else { return [] }
-            return [("\(prefix)predicate", "predicates does not name \(predicate)")]
+            return [
+                ("\(prefix)predicate", "The predicate \(predicate) is not listed in `predicates`")
+            ]
         }
     }
 
@@ -70,8 +77,8 @@ struct PluginKeys {
             required: "type", .class, displayName: "\(title) type for \(alias)",
             check: { value in
                 table[value.text ?? ""] == nil
-                    ? "There is no such class here; there are \(table.simpleNames)" : nil
-            }, "Class that \(alias) stands for.")
+                    ? "Unknown class; the available classes are \(table.simpleNames)" : nil
+            }, "The plugin class for the alias \(alias).")
         let own = config["\(prefix)type"].flatMap { table[$0] }?.keys ?? []
         let names = Set(extra.map(\.definition.name))
         let rest = (extra + own.filter { !names.contains($0.definition.name) }).inOrder

@@ -53,7 +53,7 @@ extension WorkerSettings {
             ? plain ?? listeners.first : listeners.first { $0.isEncrypted == isEncrypted }
         if let chosen, found == nil, !listeners.isEmpty {
             throw .invalidValue(
-                name: key, value: chosen, reason: "None of the listeners has this protocol")
+                name: key, value: chosen, reason: "No entry in `listeners` uses this protocol")
         }
         let host = values.text("rest.advertised.host.name") ?? found?.host ?? ""
         let port = values.numberIfSet("rest.advertised.port") ?? Int64(found?.port ?? 0)

@@ -8,10 +8,14 @@ extension WorkerSettings {
     static let restSecurityKeys: [PluginKey] = [
         .init(
             "rest.extension.classes", .list, default: "", check: checkExtensions,
-            "BasicAuthSecurityRestExtension requires a user and password for the REST API."),
+            "REST extensions. Only BasicAuthSecurityRestExtension is supported, which requires "
+                + "basic authentication for the REST API."
+        ),
         .init(
             "admin.listeners", .list, default: nil,
-            "Separate addresses for /admin. Empty disables it; by default it is on the listeners."),
+            "Separate listeners for the /admin endpoints. Empty disables these endpoints; by "
+                + "default, they are served on `listeners`."
+        ),
         .init(
             ResponseHeaderRule.key, .string, default: "", "Headers to add to every REST response."),
     ]

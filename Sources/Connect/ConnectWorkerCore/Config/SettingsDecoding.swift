@@ -26,9 +26,11 @@ struct ShapeDecoder: Decoder {
     func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedDecodingContainer<Key> {
         KeyedDecodingContainer(Container<Key>(shape: shape))
     }
-    func unkeyedContainer() throws -> any UnkeyedDecodingContainer { throw unsuited("a list") }
+    func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
+        throw unsuited("a list at the top level")
+    }
     func singleValueContainer() throws -> any SingleValueDecodingContainer {
-        throw unsuited("a single value")
+        throw unsuited("a single value at the top level")
     }
 
     private struct Container<Key: CodingKey>: KeyedValues {
@@ -81,9 +83,11 @@ struct ValuesDecoder<Values: ConfigValues>: Decoder {
     func container<Key: CodingKey>(keyedBy type: Key.Type) -> KeyedDecodingContainer<Key> {
         KeyedDecodingContainer(Container<Key>(values: values))
     }
-    func unkeyedContainer() throws -> any UnkeyedDecodingContainer { throw unsuited("a list") }
+    func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
+        throw unsuited("a list at the top level")
+    }
     func singleValueContainer() throws -> any SingleValueDecodingContainer {
-        throw unsuited("a single value")
+        throw unsuited("a single value at the top level")
     }
 
     private struct Container<Key: CodingKey>: KeyedValues {
@@ -106,7 +110,8 @@ struct ValuesDecoder<Values: ConfigValues>: Decoder {
 }
 
 private func unsuited(_ what: String) -> ConfigError {
-    .conflict("settings cannot have \(what): see ConnectorSettings for what they can have")
+    .conflict(
+        "connector settings cannot contain \(what); see ConnectorSettings for the supported types")
 }
 
 /// Keyed access to config values, shared by both decoders.
@@ -161,9 +166,9 @@ extension KeyedValues {
 
     func nestedContainer<NestedKey: CodingKey>(
         keyedBy type: NestedKey.Type, forKey key: Key
-    ) throws -> KeyedDecodingContainer<NestedKey> { throw unsuited("settings within settings") }
+    ) throws -> KeyedDecodingContainer<NestedKey> { throw unsuited("nested settings") }
     func nestedUnkeyedContainer(forKey key: Key) throws -> any UnkeyedDecodingContainer {
-        throw unsuited("a list of anything but texts")
+        throw unsuited("a list of anything other than strings")
     }
     func superDecoder() throws -> any Decoder { throw unsuited("a superclass") }
     func superDecoder(forKey key: Key) throws -> any Decoder { throw unsuited("a superclass") }
@@ -177,9 +182,9 @@ private struct TextDecoder: Decoder, SingleValueDecodingContainer {
 
     func container<Key: CodingKey>(
         keyedBy type: Key.Type
-    ) throws -> KeyedDecodingContainer<Key> { throw unsuited("settings within settings") }
+    ) throws -> KeyedDecodingContainer<Key> { throw unsuited("nested settings") }
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
-        throw unsuited("a list of anything but texts")
+        throw unsuited("a list of anything other than strings")
     }
     func singleValueContainer() -> any SingleValueDecodingContainer { self }
 

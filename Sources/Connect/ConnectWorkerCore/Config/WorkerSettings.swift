@@ -19,46 +19,55 @@ public struct WorkerSettings: Sendable {
     private static let keys: [PluginKey] = [
         .init(
             required: "bootstrap.servers", .list, allowed: .list(of: [], allowsEmpty: false),
-            "Brokers to connect to first."),
+            "The host:port pairs used for the initial connection to the Kafka cluster."),
         .init(
-            required: "key.converter", .class, "Converter of keys, where a connector names none."),
+            required: "key.converter", .class,
+            "The default converter for record keys. A connector can override it."),
         .init(
             required: "value.converter", .class,
-            "Converter of values, where a connector names none."),
+            "The default converter for record values. A connector can override it."),
         .init(
             "offset.flush.interval.ms", .long, default: "60000", allowed: .atLeast(1),
-            "Milliseconds from one storing of offsets to the next."),
+            "The interval in milliseconds at which task offsets are committed."),
         .init(
             "offset.flush.timeout.ms", .long, default: "5000", allowed: .atLeast(0),
-            "How long a task that ends waits for Kafka to take its last records."),
+            "The maximum time in milliseconds that a stopping task waits for Kafka to acknowledge "
+                + "its outstanding records."
+        ),
         .init(
             "task.shutdown.graceful.timeout.ms", .long, default: "5000", allowed: .atLeast(0),
-            "How long the worker waits for tasks to end before it goes on without them."),
+            "The maximum time in milliseconds to wait for tasks to stop before they "
+                + "are abandoned."),
         .init(
             "listeners", .list, default: "http://localhost:8083",
             allowed: .list(of: [], allowsEmpty: false),
-            "Addresses of the REST API."),
+            "The URLs on which the REST API listens."),
         .init(
             "rest.advertised.host.name", .string, default: nil,
-            "Host that the worker is known by in states."),
-        .init("rest.advertised.port", .int, default: nil, "Port that it is known by."),
+            "The host name that the worker advertises to other workers and in status responses."),
+        .init(
+            "rest.advertised.port", .int, default: nil,
+            "The port that the worker advertises to other workers and in status responses."),
         .init(
             "rest.advertised.listener", .string, default: nil,
             allowed: .oneOfIgnoringCase(["HTTP", "HTTPS"]),
-            "Which of the listeners other workers use: http, where there is one."),
+            "The protocol of the listener that other workers connect to. Defaults to http if there "
+                + "is an HTTP listener."
+        ),
         .init(
             "ssl.client.auth", .string, default: "none",
             allowed: .oneOf(["required", "requested", "none"]),
-            "Whether who uses the REST API by HTTPS has to show a certificate."),
+            "Whether HTTPS clients of the REST API must present a certificate."),
         .init(
             "topic.creation.enable", .boolean, default: "true",
-            "Whether sources create topics by their topic.creation rules."),
+            "Whether source connectors create topics according to their "
+                + "topic.creation.* settings."),
         .init(
             "topic.tracking.enable", .boolean, default: "true",
-            "Whether the worker notes which topics a connector uses."),
+            "Whether the worker tracks the topics that each connector uses."),
         .init(
             "topic.tracking.allow.reset", .boolean, default: "true",
-            "Whether those notes can be reset."),
+            "Whether a connector's tracked topics can be reset through the REST API."),
     ]
     /// Kafka keys that are accepted but have no effect in these settings.
     private static let idle: Set<String> = [

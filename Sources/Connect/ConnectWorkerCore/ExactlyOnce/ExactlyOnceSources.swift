@@ -28,20 +28,25 @@ public enum ExactlyOnceSources: String, Sendable, CaseIterable {
                     (
                         key,
                         "This worker does not have exactly-once source support enabled: set "
-                            + "\(Self.key)=enabled in the files of all workers"
+                            + "\(Self.key)=enabled in the config of every worker"
                     ))
             }
             switch delivers {
             case true?: break
             case false?:
                 errors.append(
-                    (key, "The connector cannot deliver each record once with this config"))
+                    (
+                        key,
+                        "The connector does not support exactly-once delivery with this "
+                            + "configuration"
+                    ))
             case nil:
                 errors.append(
                     (
                         key,
-                        "The connector does not say whether it can deliver each record once. If "
-                            + "its documentation does, set exactly.once.support=requested"
+                        "The connector does not declare whether it supports exactly-once delivery. "
+                            + "If its documentation says that it does, set "
+                            + "exactly.once.support=requested"
                     ))
             }
         }
@@ -49,7 +54,8 @@ public enum ExactlyOnceSources: String, Sendable, CaseIterable {
             errors.append(
                 (
                     "transaction.boundary",
-                    "The connector does not define transactions of its own: use poll or interval"
+                    "The connector does not define its own transaction boundaries; use poll or "
+                        + "interval"
                 ))
         }
         return errors

@@ -36,11 +36,11 @@ public struct MirrorFlows: Sendable {
         guard clusters.count > 1 else {
             throw .invalidValue(
                 name: "clusters", value: properties["clusters"] ?? "",
-                reason: "Name at least two clusters, such as east, west")
+                reason: "Specify at least two cluster aliases, such as east, west")
         }
         for target in targets where !clusters.contains(target) {
             throw .invalidValue(
-                name: "--clusters", value: target, reason: "The file's clusters do not have it")
+                name: "--clusters", value: target, reason: "This alias is not listed in `clusters`")
         }
         for cluster in clusters where (properties["\(cluster).bootstrap.servers"] ?? "").isEmpty {
             throw .missing(name: "\(cluster).bootstrap.servers")

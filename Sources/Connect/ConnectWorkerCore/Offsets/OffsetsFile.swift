@@ -140,15 +140,17 @@ private struct JavaReader {
     mutating func map() throws(OffsetsFileError) -> [OffsetsFile.Entry] {
         guard try take(4)[...] == OffsetsFile.magic[...], try byte() == Mark.object,
             case .mapClass = try classDescription()
-        else { throw wrong("this is no \(OffsetsFile.mapClass) as Java serializes it") }
+        else { throw wrong("expected a serialized Java \(OffsetsFile.mapClass)") }
         known.append(.map)
         _ = try take(8)
-        guard try byte() == Mark.block, try byte() == 8 else { throw wrong("no size of a map") }
+        guard try byte() == Mark.block, try byte() == 8 else {
+            throw wrong("expected the size of the map")
+        }
         _ = try take(4)
         let count = try number(UInt32.self)
         var entries: [OffsetsFile.Entry] = []
         for _ in 0..<count { entries.append(.init(key: try array(), value: try array())) }
-        guard try byte() == Mark.endOfBlock else { throw wrong("no end of the map") }
+        guard try byte() == Mark.endOfBlock else { throw wrong("expected the end of the map") }
         return entries
     }
 
@@ -157,19 +159,19 @@ private struct JavaReader {
         case Mark.null: return nil
         case Mark.reference:
             guard case .array(let content) = try reference() else {
-                throw wrong("a reference to no byte array")
+                throw wrong("a reference does not point to a byte array")
             }
             return content
         case Mark.array:
             guard case .bytesClass = try classDescription() else {
-                throw wrong("an array of something else than bytes")
+                throw wrong("expected an array of bytes, found another array type")
             }
             let place = known.count
             known.append(.array([]))
             let content = try take(Int(try number(UInt32.self)))
             known[place] = .array(content)
             return content
-        default: throw wrong("something else than a byte array")
+        default: throw wrong("expected a byte array")
         }
     }
 
@@ -177,7 +179,7 @@ private struct JavaReader {
         let handle = try number(UInt32.self)
         guard handle >= OffsetsFile.firstHandle,
             handle - OffsetsFile.firstHandle < UInt32(known.count)
-        else { throw wrong("a reference to nothing") }
+        else { throw wrong("a reference points to an unknown object") }
         return known[Int(handle - OffsetsFile.firstHandle)]
     }
 
@@ -185,7 +187,7 @@ private struct JavaReader {
         switch try byte() {
         case Mark.reference: return try reference()
         case Mark.classDescription: break
-        default: throw wrong("no class")
+        default: throw wrong("expected a class descriptor")
         }
         let name = try text()
         _ = try take(9)
@@ -193,7 +195,7 @@ private struct JavaReader {
         switch name {
         case OffsetsFile.mapClass: kind = .mapClass
         case OffsetsFile.bytesClass: kind = .bytesClass
-        default: throw wrong("an object of class \(name)")
+        default: throw wrong("unexpected object of class \(name)")
         }
         known.append(kind)
         let fields = try number(UInt16.self)
@@ -202,7 +204,7 @@ private struct JavaReader {
             _ = try text()
         }
         guard try byte() == Mark.endOfBlock, try byte() == Mark.null else {
-            throw wrong("more about class \(name) than there should be")
+            throw wrong("unexpected data in the descriptor of class \(name)")
         }
         return kind
     }
@@ -220,7 +222,7 @@ private struct JavaReader {
     }
 
     private mutating func take(_ count: Int) throws(OffsetsFileError) -> [UInt8] {
-        guard count <= bytes.count - place else { throw wrong("it ends too early") }
+        guard count <= bytes.count - place else { throw wrong("unexpected end of file") }
         defer { place += count }
         return Array(bytes[place..<place + count])
     }

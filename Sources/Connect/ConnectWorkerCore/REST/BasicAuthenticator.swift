@@ -22,13 +22,15 @@ public struct BasicAuthenticator: Sendable {
         let properties = JavaSystemProperties(environment: environment)
         guard let path = properties.jaasFilePath else {
             throw Self.invalid(
-                "It needs a JAAS file: set KAFKA_OPTS=-Djava.security.auth.login.config=PATH")
+                "Basic authentication requires a JAAS file: set "
+                    + "KAFKA_OPTS=-Djava.security.auth.login.config=PATH"
+            )
         }
         let text = try Self.read(path, files)
         let modules: [JAASFile.Module]
         do throws(DataError) {
             modules = try JAASFile(text, properties: properties).modules(for: "KafkaConnect")
-        } catch { throw Self.invalid("The JAAS file \(path), \(error)") }
+        } catch { throw Self.invalid("Invalid JAAS file \(path): \(error)") }
         guard !modules.isEmpty else {
             throw Self.invalid("The JAAS file \(path) has no KafkaConnect entry: add one")
         }

@@ -175,7 +175,7 @@ extension PluginTable {
     func unknown(_ name: String, _ key: String) -> ConfigError {
         .invalidValue(
             name: key, value: name,
-            reason: "There is no such class here; there are \(simpleNames)")
+            reason: "Unknown class; the available classes are \(simpleNames)")
     }
 
     /// The plugins' simple names, for error messages.

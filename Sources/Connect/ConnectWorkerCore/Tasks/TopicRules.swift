@@ -76,7 +76,8 @@ public struct TopicRules: Sendable {
         guard let text = config[key] else { return nil }
         guard let number = Number(text), number > 0 || number == -1 else {
             throw .invalidValue(
-                name: key, value: text, reason: "Value must be at least 1, or -1 for the broker's")
+                name: key, value: text,
+                reason: "Value must be at least 1, or -1 for the broker's default")
         }
         return number
     }

@@ -50,13 +50,21 @@ public final class DistributedWorker: Sendable {
             environment: ProcessInfo.processInfo.environment)
         let settings = try WorkerSettings(try variables.resolve(properties), .distributed)
         if !settings.unused.isEmpty {
-            log.warning("no effect here: \(settings.unused.joined(separator: ", "))")
+            log.warning(
+                """
+                these worker settings have no effect and are ignored: \
+                \(settings.unused.joined(separator: ", "))
+                """
+            )
         }
         guard hasAPI || settings.exactlyOnceSources == .disabled else {
             throw ConfigError.invalidValue(
                 name: "exactly.once.source.support", value: settings.exactlyOnceSources.rawValue,
-                reason: "Workers without a REST API cannot fence each other's tasks: run the "
-                    + "connectors of connect-mirror-maker in connect-distributed")
+                reason:
+                    "Exactly-once source support requires the REST API for fencing tasks, which "
+                    + "connect-mirror-maker does not have; run the mirror connectors in "
+                    + "connect-distributed"
+            )
         }
         // Fails early if the key or value converter is not available.
         _ = try RecordPipeline([:], worker: settings.properties, .builtIn)
@@ -111,7 +119,7 @@ public final class DistributedWorker: Sendable {
                         do throws(APIError) { _ = try await api.put(request, replaces: true) } catch
                         {
                             api.worker.environment.log.error(
-                                "\(name) is not set up: \(error.message)")
+                                "cannot configure connector \(name): \(error.message)")
                         }
                     }
                     try await Task.sleep(for: .milliseconds(500))

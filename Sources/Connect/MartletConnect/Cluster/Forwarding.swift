@@ -80,8 +80,9 @@ extension WorkerCluster {
         guard answer.status != 401 else {
             throw APIError(
                 401,
-                "The worker at \(base) rejected the forwarded credentials: give all workers the "
-                    + "same users")
+                "The worker at \(base) rejected the forwarded credentials; configure the same "
+                    + "users on all workers"
+            )
         }
         return ConnectAPI.Answer(
             status: answer.status, body: answer.body.isEmpty ? nil : PlainJSON.value(answer.body),
@@ -101,8 +102,9 @@ extension WorkerCluster {
         guard algorithm == WorkerRequest.algorithm, let given = Base64.decode(signature) else {
             throw APIError(
                 400,
-                "This worker does not support the '\(algorithm)' key signing algorithm used by other "
-                    + "workers: \(WorkerRequest.algorithm) is what it knows")
+                "This worker does not support the '\(algorithm)' key signing algorithm used by "
+                    + "other workers; it supports only \(WorkerRequest.algorithm)"
+            )
         }
         guard let key = worker.updateCluster({ cluster, _ in cluster.sessionKey }) else {
             throw APIError(

@@ -44,7 +44,8 @@ final class GroupLink: Sendable {
                 case .assigned(let assignment): tell(assignment)
                 case .left: departure.end()
                 case .failed(let error):
-                    log.critical("the worker cannot be in the group \(settings.groupID): \(error)")
+                    log.critical(
+                        "the worker cannot join the Connect group \(settings.groupID): \(error)")
                     departure.end()
                 }
             }

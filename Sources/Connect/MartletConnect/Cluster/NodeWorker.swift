@@ -55,7 +55,8 @@ public final class NodeWorker: Sendable {
             _ = try RecordPipeline([:], worker: properties, .builtIn)
             if let unknown = settings.unused.first {
                 throw .notAllowed(
-                    name: unknown, reason: "\(Self.prefix)\(unknown) is no key of a Connect worker")
+                    name: unknown,
+                    reason: "\(Self.prefix)\(unknown) is not a Connect worker setting")
             }
         } catch { throw error.under(Self.prefix) }
     }
@@ -94,7 +95,7 @@ public final class NodeWorker: Sendable {
                 if case .success(let worker) = outcome { return await take(worker, ready) }
                 guard case .failure(let error) = outcome, !Task.isCancelled else { return }
                 let delay = delays.delay(using: &random)
-                log.error("no Connect worker yet, trying again in \(delay) ms: \(error)")
+                log.error("cannot start the Connect worker, retrying in \(delay) ms: \(error)")
                 _ = await result { try await Task.sleep(for: .milliseconds(delay)) }
             }
         }
@@ -130,9 +131,10 @@ public final class NodeWorker: Sendable {
             let addresses = worker.addresses.joined(separator: ", ")
             log.warning(
                 """
-                workers of other nodes cannot reach \(addresses): give \(Self.prefix)listeners an \
-                address of this machine
-                """)
+                Connect workers on other nodes cannot reach \(addresses); set \
+                \(Self.prefix)listeners to an address of this host that they can reach
+                """
+            )
         }
         return worker
     }

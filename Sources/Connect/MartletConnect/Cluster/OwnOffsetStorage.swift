@@ -48,7 +48,12 @@ struct OwnOffsetStorage: TransactionalOffsets {
         guard !offsets.isEmpty else { return }
         let outcome = await result { try await common.store(connector, offsets) }
         if case .failure(let error) = outcome {
-            log.warning("the workers' topic has no copy of the offsets of \(connector): \(error)")
+            log.warning(
+                """
+                cannot copy the offsets of connector \(connector) to the worker's global offsets \
+                topic: \(error)
+                """
+            )
         }
     }
 }

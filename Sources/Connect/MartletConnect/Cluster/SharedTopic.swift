@@ -68,8 +68,9 @@ final class SharedTopic: Sendable {
         let partitions = try await consumer.partitions(of: topic.name)
         if topic.partitions == 1, partitions.count != 1 {
             throw RunFailure(
-                "the topic \(topic.name) has \(partitions.count) partitions: what is to run has to be "
-                    + "in order, so config.storage.topic needs exactly 1")
+                "the config topic \(topic.name) has \(partitions.count) partitions, but "
+                    + "config.storage.topic must have exactly 1 to keep its records in order"
+            )
         }
         try consumer.assign(partitions)
         let reading = Task { await self.readOn() }
@@ -83,17 +84,18 @@ final class SharedTopic: Sendable {
             try await admin.createTopic(
                 topic.name, partitions: topic.partitions,
                 replicationFactor: topic.replicationFactor, configs: topic.configs)
-            log.info("created the topic \(topic.name)")
+            log.info("created topic \(topic.name)")
         } catch {
             switch error.kafkaError {
             case .topicAlreadyExists: return
             case .invalidReplicationFactor:
                 throw RunFailure(
-                    "the topic \(topic.name) cannot be made: \(error). Set \(topic.copiesKey) to the "
-                        + "number of brokers, or less")
+                    "cannot create topic \(topic.name): \(error). Set \(topic.copiesKey) to at "
+                        + "most the number of brokers"
+                )
             case .topicAuthorizationFailed, .clusterAuthorizationFailed:
                 // The topic may exist anyway.
-                log.warning("the topic \(topic.name) cannot be made: \(error)")
+                log.warning("cannot create topic \(topic.name): \(error)")
             default: throw error
             }
         }
@@ -106,8 +108,9 @@ final class SharedTopic: Sendable {
         let policy = entries.first { $0.name == "cleanup.policy" }?.value ?? "compact"
         guard policy == "compact" else {
             throw RunFailure(
-                "the topic \(topic.name) has cleanup.policy=\(policy), and would lose what workers "
-                    + "share: set it to compact")
+                "the internal topic \(topic.name) has cleanup.policy=\(policy), which would delete "
+                    + "the state of the Connect cluster; set it to compact"
+            )
         }
     }
 
@@ -129,11 +132,11 @@ final class SharedTopic: Sendable {
             } catch {
                 guard error.isRetriable, !Task.isCancelled else {
                     if !Task.isCancelled {
-                        log.error("the topic \(topic.name) cannot be read any more: \(error)")
+                        log.error("stopped reading the internal topic \(topic.name): \(error)")
                     }
                     break
                 }
-                log.warning("the topic \(topic.name) cannot be read, trying on: \(error)")
+                log.warning("cannot read the internal topic \(topic.name), retrying: \(error)")
             }
             endWaits()
         }
@@ -221,9 +224,11 @@ final class SharedTopic: Sendable {
         let (log, name) = (log, topic.name)
         do throws(ClientError) {
             try await producer.enqueue(ProducerRecord(topic: name, key: key, value: value)) {
-                if case .failure(let error) = $0 { log.error("cannot write to \(name): \(error)") }
+                if case .failure(let error) = $0 {
+                    log.error("cannot write to the internal topic \(name): \(error)")
+                }
             }
-        } catch { log.error("cannot write to \(name): \(error)") }
+        } catch { log.error("cannot write to the internal topic \(name): \(error)") }
     }
 
     /// Closes the clients after flushing pending writes for at most 5 s.

@@ -33,7 +33,10 @@ extension WorkerCluster {
             try Task.checkCancellation()
             let delay = delays.delay(using: &random)
             log.warning(
-                "earlier tasks of \(name) are not fenced yet, trying again in \(delay) ms: \(error)"
+                """
+                cannot fence the previous tasks of connector \(name), retrying in \(delay) ms: \
+                \(error)
+                """
             )
             try await Task.sleep(for: .milliseconds(delay))
         }
@@ -44,13 +47,16 @@ extension WorkerCluster {
             (cluster.isLeader, cluster.leaderURL, cluster.sessionKey)
         }
         if isLeader { return try await fence(name) }
-        guard let url else { throw RunFailure("the group has no leader yet") }
+        guard let url else { throw RunFailure("the Connect group has no leader yet") }
         let answer = try await WorkerRequest(
             method: "PUT", url: "\(url)connectors/\(PercentEncoding.encode(name))/fence",
             signature: key.map { $0.sign([]) }
         ).send(tls)
         guard answer.status < 300 else {
-            throw RunFailure("\(url) answers \(String(decoding: answer.body, as: UTF8.self))")
+            throw RunFailure(
+                "the leader at \(url) responded with an error: "
+                    + "\(String(decoding: answer.body, as: UTF8.self))"
+            )
         }
     }
 
@@ -66,7 +72,7 @@ extension WorkerCluster {
             let round = worker.updateCluster { cluster, _ in cluster.fencing(of: name) }
             guard let round else { return }
             if round.fenced > 0 {
-                log.info("fencing \(round.fenced) earlier tasks of \(name)")
+                log.info("fencing \(round.fenced) previous tasks of connector \(name)")
                 try await fence(name, tasks: round.fenced)
                 try await configs.refresh()
             }
@@ -74,7 +80,8 @@ extension WorkerCluster {
             guard latest?.generation == round.generation else {
                 throw APIError(
                     409,
-                    "Fencing failed because new task configurations were generated for the connector"
+                    "Fencing failed because new task configurations were generated for the "
+                        + "connector"
                 )
             }
             try await write(.fencing(name, tasks: round.recorded))
@@ -94,7 +101,7 @@ extension WorkerCluster {
         await admin.close()
         for (id, fenced) in try outcome.get() {
             do throws(ClientError) { try fenced.get() } catch {
-                throw RunFailure("the producer \(id) cannot be fenced: \(error)")
+                throw RunFailure("cannot fence the producer with transactional id \(id): \(error)")
             }
         }
     }

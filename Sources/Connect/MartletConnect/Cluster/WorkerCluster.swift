@@ -167,7 +167,11 @@ final class WorkerCluster: Sendable {
         let (connectors, tasks) = (assignment.share.connectors.count, assignment.share.tasks.count)
         let role = assignment.leadership == nil ? "follows \(assignment.leaderURL)" : "leads"
         let has = "\(connectors) connectors and \(tasks) tasks"
-        log.info("generation \(assignment.generation): this worker \(role), and has \(has)")
+        log.info(
+            """
+            joined generation \(assignment.generation): this worker \(role), and is assigned \(has)
+            """
+        )
     }
 
     /// Publishes task configs through the leader, retrying indefinitely.
@@ -179,7 +183,11 @@ final class WorkerCluster: Sendable {
             guard case .failure(let error) = outcome else { return }
             let delay = delays.delay(using: &random)
             log.info(
-                "the tasks of \(name) are not written yet, trying again in \(delay) ms: \(error)")
+                """
+                cannot write the task configs of connector \(name), retrying in \(delay) ms: \
+                \(error)
+                """
+            )
             _ = await result { try await Task.sleep(for: .milliseconds(delay)) }
         }
     }
@@ -189,14 +197,17 @@ final class WorkerCluster: Sendable {
             (cluster.isLeader, cluster.leaderURL, cluster.sessionKey)
         }
         if isLeader || url == Self.noAddress { return try await write(.tasks(name, tasks)) }
-        guard let url else { throw RunFailure("the group has no leader yet") }
+        guard let url else { throw RunFailure("the Connect group has no leader yet") }
         let body = PlainJSON.bytes(.array(tasks.map(APIBody.properties)))
         let path = "connectors/\(PercentEncoding.encode(name))/tasks"
         let answer = try await WorkerRequest(
             method: "POST", url: url + path, body: body, signature: key.map { $0.sign(body) }
         ).send(tls)
         guard answer.status < 300 else {
-            throw RunFailure("\(url) answers \(String(decoding: answer.body, as: UTF8.self))")
+            throw RunFailure(
+                "the leader at \(url) responded with an error: "
+                    + "\(String(decoding: answer.body, as: UTF8.self))"
+            )
         }
     }
 
@@ -242,7 +253,8 @@ final class WorkerCluster: Sendable {
 
     private func renewKeys() async {
         if let leader, case .failure(let error) = await result({ try await leader.claim() }) {
-            log.warning("earlier leaders are not fenced yet; the next change does it: \(error)")
+            log.warning(
+                "cannot fence previous leaders; retrying at the next config change: \(error)")
         }
         while !Task.isCancelled {
             let old = worker.updateCluster { cluster, _ in cluster.sessionKey }
@@ -260,7 +272,7 @@ final class WorkerCluster: Sendable {
                 try await self.write(.sessionKey(SessionKey(key: key, createdMs: now)))
             }
             if case .failure(let error) = outcome {
-                log.warning("the workers' key cannot be written: \(error)")
+                log.warning("cannot write the session key to the config topic: \(error)")
                 _ = await result { try await Task.sleep(for: .seconds(1)) }
             }
         }

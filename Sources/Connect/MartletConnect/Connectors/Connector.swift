@@ -189,6 +189,6 @@ public struct RejectedRecords: Error, CustomStringConvertible {
     /// The number of rejected records and the first reason.
     public var description: String {
         let first = reasons.min { $0.key < $1.key }
-        return "\(reasons.count) records were refused; the first: \(first?.value ?? "")"
+        return "the sink rejected \(reasons.count) records; the first error: \(first?.value ?? "")"
     }
 }

@@ -87,7 +87,8 @@ extension PluginTable<ConnectorPlugin> {
         throw .invalidValue(
             name: "connector.class", value: name,
             reason:
-                "There is no such connector here; there are \(known). Classes of Java cannot be "
-                + "loaded, whatever plugin.path has")
+                "Unknown connector class; the available classes are \(known). Java plugins cannot "
+                + "be loaded, so plugin.path has no effect"
+        )
     }
 }

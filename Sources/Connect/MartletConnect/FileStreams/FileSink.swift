@@ -20,7 +20,9 @@ actor FileSink: SinkConnector {
         var file: String?
 
         static let documentation: [SettingText] = [
-            .init("file", importance: .high, "The file to append to; standard output without one.")
+            .init(
+                "file", importance: .high,
+                "The file to append records to. Defaults to standard output.")
         ]
     }
 
@@ -34,7 +36,7 @@ actor FileSink: SinkConnector {
         self.path = path
         let name = "org.apache.kafka.connect.storage.StringConverter"
         guard let texts = try ConnectPlugins.converters[name]?.make(["converter.type": "value"])
-        else { throw RunFailure("there is no \(name)") }
+        else { throw RunFailure("the built-in converter \(name) is not registered") }
         self.texts = texts
         guard let path else { return }
         descriptor = try Self.open(path)
@@ -59,7 +61,7 @@ actor FileSink: SinkConnector {
     private static func open(_ path: String) throws(RunFailure) -> Int32 {
         let descriptor = systemOpen(path)
         guard descriptor >= 0 else {
-            throw RunFailure("\(path) cannot be written: \(String(cString: strerror(errno)))")
+            throw RunFailure("cannot open \(path) for writing: \(String(cString: strerror(errno)))")
         }
         return descriptor
     }
@@ -96,7 +98,7 @@ actor FileSink: SinkConnector {
     /// batch.
     private func failure(_ code: Int32, _ before: FileState?, _ written: Int) -> any Error {
         let reason =
-            "\(path ?? "standard output") cannot be written: "
+            "cannot write to \(path ?? "standard output"): "
             + String(cString: strerror(code))
         guard [ENOSPC, EDQUOT, EIO, EAGAIN].contains(code) else { return RunFailure(reason) }
         // Truncate only if no other task has appended in the meantime.
@@ -122,7 +124,7 @@ actor FileSink: SinkConnector {
     func flush() throws {
         guard path != nil, fsync(descriptor) != 0, errno != EINVAL, errno != EROFS else { return }
         throw RetriableError(
-            "\(path ?? "") cannot be synced: \(String(cString: strerror(errno)))")
+            "cannot sync \(path ?? "") to disk: \(String(cString: strerror(errno)))")
     }
 
     func stop() {

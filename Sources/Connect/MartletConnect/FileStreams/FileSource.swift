@@ -21,11 +21,15 @@ struct FileSource: SourceConnector {
             case batchSize = "batch.size"
         }
         static let documentation: [SettingText] = [
-            .init("file", importance: .high, "The file to read; standard input without one."),
-            .init("topic", allowed: .nonEmptyString, importance: .high, "The topic to write to."),
+            .init(
+                "file", importance: .high,
+                "The file to read lines from. Defaults to standard input."),
+            .init(
+                "topic", allowed: .nonEmptyString, importance: .high, "The Kafka topic to write to."
+            ),
             .init(
                 "batch.size", default: "2000", allowed: .atLeast(1), importance: .low,
-                "The most lines that are read before they are sent."),
+                "The maximum number of lines in one batch of records."),
         ]
     }
 
@@ -53,10 +57,12 @@ struct FileSource: SourceConnector {
     static func check(offset: ConnectMap?, of partition: ConnectMap) -> String? {
         guard let offset else { return nil }
         guard let bytes = offset[position]?.integer, bytes >= 0 else {
-            return "The offset of a file has to be null or {\"position\": N}, the bytes to skip"
+            return
+                "The offset must be null or {\"position\": N}, where N is the number of bytes to "
+                + "skip"
         }
         guard partition[filename]?.string != nil else {
-            return "The partition of a file has to be {\"filename\": \"…\"}"
+            return "The partition must be {\"filename\": \"…\"}"
         }
         return nil
     }

@@ -58,7 +58,8 @@ struct FileTail {
             }
             if !found.isEmpty { return found }
             guard splitter.rest <= Self.lineLimit else {
-                throw RunFailure("\(name) has a line of more than \(Self.lineLimit) bytes")
+                throw RunFailure(
+                    "\(name) contains a line that exceeds the limit of \(Self.lineLimit) bytes")
             }
             switch try look() {
             case .data: wait = Self.shortestWait
@@ -83,7 +84,7 @@ struct FileTail {
         }
         if count < 0 {
             if errno == EAGAIN || errno == EINTR { return .nothing }
-            throw RunFailure("\(name) cannot be read: \(String(cString: strerror(errno)))")
+            throw RunFailure("cannot read \(name): \(String(cString: strerror(errno)))")
         }
         return path == nil ? .end : lookForAnother(than: file)
     }
@@ -93,16 +94,19 @@ struct FileTail {
         guard let path else { return OpenFile.standardInput }
         guard let file = OpenFile(path) else {
             guard errno == ENOENT else {
-                throw RunFailure("\(path) cannot be read: \(String(cString: strerror(errno)))")
+                throw RunFailure("cannot read \(path): \(String(cString: strerror(errno)))")
             }
-            if !isAwaited { log.info("waiting for \(path), which is not there") }
+            if !isAwaited { log.info("waiting for the file \(path) to be created") }
             isAwaited = true
             return nil
         }
         isAwaited = false
         if position > 0, !file.skipLines(to: position) {
             log.warning(
-                "no line of \(path) begins at \(position): this is another file than before, which is read from its start"
+                """
+                the stored position \(position) is not at the start of a line in \(path); assuming \
+                that the file was replaced, and reading it from the beginning
+                """
             )
             position = 0
         }
@@ -117,7 +121,7 @@ struct FileTail {
         if now.identity == state.identity {
             isReplaced = false
             guard state.size < position + Int64(splitter.rest) else { return .nothing }
-            log.info("\(path) was cut short, and is read from its start")
+            log.info("the file \(path) was truncated; reading it from the beginning")
             splitter = LineSplitter()
         } else {
             // The writer may still append to the old file, so poll it once more.
@@ -125,7 +129,7 @@ struct FileTail {
                 isReplaced = true
                 return .nothing
             }
-            log.info("another file is \(path) now, and is read from its start")
+            log.info("the file \(path) was replaced; reading the new file from the beginning")
             lastLine = splitter.takeRest()
         }
         isReplaced = false

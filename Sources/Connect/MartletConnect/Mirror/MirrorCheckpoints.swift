@@ -109,7 +109,7 @@ struct MirrorCheckpoints: SourceConnector {
                 }
                 return records
             } catch let error as ClientError where error.isRetriable {
-                throw RetriableError("offsets of groups cannot be translated: \(error)")
+                throw RetriableError("cannot translate consumer group offsets: \(error)")
             }
         }
     }
@@ -173,7 +173,12 @@ struct MirrorCheckpoints: SourceConnector {
         for answer in try await target.alterGroupOffsets(group, offsets).values {
             // A member has joined the group in the meantime.
             if case .failure(let error) = answer {
-                log.info("the group \(group) is not moved in \(settings.target): \(error)")
+                log.info(
+                    """
+                    cannot sync the offsets of group \(group) to cluster \(settings.target): \
+                    \(error)
+                    """
+                )
             }
         }
     }

@@ -60,7 +60,8 @@ extension Admin {
                 configs: ["cleanup.policy": "compact"])
         } catch {
             guard error.kafkaError != .topicAlreadyExists else { return }
-            throw RunFailure("the topic \(name) cannot be made with \(copies) copies: \(error)")
+            throw RunFailure(
+                "cannot create topic \(name) with replication factor \(copies): \(error)")
         }
     }
 }

@@ -97,75 +97,125 @@ struct MirrorSettings: ConnectorSettings {
 
 extension MirrorSettings {
     static let documentation: [SettingText] = [
-        .init("source.cluster.alias", default: "source", "Name of the cluster to read from."),
-        .init("target.cluster.alias", default: "target", "Name of the cluster to write to."),
-        .init("enabled", default: "true", "Whether the connector does anything."),
+        .init("source.cluster.alias", default: "source", "The alias of the source cluster."),
+        .init("target.cluster.alias", default: "target", "The alias of the target cluster."),
+        .init(
+            "enabled", default: "true",
+            "Whether to replicate from the source cluster to the target cluster."),
         .init(
             "replication.policy.class",
             default: "org.apache.kafka.connect.mirror.DefaultReplicationPolicy",
-            "How topics are called in the mirror: DefaultReplicationPolicy puts the alias of their "
-                + "cluster in front, IdentityReplicationPolicy leaves them as they are."),
+            "How remote topics are named: DefaultReplicationPolicy prefixes the alias of the "
+                + "source cluster, IdentityReplicationPolicy keeps the name."
+        ),
         .init(
-            "replication.policy.separator", default: ".", "What follows the alias in names."),
+            "replication.policy.separator", default: ".",
+            "The separator between the cluster alias and the topic name in remote topic names."),
         .init(
             "replication.policy.internal.topic.separator.enabled", default: "true",
-            "Whether the mirror's own topics have that separator, too."),
-        .init("topics", default: ".*", "Topics to mirror: names and regular expressions."),
+            "Whether replication.policy.separator is also used in the names of internal topics."),
+        .init("topics", default: ".*", "The topics to replicate, as names or regular expressions."),
         .init(
             "topics.exclude", default: ".*[\\-\\.]internal, .*\\.replica, __.*",
-            "Topics not to mirror."),
+            "The topics to exclude from replication, as names or regular expressions."),
         .init(
             "config.properties.exclude",
             default: "follower\\.replication\\.throttled\\.replicas, "
                 + "leader\\.replication\\.throttled\\.replicas, "
                 + "message\\.timestamp\\.difference\\.max\\.ms, message\\.timestamp\\.type, "
                 + "unclean\\.leader\\.election\\.enable, min\\.insync\\.replicas",
-            "Configs of topics that the mirror's topics do not get."),
-        .init("groups", default: ".*", "Groups whose offsets are translated."),
+            "The topic configs that are not replicated, as names or regular expressions."),
+        .init(
+            "groups", default: ".*",
+            "The consumer groups whose offsets are translated, as names or regular expressions."),
         .init(
             "groups.exclude", default: "console-consumer-.*, connect-.*, __.*",
-            "Groups that are left out."),
-        .init("replication.factor", default: "2", "Copies of the topics that the mirror makes."),
-        .init("refresh.topics.enabled", default: "true", "Whether to look for new topics."),
-        seconds("refresh.topics.interval.seconds", "600", "How often to look for new topics."),
+            "The consumer groups to exclude from offset translation, as names or regular "
+                + "expressions."
+        ),
+        .init(
+            "replication.factor", default: "2",
+            "The replication factor of newly created remote topics."),
+        .init(
+            "refresh.topics.enabled", default: "true",
+            "Whether to check the source cluster for new topics periodically."),
+        seconds(
+            "refresh.topics.interval.seconds", "600",
+            "The interval in seconds between checks for new topics."),
         .init(
             "sync.topic.configs.enabled", default: "true",
-            "Whether the mirror's topics follow changes of configs."),
-        seconds("sync.topic.configs.interval.seconds", "600", "How often they do."),
+            "Whether to copy changes of topic configs to the remote topics."),
+        seconds(
+            "sync.topic.configs.interval.seconds", "600",
+            "The interval in seconds between syncs of topic configs."),
         .init(
             "sync.topic.acls.enabled", default: "true",
-            "Whether who may read a topic may read its mirror, too."),
-        seconds("sync.topic.acls.interval.seconds", "600", "How often that is looked at."),
+            "Whether to copy the ACLs of source topics to the remote topics."),
+        seconds(
+            "sync.topic.acls.interval.seconds", "600",
+            "The interval in seconds between syncs of topic ACLs."),
         .init(
             "emit.offset-syncs.enabled", default: "true",
-            "Whether to write which offsets belong together: without it no group can move."),
+            "Whether to record the mapping between source and target offsets. Consumer group "
+                + "offsets cannot be translated without it."
+        ),
         .init(
             "offset-syncs.topic.location", default: "source",
-            allowed: .oneOf(["source", "target"]), "The cluster that has the topic for that."),
+            allowed: .oneOf(["source", "target"]),
+            "The cluster that hosts the "
+                + "offset-syncs topic."),
         .init(
-            "offset-syncs.topic.replication.factor", default: "3", "Copies of that topic."),
+            "offset-syncs.topic.replication.factor", default: "3",
+            "The replication factor of the offset-syncs topic."),
         .init(
             "offset.lag.max", default: "100", allowed: .atLeast(0),
-            "How many records may pass before that is written again."),
+            "The maximum number of records of a partition that are replicated between two offset "
+                + "syncs."
+        ),
         .init(
             "heartbeats.replication.enabled", default: "true",
-            "Whether heartbeats are mirrored, whatever topics says."),
-        .init("refresh.groups.enabled", default: "true", "Whether to look for new groups."),
-        seconds("refresh.groups.interval.seconds", "600", "How often to look for new groups."),
+            "Whether to replicate heartbeat topics even if `topics` does not match them."),
+        .init(
+            "refresh.groups.enabled", default: "true",
+            "Whether to check the source cluster for new consumer groups periodically."),
+        seconds(
+            "refresh.groups.interval.seconds", "600",
+            "The interval in seconds between checks for new consumer groups."),
         .init(
             "emit.checkpoints.enabled", default: "true",
-            "Whether to write how far groups are in the mirror's offsets."),
-        seconds("emit.checkpoints.interval.seconds", "60", "How often to write that."),
-        .init("checkpoints.topic.replication.factor", default: "3", "Copies of its topic."),
+            "Whether to emit checkpoints, which hold consumer group offsets translated for the "
+                + "target cluster."
+        ),
+        seconds(
+            "emit.checkpoints.interval.seconds", "60",
+            "The interval in seconds between checkpoints."),
+        .init(
+            "checkpoints.topic.replication.factor", default: "3",
+            "The replication factor of the checkpoints topic."),
         .init(
             "sync.group.offsets.enabled", default: "false",
-            "Whether to commit that for groups that nobody uses in the mirror."),
-        seconds("sync.group.offsets.interval.seconds", "60", "How often to commit it."),
-        .init("emit.heartbeats.enabled", default: "true", "Whether to write heartbeats."),
-        seconds("emit.heartbeats.interval.seconds", "1", "How often to write one."),
-        .init("heartbeats.topic.replication.factor", default: "3", "Copies of their topic."),
-        .init("task.assigned.partitions", default: "", "Set by the connector for its tasks."),
-        .init("task.assigned.groups", default: "", "Set by the connector for its tasks."),
+            "Whether to commit the translated offsets in the target cluster, for groups that have "
+                + "no active members there."
+        ),
+        seconds(
+            "sync.group.offsets.interval.seconds", "60",
+            "The interval in seconds between commits of translated offsets in the target cluster. "
+                + "A negative value disables them."
+        ),
+        .init(
+            "emit.heartbeats.enabled", default: "true",
+            "Whether to emit heartbeats to the target cluster."),
+        seconds(
+            "emit.heartbeats.interval.seconds", "1", "The interval in seconds between heartbeats."),
+        .init(
+            "heartbeats.topic.replication.factor", default: "3",
+            "The replication factor of the heartbeats topic."),
+        .init(
+            "task.assigned.partitions", default: "",
+            "Internal: the connector sets it to assign work to a task."),
+        .init(
+            "task.assigned.groups", default: "",
+            "Internal: the connector sets it to assign work to a task."),
     ]
 
     private static func seconds(_ name: String, _ value: String, _ text: String) -> SettingText {
@@ -184,13 +234,13 @@ extension MirrorSettings {
             errors.append(
                 (
                     CodingKeys.policy.rawValue,
-                    "There is no \(settings.policy) here: use DefaultReplicationPolicy or "
-                        + "IdentityReplicationPolicy"
+                    "Unknown replication policy \(settings.policy); use DefaultReplicationPolicy "
+                        + "or IdentityReplicationPolicy"
                 ))
         }
         let key = "source.cluster.bootstrap.servers"
         if (settings.config[key] ?? "").isEmpty {
-            errors.append((key, "Give the servers of the cluster to read from"))
+            errors.append((key, "Specify the bootstrap servers of the source cluster"))
         }
         return errors + settings.patternErrors
     }

@@ -104,12 +104,13 @@ struct MirrorSource: SourceConnector {
             partition["partition"]?.integer != nil
         else {
             return
-                "The partition of a mirror has to be {\"cluster\": …, \"partition\": N, \"topic\": …}"
+                "The partition must be {\"cluster\": …, \"partition\": N, \"topic\": …}"
         }
         guard let offset else { return nil }
         return offset["offset"]?.integer.map { $0 >= 0 } == true
             ? nil
-            : "The offset of a mirror has to be null or {\"offset\": N}, its last record"
+            : "The offset must be null or {\"offset\": N}, where N is the offset of the last "
+                + "replicated record"
     }
 
     // MARK: Records
@@ -118,7 +119,8 @@ struct MirrorSource: SourceConnector {
         let batch: ConsumerBatch?
         do throws(ClientError) { batch = try await consumer.poll(timeout: .seconds(1)) } catch {
             guard error.isRetriable else { throw error }
-            throw RetriableError("the cluster \(settings.source) cannot be read: \(error)")
+            throw RetriableError(
+                "cannot consume from the source cluster \(settings.source): \(error)")
         }
         await writeSyncs(all: batch == nil)
         guard let batch else { return [] }

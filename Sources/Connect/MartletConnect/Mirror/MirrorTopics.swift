@@ -69,11 +69,12 @@ struct MirrorTopics {
         for (topic, answer) in answers.sorted(by: { $0.key < $1.key }) {
             if case .failure(let error) = answer, error.kafkaError != .topicAlreadyExists {
                 throw RunFailure(
-                    "the topic \(topic) cannot be made in \(settings.target) with "
-                        + "replication.factor=\(settings.replicationFactor): \(error)")
+                    "cannot create topic \(topic) in cluster \(settings.target) with "
+                        + "replication.factor=\(settings.replicationFactor): \(error)"
+                )
             }
         }
-        log.info("mirroring \(topics.count) more topics: \(topics.joined(separator: ", "))")
+        log.info("mirroring \(topics.count) new topics: \(topics.joined(separator: ", "))")
     }
 
     private func grow(_ counts: [String: Int32]) async throws {
@@ -132,7 +133,7 @@ struct MirrorTopics {
         guard !own.isEmpty else { return }
         for answer in try await target.createACLs(own) {
             if case .failure(let error) = answer {
-                log.warning("an access rule cannot be made in \(settings.target): \(error)")
+                log.warning("cannot create an ACL in cluster \(settings.target): \(error)")
             }
         }
     }

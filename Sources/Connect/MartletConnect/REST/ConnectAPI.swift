@@ -49,7 +49,8 @@ final class ConnectAPI: Sendable {
         case .health:
             return Answer(
                 body: .map([
-                    "status": "healthy", "message": "The worker has started and takes requests.",
+                    "status": "healthy",
+                    "message": "The worker has started and is ready to handle requests.",
                 ]))
         case .plugins, .pluginConfig, .validate: return try plugins(route, body)
         case .loggers, .logger, .setLogger: return try await loggers(route, body)
@@ -96,7 +97,7 @@ final class ConnectAPI: Sendable {
                 : worker.updateCluster { cluster, _ in cluster.statuses.topics(of: name) }
             let topics = found.map { ConnectValue.string($0) }
             return Answer(body: .map([name: .map(["topics": .array(topics)])]))
-        default: preconditionFailure("\(route) is answered elsewhere")
+        default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }
 
@@ -179,7 +180,7 @@ final class ConnectAPI: Sendable {
 
     func refusing(_ body: () async throws -> Void) async throws(APIError) {
         do { try await body() } catch {
-            throw APIError(500, "The topics of the workers cannot be written: \(error)")
+            throw APIError(500, "Cannot write to the internal Connect topics: \(error)")
         }
     }
 
@@ -214,7 +215,7 @@ final class ConnectAPI: Sendable {
             return Answer(status: 204)
         case .restart(let name, let includesTasks, let onlyFailed):
             return try await restart(name, includesTasks, onlyFailed)
-        default: preconditionFailure("\(route) is answered elsewhere")
+        default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }
 

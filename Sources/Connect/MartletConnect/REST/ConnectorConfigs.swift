@@ -22,7 +22,7 @@ extension ConnectAPI {
             return try await put(Request(name: name, config: config), replaces: true)
         case .patchConfig(let name):
             var config: [String: String?] = try known(name)
-            for (key, value) in try Self.properties(body, "the change of the config") {
+            for (key, value) in try Self.properties(body, "the config patch") {
                 // A null value removes the key.
                 if let value { config[key] = value } else { config.removeValue(forKey: key) }
             }
@@ -32,11 +32,11 @@ extension ConnectAPI {
         case .setTasks(let name):
             _ = try known(name)
             let tasks = try (body?.array ?? []).map { task throws(APIError) in
-                try Self.properties(task, "the config of a task").compactMapValues { $0 }
+                try Self.properties(task, "a task config").compactMapValues { $0 }
             }
             try await make(.tasks(name, tasks), name)
             return Answer()
-        default: preconditionFailure("\(route) is answered elsewhere")
+        default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }
 
@@ -75,11 +75,14 @@ extension ConnectAPI {
                 400,
                 "Connector configuration is invalid and contains the following \(count) error(s):\n"
                     + check.errors.joined(separator: "\n")
-                    + "\nPUT /connector-plugins/CLASS/config/validate tells them key by key")
+                    + "\nUse PUT /connector-plugins/CLASS/config/validate to list the errors for "
+                    + "each key"
+            )
         }
         let prefixes = (try? worker.environment.plugins.connector(config))?.prefixes ?? []
         for key in check.unknown where !prefixes.contains(where: key.hasPrefix) {
-            worker.environment.log.warning("connector \(name): nobody reads the key \(key)")
+            worker.environment.log.warning(
+                "connector \(name): ignoring the unknown config key \(key)")
         }
         let change = ConnectWorkerCore.ConfigChange.connector(
             name, config: config, target: request.target)
@@ -128,7 +131,7 @@ extension ConnectAPI {
 
     private static func request(_ body: ConnectValue?) throws(APIError) -> Request {
         guard let map = body?.map else {
-            throw APIError(400, "The body has to be {\"name\": …, \"config\": {…}}")
+            throw APIError(400, "The request body must be {\"name\": …, \"config\": {…}}")
         }
         var request = Request(name: "", config: [:])
         for entry in map.entries {
@@ -140,7 +143,10 @@ extension ConnectAPI {
             case "initial_state": break
             case let key:
                 throw APIError(
-                    400, "\(key ?? "") is none of name, config and initial_state")
+                    400,
+                    "Unknown field '\(key ?? "")' in the request body; expected name, config or "
+                        + "initial_state"
+                )
             }
         }
         return request
@@ -151,7 +157,7 @@ extension ConnectAPI {
         case "RUNNING": return .started
         case "PAUSED": return .paused
         case "STOPPED": return .stopped
-        default: throw APIError(400, "initial_state has to be RUNNING, PAUSED or STOPPED")
+        default: throw APIError(400, "initial_state must be RUNNING, PAUSED or STOPPED")
         }
     }
 
@@ -160,7 +166,7 @@ extension ConnectAPI {
         _ body: ConnectValue?, _ what: String
     ) throws(APIError) -> [String: String?] {
         guard let map = body?.map else {
-            throw APIError(400, "\(what) has to be an object: {\"key\": \"value\"}")
+            throw APIError(400, "Expected \(what) as a JSON object: {\"key\": \"value\"}")
         }
         var properties: [String: String?] = [:]
         for entry in map.entries {
@@ -171,7 +177,9 @@ extension ConnectAPI {
             case .boolean(let value): properties[key] = value ? "true" : "false"
             case .int64(let number): properties[key] = String(number)
             case .float64(let number): properties[key] = String(number)
-            default: throw APIError(400, "\(key) has to be a text, not an object or a list")
+            default:
+                throw APIError(
+                    400, "The value of \(key) must be a string, not an object or an array")
             }
         }
         return properties

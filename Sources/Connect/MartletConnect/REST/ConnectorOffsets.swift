@@ -34,7 +34,7 @@ extension ConnectAPI {
                 try await storage.store(name, all.map { ($0.partition, nil) })
             }
             return message("The offsets for this connector have been reset successfully")
-        default: preconditionFailure("\(route) is answered elsewhere")
+        default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }
 
@@ -83,11 +83,11 @@ extension ConnectAPI {
         var offsets: [(partition: ConnectMap, offset: ConnectMap?)] = []
         for entry in list {
             guard let map = entry.map, let partition = map["partition"]?.map else {
-                throw APIError(400, "Each of the offsets needs a partition: an object")
+                throw APIError(400, "Each element of 'offsets' must have a 'partition' object")
             }
             let offset = map["offset"]?.map
             guard offset != nil || map["offset"]?.isNull ?? true else {
-                throw APIError(400, "An offset has to be an object, or null to delete it")
+                throw APIError(400, "Each 'offset' must be an object, or null to delete the offset")
             }
             if let reason = plugin(name)?.checkOffset(offset, partition) {
                 throw APIError(400, reason)
@@ -153,8 +153,9 @@ extension ConnectAPI {
         else {
             throw APIError(
                 400,
-                "The partition for a sink connector offset must contain the keys 'kafka_topic' and "
-                    + "'kafka_partition', a text and a whole number")
+                "The partition for a sink connector offset must contain the keys 'kafka_topic' (a "
+                    + "string) and 'kafka_partition' (an integer)"
+            )
         }
         let place = TopicPartition(topic: topic, partition: number)
         guard let offset = entry.map?["offset"], !offset.isNull else { return (place, nil) }
@@ -162,7 +163,8 @@ extension ConnectAPI {
             throw APIError(
                 400,
                 "The offset for a sink connector should either be null or contain the key "
-                    + "'kafka_offset', a whole number")
+                    + "'kafka_offset' (an integer)"
+            )
         }
         return (place, number)
     }

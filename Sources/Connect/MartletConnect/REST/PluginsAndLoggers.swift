@@ -18,7 +18,7 @@ extension ConnectAPI {
                     400, "Included connector type \(given) does not match request type \(name)")
             }
             return Answer(body: APIBody.check(try check(config), of: given))
-        default: preconditionFailure("\(route) is answered elsewhere")
+        default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }
 
@@ -76,7 +76,7 @@ extension ConnectAPI {
             guard inCluster else { return Answer(body: .array(changed.map { .string($0) })) }
             try await cluster?.write(.logger(name, level: text.uppercased()))
             return Answer(status: 204)
-        default: preconditionFailure("\(route) is answered elsewhere")
+        default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }
 }

@@ -86,7 +86,8 @@ final class APIResponder: Sendable {
         }
         do { return Array(try await request.body.collect(upTo: bodyLimit).readableBytesView) } catch
         {
-            throw APIError(413, "The body has more than \(bodyLimit) bytes, or ended too early")
+            throw APIError(
+                413, "The request body exceeds the limit of \(bodyLimit) bytes, or is incomplete")
         }
     }
 
@@ -95,7 +96,7 @@ final class APIResponder: Sendable {
     ) throws(APIError) -> ConnectValue? {
         guard route.hasBody else { return nil }
         do throws(DataError) { return try PlainJSON.parse(bytes) } catch {
-            throw APIError(400, "The body is no JSON: \(error)")
+            throw APIError(400, "The request body is not valid JSON: \(error)")
         }
     }
 

@@ -88,7 +88,9 @@ struct ClientConfigs: Sendable {
     /// Logs a failed check as a warning: configs written for Kafka's worker may contain Java-only
     /// settings.
     private func note(_ check: () throws(ClientError) -> Void) {
-        do throws(ClientError) { try check() } catch { log.warning("no effect: \(error)") }
+        do throws(ClientError) { try check() } catch {
+            log.warning("ignoring a Kafka client setting: \(error)")
+        }
     }
 
     private func properties(_ kind: String?, _ own: [String: String]) -> [String: String] {

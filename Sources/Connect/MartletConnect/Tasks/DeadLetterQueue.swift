@@ -39,7 +39,7 @@ final class DeadLetterQueue: Sendable {
             (error as? ClientError)?.kafkaError != .topicAlreadyExists
         else { return }
         throw RunFailure(
-            "the dead letter queue \(topic) cannot be created with \(key)=\(copies): \(error)")
+            "cannot create the dead letter queue topic \(topic) with \(key)=\(copies): \(error)")
     }
 
     /// Enqueues a record. `flush` waits for its acknowledgement.
@@ -79,7 +79,12 @@ final class DeadLetterQueue: Sendable {
 
     func close() async {
         if case .failure(let error) = await result({ try await producer.close() }) {
-            task.log.error("task \(task.id) lost dead letters for \(topic): \(error)")
+            task.log.error(
+                """
+                task \(task.id) could not write some records to the dead letter queue \(topic): \
+                \(error)
+                """
+            )
         }
     }
 }

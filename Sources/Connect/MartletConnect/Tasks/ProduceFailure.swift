@@ -41,7 +41,8 @@ struct ProduceFailure: Error, CustomStringConvertible {
     var recordFailure: RecordFailure {
         RecordFailure(
             .produce, "org.apache.kafka.clients.producer.KafkaProducer",
-            exception: "org.apache.kafka.common.KafkaException", "to topic \(topic): \(error)")
+            exception: "org.apache.kafka.common.KafkaException",
+            "cannot produce to topic \(topic): \(error)")
     }
 
     var description: String {

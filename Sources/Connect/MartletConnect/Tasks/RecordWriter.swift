@@ -36,7 +36,7 @@ struct RecordWriter: Sendable {
                     throw ProduceFailure(record.topic, error, isTopicCreation: !hasTopic)
                 }
                 task.log.warning(
-                    "task \(task.id) cannot write to \(record.topic), and goes on trying: \(error)")
+                    "task \(task.id) cannot write to topic \(record.topic), retrying: \(error)")
             }
         }
     }

@@ -24,7 +24,9 @@ final class SchemaLookups: Sendable {
             switch lookup.question {
             case .schema(let id, let withVersions):
                 let found = try await requests.schema(id: id)
-                guard !found.text.isEmpty else { throw DataError("no schema for id \(id)") }
+                guard !found.text.isEmpty else {
+                    throw DataError("the schema registry returned no schema for id \(id)")
+                }
                 return SchemaAnswer(
                     id: id, text: found.text, imports: found.imports,
                     versions: withVersions ? try await requests.versions(id: id) : [:])
@@ -52,7 +54,7 @@ final class SchemaLookups: Sendable {
     private static func check(_ response: HTTPCalls.Answer, _ method: String, _ url: String) throws
     {
         guard [404, 408, 409, 422].contains(response.status) else { return }
-        let reason = "the schema registry rejects \(method) \(url): \(response.text)"
+        let reason = "the schema registry rejected \(method) \(url): \(response.text)"
         if response.status == 408 { throw RegistryAway(reason) }
         let code = PlainJSON.value(response.body)?.map?["error_code"]?.integer
         if let code, SchemaRejection.codes.contains(Int(code)) {

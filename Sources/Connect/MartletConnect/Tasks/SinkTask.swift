@@ -126,7 +126,12 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
             // revocation.
             try? consumer.pause(partitions)
             if case .failure(let error) = await result({ try await commit(sink, partitions) }) {
-                task.log.warning("task \(task.id) gives up partitions without a commit: \(error)")
+                task.log.warning(
+                    """
+                    task \(task.id) could not commit offsets before its partitions were revoked: \
+                    \(error)
+                    """
+                )
             }
             await forget(partitions, sink)
         case .lost(let partitions): await forget(partitions, sink)
@@ -219,7 +224,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         let place = "\(record.topic)-\(record.partition) at offset \(record.offset.rawValue)"
         try await letters?.send(record, failure)
         guard task.errors.toleratesErrors else {
-            throw RunFailure("a record of \(place) failed: \(failure)")
+            throw RunFailure("cannot process the record from \(place): \(failure)")
         }
         task.skip(failure, "\(place), timestamp \(record.timestamp)")
     }
@@ -293,7 +298,8 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
 
     /// Seeks back to the last commit, to redeliver records that the external system may have lost.
     private func rewind(_ error: any Error) {
-        task.log.warning("task \(task.id) reads again from the last commit: \(error)")
+        task.log.warning(
+            "task \(task.id) is rewinding to its last committed offsets after an error: \(error)")
         let starts = progress.withLock { progress in
             let starts = progress.offsets.rewind()
             progress.dropped.formUnion(starts.keys)
@@ -309,7 +315,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
     private func commitLast(_ sink: Sink) async {
         let outcome = await turns.take { await result { try await self.commit(sink) } }
         if case .failure(let error) = outcome {
-            task.log.error("task \(task.id) ends without a commit: \(error)")
+            task.log.error("task \(task.id) is stopping without committing its offsets: \(error)")
         }
     }
 }

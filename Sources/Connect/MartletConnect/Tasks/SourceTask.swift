@@ -50,9 +50,10 @@ final class SourceTask<Source: SourceConnector>: Sendable {
                 unbatchedTopics.insert(failure.topic)
                 task.log.warning(
                     """
-                    task \(task.id) restarts, and sends one record at a time to \(failure.topic) \
-                    to find the invalid ones: \(failure)
-                    """)
+                    task \(task.id) is restarting and will send records to \(failure.topic) one at \
+                    a time, to isolate the invalid ones: \(failure)
+                    """
+                )
             }
         }
     }
@@ -127,7 +128,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
     private func finish() async throws {
         try await flush()
         try await storeOffsets()
-        task.log.info("task \(task.id) has read all that there is")
+        task.log.info("task \(task.id) has reached the end of its source")
         task.finished()
         while !Task.isCancelled { try await Task.sleep(for: .seconds(3600)) }
     }
@@ -209,7 +210,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
             try await Task.sleep(for: task.worker.flushInterval)
             do { try await storeOffsets() } catch {
                 // The offsets are kept and included in the next attempt.
-                task.log.error("task \(task.id) cannot store its offsets: \(error)")
+                task.log.error("task \(task.id) cannot commit its source offsets: \(error)")
             }
         }
     }
@@ -247,7 +248,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
         // The producer is still open if the source never started.
         await producer.abandon()
         if case .failure(let error) = await result({ try await self.storeOffsets() }) {
-            task.log.error("task \(task.id) cannot store its last offsets: \(error)")
+            task.log.error("task \(task.id) cannot commit its final source offsets: \(error)")
         }
         await writer.close()
     }

@@ -35,7 +35,7 @@ struct TaskRun: Sendable {
         context.countSkipped("\(failure.stage.rawValue), \(location())")
         guard errors.logsFailures else { return }
         let record = errors.logsRecords ? " (\(location()))" : ""
-        log.error("task \(id) leaves out a record\(record): \(failure)")
+        log.error("task \(id) skipped a record\(record): \(failure)")
     }
 }
 
@@ -55,7 +55,7 @@ extension TaskRun {
     func wait(_ delays: inout RetryDelays, after error: RetriableError) async throws {
         var random = SystemRandomNumberGenerator()
         let delay = delays.delay(using: &random)
-        log.warning("task \(id) tries again in \(delay) ms: \(error)")
+        log.warning("task \(id) hit a retriable error, retrying in \(delay) ms: \(error)")
         try await Task.sleep(for: .milliseconds(delay))
     }
 }

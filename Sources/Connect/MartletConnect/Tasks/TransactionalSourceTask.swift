@@ -81,7 +81,8 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         try Task.checkCancellation()
         try await producer.initTransactions()
         guard try await takeover.isConfirmed() else {
-            task.log.info("task \(task.id) does not begin: the group has decided otherwise")
+            task.log.info(
+                "task \(task.id) is not starting because its assignment or config has changed")
             // The worker is about to stop it.
             while true { try await Task.sleep(for: .seconds(3600)) }
         }
@@ -106,13 +107,14 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         if !hasFailed {
             let last = await result { try await self.turn { try await self.commit(source) } }
             if case .failure(let error) = last {
-                task.log.error("task \(task.id) ends without its last records: \(error)")
+                task.log.error(
+                    "task \(task.id) is stopping without committing its last records: \(error)")
             }
         }
         if producer.isInTransaction {
             let end = await result { try await self.producer.abortTransaction() }
             if case .failure(let error) = end {
-                task.log.warning("task \(task.id) leaves a transaction open: \(error)")
+                task.log.warning("task \(task.id) cannot abort its open transaction: \(error)")
             }
         }
         await source.stop()
@@ -144,7 +146,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     /// Commits the last records of an exhausted source, then idles until the task is cancelled.
     private func finish(_ source: Source) async throws {
         try await turn { try await commit(source) }
-        task.log.info("task \(task.id) has read all that there is")
+        task.log.info("task \(task.id) has reached the end of its source")
         task.finished()
         while true { try await Task.sleep(for: .seconds(3600)) }
     }
@@ -234,8 +236,9 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         }
         do throws(ClientError) { try await producer.commitTransaction() } catch {
             throw RunFailure(
-                "a transaction was not committed: \(error). If it takes too long, set "
-                    + "producer.override.transaction.timeout.ms, or transaction.boundary=poll")
+                "cannot commit a transaction: \(error). If it timed out, raise "
+                    + "producer.override.transaction.timeout.ms or set transaction.boundary=poll"
+            )
         }
         let ended = state.withLock { state in
             state.isOpen = false
@@ -255,7 +258,11 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
             while true {
                 try await Task.sleep(for: .seconds(30))
                 task.log.warning(
-                    "task \(task.id) waits for Kafka: are the brokers and its topics there?")
+                    """
+                    task \(task.id) is still waiting for Kafka; check that the brokers are \
+                    reachable and that its topics exist
+                    """
+                )
             }
         }
         defer { reminder.cancel() }

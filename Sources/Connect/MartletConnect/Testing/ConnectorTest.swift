@@ -71,7 +71,9 @@ public struct ConnectorTest: Sendable {
             group.cancelAll()
             // Prefer the cancelled body's error, which reports the missing values.
             do { _ = try await group.next() } catch is CancellationError {}
-            throw Failure(description: "with seed \(seed) the test took more than \(timeout)")
+            throw Failure(
+                description: "the connector test with seed \(seed) did not finish within \(timeout)"
+            )
         }
     }
 
@@ -92,8 +94,10 @@ public struct ConnectorTest: Sendable {
         }
         guard lost.isEmpty else {
             throw Failure(
-                description: "with seed \(seed), after \(kills) kills, \(lost.count) of "
-                    + "\(expected.count) values are missing; the first: \(lost[0])")
+                description:
+                    "the connector test with seed \(seed) lost \(lost.count) of \(expected.count) "
+                    + "values after \(kills) task kills; the first missing value: \(lost[0])"
+            )
         }
         return Set(expected).reduce(0) { $0 + surplus[$1, default: 0] }
     }

@@ -23,8 +23,10 @@ extension ConnectorTest {
             let repeated = try repeats(of: expected, in: run.written, kills: run.kills)
             guard !isExact || repeated == 0 else {
                 throw Failure(
-                    description: "with seed \(seed), \(repeated) values came again from a source "
-                        + "that says it delivers exactly once")
+                    description:
+                        "the connector test with seed \(seed) received \(repeated) duplicate "
+                        + "values from a source that declares exactly-once support"
+                )
             }
             return Outcome(kills: run.kills, repeated: repeated)
         }

@@ -41,7 +41,8 @@ struct ConfigVariables: Sendable {
         for (name, value) in own.sorted(by: { $0.key < $1.key })
         where resolved[name] == value && starts.contains(where: value.contains) {
             throw .invalidValue(
-                name: name, value: value, reason: "The variable has no value: is its name right?")
+                name: name, value: value,
+                reason: "The config provider has no value for this variable; check its name")
         }
         return resolved
     }

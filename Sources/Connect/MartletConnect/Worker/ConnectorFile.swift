@@ -12,7 +12,7 @@ enum ConnectorFile {
     static func properties(_ path: String) throws(RunFailure) -> [String: String] {
         let text = try text(path)
         do throws(PropertiesError) { return try PropertiesFile.parse(text).valuesByKey } catch {
-            throw RunFailure("\(path), \(error)")
+            throw RunFailure("\(path): \(error)")
         }
     }
 
@@ -25,7 +25,7 @@ enum ConnectorFile {
         }
         do {
             let body = try PlainJSON.parse(Array(text.utf8))
-            guard let map = body.map else { throw RunFailure("\(path) is no object of JSON") }
+            guard let map = body.map else { throw RunFailure("\(path) must contain a JSON object") }
             let config = map["config"]?.map == nil ? body : map["config"]
             return try named(path, map, try ConnectAPI.properties(config, "config"))
         } catch let error as APIError {
@@ -39,7 +39,7 @@ enum ConnectorFile {
         _ path: String, _ map: ConnectMap, _ config: [String: String?]
     ) throws(RunFailure) -> ConnectAPI.Request {
         guard let name = map["name"]?.string ?? config["name"] ?? nil, !name.isEmpty else {
-            throw RunFailure("\(path) gives the connector no name: set name=")
+            throw RunFailure("\(path) does not specify the connector's name; set `name`")
         }
         return ConnectAPI.Request(name: name, config: config)
     }
@@ -47,7 +47,7 @@ enum ConnectorFile {
     private static func text(_ path: String) throws(RunFailure) -> String {
         do {
             return String(fileBytes: [UInt8](try Data(contentsOf: URL(fileURLWithPath: path))))
-        } catch { throw RunFailure("\(path) cannot be read: \(error.localizedDescription)") }
+        } catch { throw RunFailure("cannot read \(path): \(error.localizedDescription)") }
     }
 }
 
@@ -56,7 +56,7 @@ struct MachineFiles: ConfigFiles {
     func text(of path: String) throws(ConfigError) -> String {
         do {
             return String(fileBytes: [UInt8](try Data(contentsOf: URL(fileURLWithPath: path))))
-        } catch { throw .conflict("\(path) cannot be read: \(error.localizedDescription)") }
+        } catch { throw .conflict("cannot read \(path): \(error.localizedDescription)") }
     }
 
     func realPath(_ path: String) -> String? {

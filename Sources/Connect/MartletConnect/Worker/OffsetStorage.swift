@@ -46,15 +46,16 @@ final class FileOffsetStorage: OffsetStorage {
         let bytes: Data
         do { bytes = try Data(contentsOf: URL(fileURLWithPath: path)) } catch {
             throw RunFailure(
-                "offset.storage.file.filename=\(path) cannot be read: \(error.localizedDescription)"
+                "cannot read offset.storage.file.filename=\(path): \(error.localizedDescription)"
             )
         }
         do throws(OffsetsFileError) {
             stored = Mutex(StoredOffsets(try OffsetsFile.read([UInt8](bytes))))
         } catch {
             throw RunFailure(
-                "offset.storage.file.filename=\(path) is no file of offsets: \(error). Name another "
-                    + "file, or move this one away to begin anew")
+                "offset.storage.file.filename=\(path) is not a valid offsets file: \(error). "
+                    + "Specify another file, or move this one away to start without offsets"
+            )
         }
     }
 

@@ -45,7 +45,8 @@ public struct StandaloneProgram: Sendable {
         _ arguments: some Collection<String>, connectors: [ConnectorPlugin] = []
     ) throws(RunFailure) {
         guard let worker = arguments.first else {
-            throw RunFailure("give worker.properties, and then a file for each connector")
+            throw RunFailure(
+                "expected a worker properties file, followed by one config file for each connector")
         }
         self.init(
             properties: try StandaloneWorker.properties(of: worker),

@@ -70,7 +70,12 @@ public final class StandaloneWorker: Sendable {
             environment: ProcessInfo.processInfo.environment)
         let settings = try WorkerSettings(try variables.resolve(properties))
         if !settings.unused.isEmpty {
-            log.warning("no effect here: \(settings.unused.joined(separator: ", "))")
+            log.warning(
+                """
+                these worker settings have no effect and are ignored: \
+                \(settings.unused.joined(separator: ", "))
+                """
+            )
         }
         let environment = WorkerEnvironment(
             settings: settings, plugins: PluginTable(connectors: connectors), catalog: .builtIn,

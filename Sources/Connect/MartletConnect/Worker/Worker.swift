@@ -1,3 +1,4 @@
+import KafkaTLS
 import KafkaText
 import ConnectCore
 import ConnectWorkerCore
@@ -67,7 +68,7 @@ final class Worker: Sendable {
     ) -> Value {
         state.withLock { state in
             guard var cluster = state.cluster else {
-                preconditionFailure("this worker shares nothing")
+                preconditionFailure("a standalone worker has no cluster state")
             }
             // Drop the second reference, so that mutation does not copy the potentially large
             // state.
@@ -164,7 +165,7 @@ final class Worker: Sendable {
         }
         let answer = outcome.mapError { RunFailure(secrets.hide("\($0)")) }
         if case .failure(let failure) = answer {
-            log.error("connector \(name) did not start: \(failure.trace)")
+            log.error("connector \(name) failed to start: \(failure.trace)")
         }
         state.withLock { state in
             if let change = state.core.connectorStarted(name, number: number, answer) {
@@ -221,8 +222,8 @@ final class Worker: Sendable {
             try outcome.get()
         }
         guard case .failure(let error) = outcome, !Task.isCancelled else { return nil }
-        let failure = RunFailure(secrets.hide((error as? RunFailure)?.trace ?? "\(error)"))
-        log.error("task \(id) has failed, and stays so until it is restarted: \(failure.trace)")
+        let failure = RunFailure(secrets.hide((error as? RunFailure)?.trace ?? error.reason))
+        log.error("task \(id) failed and will not run until it is restarted: \(failure.trace)")
         return failure
     }
 
@@ -273,7 +274,7 @@ final class Worker: Sendable {
             // Abandon a task that does not stop in time.
             try await Task.sleep(for: limit)
             guard let late = runs.withLock({ $0.removeValue(forKey: run) }) else { return }
-            log.error("task \(late.id) did not end within \(limit); the worker goes on without it")
+            log.error("task \(late.id) did not stop within \(limit); abandoning it")
             update { $0.taskEnded(run: run, failure: nil) }
         }
     }

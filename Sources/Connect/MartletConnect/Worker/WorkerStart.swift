@@ -2,6 +2,7 @@ import KafkaConfig
 import ConnectWorkerCore
 import Foundation
 import HTTPServer
+import KafkaTLS
 import KafkaText
 import Logging
 import MartletClient
@@ -54,7 +55,7 @@ enum WorkerStart {
     /// - Throws: `RunFailure` for those that cannot be read.
     static func tls(_ security: [String: String]) throws(RunFailure) -> ListenerTLS {
         do throws(ListenerTLSFailure) { return try ListenerTLS { security[$0] } } catch {
-            throw RunFailure("listeners of the REST API: \(error)")
+            throw RunFailure("cannot set up the REST API listeners: \(error)")
         }
     }
 
@@ -64,12 +65,12 @@ enum WorkerStart {
         let servers = settings.properties["bootstrap.servers"] ?? ""
         let reminder = Task {
             try await Task.sleep(for: .seconds(3))
-            log.warning("no answer yet from bootstrap.servers=\(servers), trying on")
+            log.warning("no response yet from bootstrap.servers=\(servers); still trying")
         }
         defer { reminder.cancel() }
         do throws(ClientError) { return try await admin.describeCluster().clusterID } catch {
             await admin.close()
-            throw RunFailure("no answer from bootstrap.servers=\(servers): \(error)")
+            throw RunFailure("cannot connect to bootstrap.servers=\(servers): \(error)")
         }
     }
 
@@ -109,7 +110,7 @@ struct RESTListeners {
                 let listener = try HTTPListener(
                     host: local.host, port: local.port, tls: address.isEncrypted ? context : nil,
                     responder, logger: log
-                ) { log.warning("\($0) failed: \($1)") }
+                ) { log.warning("the REST request \($0) failed: \($1.reason)") }
                 listeners.append(listener)
                 guard responder.scope != .admin else { continue }
                 addresses.append(
@@ -117,8 +118,8 @@ struct RESTListeners {
                         host: address.host, port: listener.port, isEncrypted: address.isEncrypted))
             } catch {
                 throw RunFailure(
-                    "the REST API cannot listen on \(local.address): \(error.reason). Set another "
-                        + "port in \(key)")
+                    "the REST API cannot listen on \(local.address): \(error.reason). Choose "
+                        + "another port in \(key)")
             }
         }
     }

@@ -35,16 +35,18 @@ actor AccessToken {
         let body = fields.map { "\($0)=\(PercentEncoding.encode($1))" }.joined(separator: "&")
         let answer = try await calls.send(
             "POST", settings.tokenURL, headers: headers, body: Array(body.utf8))
-        let reason = "oauth2.token.url=\(settings.tokenURL) answers with \(answer.status)"
+        let reason = "oauth2.token.url=\(settings.tokenURL) responded with status \(answer.status)"
         if answer.status >= 500 || answer.status == 429 { throw RetriableError(reason) }
         guard answer.status == 200 else {
-            throw RunFailure("\(reason): \(answer.text); see oauth2.client.id and its secret")
+            throw RunFailure(
+                "\(reason): \(answer.text); check oauth2.client.id and oauth2.client.secret")
         }
         let members = PlainJSON.value(answer.body)?.map
         guard let token = members?[settings.tokenProperty]?.string else {
             throw RunFailure(
-                "the answer of oauth2.token.url has no \(settings.tokenProperty); see "
-                    + "oauth2.token.property")
+                "the response from oauth2.token.url has no field \(settings.tokenProperty); check "
+                    + "oauth2.token.property"
+            )
         }
         // Refresh 30 seconds early, so that no request starts with a token that is about to expire.
         let seconds = members?["expires_in"]?.integer ?? 3600

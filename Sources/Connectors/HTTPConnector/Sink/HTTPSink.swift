@@ -72,7 +72,8 @@ public actor HTTPSink: SinkConnector {
     private func report(_ body: (ResponseReports) async throws -> Void) async {
         guard let reports else { return }
         do { try await body(reports) } catch {
-            task.log.error("task \(task.id) lost reports: \(error)")
+            task.log.error(
+                "task \(task.id) could not write some reports to the reporter topics: \(error)")
         }
     }
 
@@ -116,12 +117,21 @@ public actor HTTPSink: SinkConnector {
         case "delete":
             let key = try PercentEncoding.encode(texts.text(record.key), keeping: "/")
             guard !key.isEmpty else {
-                throw DataError("a record with neither key nor value deletes nothing")
+                throw DataError("cannot send a DELETE request for a tombstone without a key")
             }
             plan.delete(record, url: self.url.hasKey ? url : "\(url)/\(key)")
-        case "fail": throw DataError("the record has no value; see behavior.on.null.values")
+        case "fail":
+            throw DataError(
+                "the record has a null value; set behavior.on.null.values to skip or delete such "
+                    + "records"
+            )
         case "log":
-            task.log.warning("task \(task.id) leaves out \(Self.name(record)): it has no value")
+            task.log.warning(
+                """
+                task \(task.id) skipped the record from \(Self.name(record)) because its value is \
+                null
+                """
+            )
             settled[Place(record)] = .some(nil)
         default: settled[Place(record)] = .some(nil)
         }
@@ -194,7 +204,8 @@ public actor HTTPSink: SinkConnector {
         settled[Place(record)] = behavior == "fail" ? .some(reason) : .some(nil)
         if behavior != "fail" { task.countSkipped(Self.name(record)) }
         if behavior == "log" {
-            task.log.error("task \(task.id) skips \(Self.name(record)): \(reason)")
+            task.log.error(
+                "task \(task.id) skipped the record from \(Self.name(record)): \(reason)")
         }
     }
 

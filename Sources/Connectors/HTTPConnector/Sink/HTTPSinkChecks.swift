@@ -17,10 +17,12 @@ extension HTTPSink {
         if !settings.url.isWebAddress {
             blame(
                 .url, settings.url,
-                "write http://host/path or https://host/path; variables stand after the host")
+                "expected http://host/path or https://host/path; variables are allowed only after "
+                    + "the host"
+            )
         }
         if !settings.tokenURL.isEmpty, !settings.tokenURL.isWebAddress {
-            blame(.tokenURL, settings.tokenURL, "write https://host/path")
+            blame(.tokenURL, settings.tokenURL, "expected a URL such as https://host/path")
         }
         verify(.retriedCodes, settings.retriedCodes) { () throws(DataError) in
             _ = try StatusCodes(settings.retriedCodes)
@@ -35,15 +37,19 @@ extension HTTPSink {
         if !settings.replacedPatterns.isEmpty {
             blame(
                 .replacedPatterns, settings.replacedPatterns,
-                "bodies are not changed here; a transform changes the record before")
+                "replacements in the request body are not supported; use a transform to change the "
+                    + "record"
+            )
         }
         switch settings.login.uppercased() {
         case "BASIC" where settings.user.isEmpty:
-            blame(.user, "", "auth.type=BASIC needs a user")
+            blame(.user, "", "auth.type=BASIC requires a username")
         case "OAUTH2" where settings.tokenURL.isEmpty || settings.clientID.isEmpty:
             blame(
                 settings.tokenURL.isEmpty ? .tokenURL : .clientID, "",
-                "auth.type=OAUTH2 needs oauth2.token.url, oauth2.client.id and its secret")
+                "auth.type=OAUTH2 requires oauth2.token.url, oauth2.client.id and "
+                    + "oauth2.client.secret"
+            )
         default: break
         }
         return errors

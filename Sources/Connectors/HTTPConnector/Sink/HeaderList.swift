@@ -11,7 +11,7 @@ struct HeaderList {
             guard let colon = part.firstIndex(of: ":"),
                 case let name = part[..<colon].filter({ !$0.isWhitespace }), !name.isEmpty,
                 !part.contains(where: \.isNewline)
-            else { throw DataError("a header is written as Name: value") }
+            else { throw DataError("expected headers in the form Name: value") }
             let value = part[part.index(after: colon)...].drop(while: \.isWhitespace)
             headers.append((name, String(value)))
         }

@@ -62,7 +62,7 @@ struct RecordTexts {
     init() throws {
         let name = "org.apache.kafka.connect.storage.StringConverter"
         guard let converter = try ConnectPlugins.converters[name]?.make(["converter.type": "value"])
-        else { throw RunFailure("there is no \(name)") }
+        else { throw RunFailure("the built-in converter \(name) is not registered") }
         self.converter = converter
     }
 
@@ -89,7 +89,8 @@ extension ConnectRecord {
                 default: nil as ConnectValue?
                 }
             guard let next, !next.isNull else {
-                throw DataError("the value has no field \(path), which http.api.url asks for")
+                throw DataError(
+                    "the record value has no field \(path), which http.api.url refers to")
             }
             value = next
         }

@@ -21,7 +21,7 @@ struct RequestBody {
             "decimal.format": settings.decimalFormat,
         ]
         guard let json = try ConnectPlugins.converters[name]?.make(properties) else {
-            throw RunFailure("there is no \(name)")
+            throw RunFailure("the built-in converter \(name) is not registered")
         }
         self.json = json
         texts = try RecordTexts()

@@ -73,8 +73,8 @@ final class ResponseReports: Sendable {
         } catch {
             if error.kafkaError == .topicAlreadyExists { return }
             let reason =
-                "the topic \(topic.name) for reports cannot be created with "
-                + "\(topic.copies) replicas: \(error); see reporter.*.topic.replication.factor"
+                "cannot create the reporter topic \(topic.name) with replication factor "
+                + "\(topic.copies): \(error); check reporter.*.topic.replication.factor"
             throw error.isRetriable ? RetriableError(reason) : RunFailure(reason)
         }
     }

@@ -37,7 +37,7 @@ struct BodyPath {
     }
 
     private static func failure(_ text: String) -> DataError {
-        DataError("\(text) is no path such as $.order.ids[0]")
+        DataError("\(text) is not a valid JSON path; expected a path such as $.order.ids[0]")
     }
 
     /// Returns the value at the path, or nil if it is missing or null.

@@ -21,10 +21,11 @@ struct WebhookResponder: HTTPResponder {
                 return Self.response(.ok, "ok")
             }
             guard request.method == .post else {
-                throw Refusal(status: .methodNotAllowed, message: "send a POST request")
+                throw Refusal(status: .methodNotAllowed, message: "Only POST requests are accepted")
             }
             guard senders.allows({ Self.header($0, request) }) else {
-                throw Refusal(status: .unauthorized, message: "the request has no valid login")
+                throw Refusal(
+                    status: .unauthorized, message: "The request has no valid credentials")
             }
             let body = try await body(of: request)
             let record = try record(request, body)
@@ -32,10 +33,12 @@ struct WebhookResponder: HTTPResponder {
             case .stored: return Self.response(.ok, "stored")
             case .busy:
                 throw Refusal(
-                    status: .serviceUnavailable, message: "Kafka is behind: send it again later")
+                    status: .serviceUnavailable,
+                    message: "The connector cannot write to Kafka fast enough; retry later")
             case .stopped:
                 throw Refusal(
-                    status: .serviceUnavailable, message: "the connector stops: send it again")
+                    status: .serviceUnavailable,
+                    message: "The connector is stopping; retry the request")
             }
         } catch let refusal as Refusal { return Self.response(refusal.status, refusal.message) }
     }
@@ -58,17 +61,18 @@ struct WebhookResponder: HTTPResponder {
         do { return Array(try await request.body.collect(upTo: limit).readableBytesView) } catch {
             throw Refusal(
                 status: .contentTooLarge,
-                message: "the body has more than \(limit) bytes, or ended too early")
+                message: "The request body exceeds the limit of \(limit) bytes, or is incomplete")
         }
     }
 
     private func record(_ request: Request, _ body: [UInt8]) throws -> ConnectRecord {
         let value: ConnectValue
         do throws(DataError) { value = try PlainJSON.parse(body) } catch {
-            throw Refusal(status: .badRequest, message: "the body is no JSON: \(error)")
+            throw Refusal(
+                status: .badRequest, message: "The request body is not valid JSON: \(error)")
         }
         guard !value.isNull else {
-            throw Refusal(status: .badRequest, message: "the body is empty")
+            throw Refusal(status: .badRequest, message: "The request body is empty")
         }
         var topic = settings.topic
         if !settings.topicHeader.isEmpty, let name = Self.header(settings.topicHeader, request),
@@ -80,7 +84,7 @@ struct WebhookResponder: HTTPResponder {
             else {
                 throw Refusal(
                     status: .badRequest,
-                    message: "\(settings.topicHeader): \(name) is no topic for records")
+                    message: "\(settings.topicHeader): \(name) is not a valid destination topic")
             }
         }
         let key = try key(request, value)
@@ -92,7 +96,7 @@ struct WebhookResponder: HTTPResponder {
             guard let key = keyPath.value(in: body) else {
                 throw Refusal(
                     status: .badRequest,
-                    message: "the body has nothing at \(settings.keyPath), where its key stands")
+                    message: "The request body has no value at the key path \(settings.keyPath)")
             }
             return .init(nil, key)
         }

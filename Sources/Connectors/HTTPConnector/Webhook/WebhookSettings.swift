@@ -37,31 +37,40 @@ public struct WebhookSettings: ConnectorSettings {
 
     public static let documentation: [SettingText] = [
         .init(
-            "port", allowed: .between(0, 65_535), importance: .high, "The port to listen on."),
+            "port", allowed: .between(0, 65_535), importance: .high,
+            "The port on which to listen for webhook requests."),
         .init(
             "topic.default", allowed: .nonEmptyString, importance: .high,
-            "The topic of requests that name none."),
+            "The topic for requests that do not specify one."),
         .init(
             "topic.header", default: "", importance: .high,
-            "The header of requests that names the topic."),
-        .init("key.header", default: "", "The header of requests that has the record's key."),
+            "The request header that specifies the topic."),
+        .init("key.header", default: "", "The request header that contains the record key."),
         .init(
             "key.json.path", default: "",
-            "Where the body has the record's key, such as $.order.ids[0]."),
+            "The JSON path of the record key in the request body, such as $.order.ids[0]."),
         .init(
             "schema.infer", default: "false", allowed: .oneOfIgnoringCase(["FALSE"]),
-            importance: .low, "Schemas made from bodies are not supported."),
+            importance: .low, "Inferring schemas from request bodies is not supported."),
         .init(
             "validator.class", default: "", allowed: .oneOf([""]), importance: .low,
-            "Classes of Java cannot be loaded; auth.token or auth.user say who may send."),
-        .init("host", default: "0.0.0.0", "The address to listen on."),
+            "Java validator classes are not supported. Use auth.token or auth.user to authenticate "
+                + "senders."
+        ),
+        .init("host", default: "0.0.0.0", "The host name or IP address on which to listen."),
         .init(
             "auth.token", default: "",
-            "What senders have to show, as Authorization: Bearer TOKEN or X-API-Key: TOKEN."),
-        .init("auth.user", default: "", "Who may send, with auth.password."),
-        .init("auth.password", default: "", "The password of auth.user."),
+            "The token that senders must present, as Authorization: Bearer TOKEN or X-API-Key: "
+                + "TOKEN."
+        ),
+        .init(
+            "auth.user", default: "",
+            "The username that senders must present with basic authentication."),
+        .init(
+            "auth.password", default: "",
+            "The password that senders must present with basic authentication."),
         .init(
             "max.request.size", default: "1048576", allowed: .between(1, 1 << 30),
-            "Bytes of the largest body."),
+            "The maximum size of a request body in bytes."),
     ]
 }

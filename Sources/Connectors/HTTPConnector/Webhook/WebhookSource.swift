@@ -1,4 +1,5 @@
 import HTTPServer
+import KafkaTLS
 public import MartletClient
 public import MartletConnect
 
@@ -26,7 +27,7 @@ public struct WebhookSource: SourceConnector {
             }
         }
         if settings.user.isEmpty != settings.password.text.isEmpty {
-            blame(.user, settings.user, "auth.user and auth.password are set together")
+            blame(.user, settings.user, "auth.user and auth.password must be set together")
         }
         return errors
     }
@@ -43,13 +44,14 @@ public struct WebhookSource: SourceConnector {
             listener = try HTTPListener(
                 host: settings.host, port: settings.port, responder, logger: task.log
             ) { request, error in
-                task.log.warning("task \(task.id) cannot answer \(request): \(error)")
+                task.log.warning(
+                    "task \(task.id) failed to handle the request \(request): \(error.reason)")
             }
         } catch {
             throw RetriableError(
-                "port=\(settings.port): nobody can listen there: \(error.reason)")
+                "cannot bind port \(settings.port): \(error.reason)")
         }
-        task.log.info("task \(task.id) listens on \(settings.host):\(listener.port)")
+        task.log.info("task \(task.id) is listening on \(settings.host):\(listener.port)")
     }
 
     public func batches(after offsets: SourceOffsets) -> WebhookRecords {
@@ -67,7 +69,7 @@ public struct WebhookSource: SourceConnector {
     public func stop() async {
         requests.stop()
         do { try listener.close() } catch {
-            task.log.warning("task \(task.id) cannot close its port: \(error)")
+            task.log.warning("task \(task.id) cannot close its HTTP listener: \(error.reason)")
         }
     }
 }

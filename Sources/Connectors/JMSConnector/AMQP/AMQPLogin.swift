@@ -22,28 +22,30 @@ struct AMQPLogin {
         do { try await agree(on: .login) } catch let error as ConnectionFailure {
             // A server for another protocol may simply wait for more bytes.
             throw RetriableError(
-                "\(server.keys.url): \(error), or port \(address.port) is not for AMQP 1.0, which "
-                    + "usually has 5672")
+                "\(server.keys.url): \(error); check that port \(address.port) is the server's "
+                    + "AMQP 1.0 port, which is usually 5672"
+            )
         }
         guard case .mechanisms(let offered)? = try await next() else { throw unexpected }
         let name = server.username
         let wanted = name.isEmpty ? ["ANONYMOUS", "EXTERNAL"] : ["PLAIN"]
         guard let mechanism = wanted.first(where: offered.contains) else {
             throw RunFailure(
-                "\(server.keys.username)=\(name): the server takes logins by "
-                    + "\(offered.joined(separator: ", ")), not by "
+                "\(server.keys.username)=\(name): the server supports the SASL mechanisms "
+                    + "\(offered.joined(separator: ", ")), but not "
                     + wanted.joined(separator: " or ")
-                    + (name.isEmpty ? "; it may need a user" : ""))
+                    + (name.isEmpty ? "; it may require a username" : ""))
         }
         let response = name.isEmpty ? "" : "\0\(name)\0\(server.password.text)"
         send(.login(mechanism: mechanism, response: Array(response.utf8), host: address.host))
         guard case .outcome(let code)? = try await next() else { throw unexpected }
         guard code == 0 else {
             guard code == 1 else {
-                throw RetriableError("\(address) cannot check logins now (code \(code))")
+                throw RetriableError(
+                    "authentication at \(address) failed with a server error (SASL code \(code))")
             }
             throw RunFailure(
-                "\(server.keys.username)=\(name): the server does not accept the user or "
+                "\(server.keys.username)=\(name): the server rejected the username or "
                     + server.keys.password)
         }
         try await agree(on: .messages)
@@ -62,13 +64,16 @@ struct AMQPLogin {
         switch try await next() {
         case .open(let answer)?: return answer
         case .close(let failure)?:
-            throw RunFailure("\(server.keys.url): \(address) says: \(failure?.description ?? "")")
+            throw RunFailure(
+                "\(server.keys.url): \(address) rejected the connection: "
+                    + "\(failure?.description ?? "")"
+            )
         default: throw unexpected
         }
     }
 
     private var unexpected: RetriableError {
-        RetriableError("\(address) does not answer a login by AMQP")
+        RetriableError("\(address) did not respond to the AMQP handshake as expected")
     }
 
     private func send(_ performative: Performative) {
@@ -82,8 +87,9 @@ struct AMQPLogin {
         guard answer != .header(header) else { return }
         guard case .header(.other(let version)) = answer else { throw unexpected }
         throw RunFailure(
-            "\(server.keys.url): port \(address.port) of \(address.host) speaks AMQP \(version), "
-                + "not AMQP 1.0; RabbitMQ needs the plugin rabbitmq_amqp1_0 for that")
+            "\(server.keys.url): port \(address.port) of \(address.host) uses AMQP \(version), not "
+                + "AMQP 1.0; on RabbitMQ, enable the plugin rabbitmq_amqp1_0"
+        )
     }
 
     private mutating func next() async throws -> Performative? {

@@ -36,13 +36,15 @@ final class AMQPReader: JMSReader {
     private static func check(_ granted: Terminus?, _ subscription: Subscription) throws {
         if !subscription.selector.isEmpty, granted?.selector != subscription.selector {
             throw RunFailure(
-                "jms.message.selector=\(subscription.selector): the server has no selectors over "
-                    + "AMQP; leave the key out, and filter records with a transform")
+                "jms.message.selector=\(subscription.selector): the server does not support "
+                    + "selectors over AMQP; remove the setting and filter records with a transform"
+            )
         }
         if let name = subscription.durableName, granted?.isDurable != true {
             throw RunFailure(
-                "jms.subscription.name=\(name): the server keeps no subscriptions over AMQP; read "
-                    + "a queue that gets the topic's messages")
+                "jms.subscription.name=\(name): the server does not support durable subscriptions "
+                    + "over AMQP; consume from a queue that receives the topic's messages"
+            )
         }
     }
 

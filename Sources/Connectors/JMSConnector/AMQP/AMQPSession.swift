@@ -98,18 +98,19 @@ final class AMQPSession: Sendable {
 
     /// Returns the error to throw when the server ends the link, the session or the connection.
     private func refusal(_ failure: Failure?, _ destination: JMSDestination) -> any Error {
-        guard let failure else { return RetriableError("the server has ended the connection") }
-        let reason = "the server says: \(failure.description) (\(failure.condition))"
+        guard let failure else { return RetriableError("the AMQP server closed the connection") }
+        let reason = "the server reported an error: \(failure.description) (\(failure.condition))"
         let place = "jms.destination.name=\(destination.name)"
         if failure.description.lowercased().contains("selector") {
             return RunFailure("jms.message.selector: \(reason)")
         }
         switch failure.condition {
         case "amqp:not-found":
-            return RunFailure("\(place): there is no such \(destination.kind): \(reason)")
+            return RunFailure("\(place): the \(destination.kind) does not exist: \(reason)")
         case "amqp:unauthorized-access":
             let user = "\(server.keys.username)=\(server.username)"
-            return RunFailure("\(place): \(user) may not use this \(destination.kind): \(reason)")
+            return RunFailure(
+                "\(place): \(user) is not authorized to access this \(destination.kind): \(reason)")
         case "amqp:invalid-field", "amqp:not-allowed", "amqp:not-implemented",
             "amqp:precondition-failed":
             return RunFailure("\(place): \(reason)")

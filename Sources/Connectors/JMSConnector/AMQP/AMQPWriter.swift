@@ -90,7 +90,8 @@ final class AMQPWriter: JMSWriter {
         case .released where destination.kind == .topic: return nil
         case .rejected(let failure): return try Self.rejection(failure)
         case .released, .modified:
-            throw RetriableError("\(destination.name) takes no messages now")
+            throw RetriableError(
+                "the destination \(destination.name) is not accepting messages at the moment")
         }
     }
 
@@ -100,9 +101,10 @@ final class AMQPWriter: JMSWriter {
     static func rejection(_ failure: Failure?) throws -> String {
         // RabbitMQ gives no condition when a queue is full.
         guard let failure else {
-            throw RetriableError("the server rejects a message without a reason")
+            throw RetriableError("the server rejected the message without giving a reason")
         }
-        let reason = "the server rejects the message: \(failure.description) (\(failure.condition))"
+        let reason =
+            "the server rejected the message: \(failure.description) (\(failure.condition))"
         switch failure.condition {
         case "amqp:decode-error", "amqp:invalid-field", "amqp:link:message-size-exceeded",
             "com.microsoft:argument-error", "com.microsoft:argument-out-of-range":

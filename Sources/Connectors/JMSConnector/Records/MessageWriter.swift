@@ -42,7 +42,7 @@ struct MessageWriter {
     ) throws -> any Converter {
         let config = config.merging(["converter.type": "value"]) { $1 }
         guard let converter = try ConnectPlugins.converters[name]?.make(config) else {
-            throw RunFailure("there is no \(name)")
+            throw RunFailure("the built-in converter \(name) is not registered")
         }
         return converter
     }
@@ -96,7 +96,7 @@ struct MessageWriter {
         case .string:
             let bytes = try bytes(of: value)
             guard value.value.bytes == nil || String(validating: bytes, as: UTF8.self) != nil else {
-                throw DataError("bytes that are no UTF-8 need jms.message.format=bytes")
+                throw DataError("the record value is not valid UTF-8; set jms.message.format=bytes")
             }
             return .text(bytes)
         }

@@ -1,4 +1,5 @@
 import ConnectorNetwork
+import KafkaTLS
 import MartletConnect
 
 /// The settings specific to a source or a sink, as opposed to those of its server.
@@ -53,7 +54,8 @@ struct JMSSettings<Server: ServerKeys, Work: WorkKeys>: ConnectorSettings {
                 password: server.password, tls: needsTLS ? try tls.stores.context() : nil,
                 keys: Server.names)
         } catch {
-            throw RunFailure("ssl.truststore.location or ssl.keystore.location: \(error)")
+            throw RunFailure(
+                "cannot load ssl.truststore.location or ssl.keystore.location: \(error.reason)")
         }
     }
 }
@@ -81,10 +83,14 @@ struct DestinationKeys: Codable, Sendable {
         case type = "jms.destination.type"
     }
     static let texts: [SettingText] = [
-        .init("jms.destination.name", allowed: .nonEmptyString, "Name of the queue or topic."),
+        .init(
+            "jms.destination.name", allowed: .nonEmptyString,
+            "The name of the JMS "
+                + "queue or topic."),
         .init(
             "jms.destination.type", default: "queue",
-            allowed: .oneOfIgnoringCase(["QUEUE", "TOPIC"]), "Whether it is a queue or a topic."),
+            allowed: .oneOfIgnoringCase(["QUEUE", "TOPIC"]),
+            "Whether the destination is a queue or a topic."),
     ]
 
     var destination: JMSDestination {
@@ -96,5 +102,5 @@ extension SettingText {
     /// The `character.encoding` setting. Both protocols always use UTF-8.
     static let encoding = SettingText(
         "character.encoding", default: "UTF-8", allowed: .oneOfIgnoringCase(["UTF-8", "UTF8"]),
-        "Character set of texts: UTF-8.")
+        "The character set of text messages. Only UTF-8 is supported.")
 }

@@ -27,9 +27,9 @@ extension ServerKeys {
         return [
             (
                 Self.names.url,
-                "Invalid value \(url) for configuration \(Self.names.url): it has to be a server "
-                    + "that speaks AMQP 1.0, as amqp://host:5672 or amqps://host:5671, or STOMP, "
-                    + "as tcp://host:61613 or ssl://host:61614, or several of one kind, as "
+                "Invalid value \(url) for configuration \(Self.names.url): expected an AMQP 1.0 "
+                    + "URL (amqp://host:5672 or amqps://host:5671), a STOMP URL (tcp://host:61613 "
+                    + "or ssl://host:61614), or several URLs of one protocol, as in "
                     + "failover:(amqp://one:5672,amqp://two:5672)"
             )
         ]
@@ -39,8 +39,8 @@ extension ServerKeys {
 extension SettingText {
     /// The documentation of the URL key.
     fileprivate static let url =
-        "Where the server is: amqp://host:5672 for AMQP 1.0, tcp://host:61613 for STOMP, amqps:// "
-        + "and ssl:// with TLS, or several in failover:(…)."
+        "The URL of the message broker: amqp://host:5672 for AMQP 1.0, tcp://host:61613 for STOMP, "
+        + "amqps:// or ssl:// for TLS, or several URLs in failover:(…)."
 }
 
 /// Keys of the connectors for ActiveMQ.
@@ -62,7 +62,9 @@ struct ActiveMQKeys: ServerKeys {
     static let texts: [SettingText] = [
         .init(
             "activemq.url", allowed: .nonEmptyString, SettingText.url),
-        .init("activemq.username", default: "", "Who logs in; nobody when it is empty."),
+        .init(
+            "activemq.username", default: "",
+            "The username to authenticate with. Empty to connect anonymously."),
         .init("activemq.password", default: "", "The password of activemq.username."),
     ]
 
@@ -93,9 +95,12 @@ struct JNDIKeys: ServerKeys {
         .init(
             "java.naming.factory.initial",
             default: "org.apache.activemq.jndi.ActiveMQInitialContextFactory",
-            "The server's Java class, which tells its kind: one of ActiveMQ, Artemis or Qpid."),
+            "The JNDI context factory class, which identifies the kind of broker: ActiveMQ, "
+                + "Artemis or Qpid."
+        ),
         .init(
-            "java.naming.security.principal", default: "", "Who logs in; nobody when it is empty."),
+            "java.naming.security.principal", default: "",
+            "The username to authenticate with. Empty to connect anonymously."),
         .init(
             "java.naming.security.credentials", default: "",
             "The password of java.naming.security.principal."),
@@ -116,9 +121,9 @@ struct JNDIKeys: ServerKeys {
                 (
                     "java.naming.factory.initial",
                     "Invalid value \(factory) for configuration java.naming.factory.initial: only "
-                        + "servers that speak AMQP 1.0 or STOMP can be reached. For AMQP 1.0 it is "
-                        + "org.apache.qpid.jms.jndi.JmsInitialContextFactory, for ActiveMQ "
-                        + "org.apache.activemq.jndi.ActiveMQInitialContextFactory"
+                        + "brokers that support AMQP 1.0 or STOMP can be used. Set "
+                        + "org.apache.qpid.jms.jndi.JmsInitialContextFactory for AMQP 1.0, or "
+                        + "org.apache.activemq.jndi.ActiveMQInitialContextFactory for ActiveMQ"
                 )
             ]
         }
@@ -144,13 +149,19 @@ struct TLSKeys: Codable, Sendable {
     static let texts: [SettingText] = [
         .init(
             "ssl.truststore.location", default: "",
-            "Certificates to trust, in PEM, PKCS12 or JKS; those of the system without a file."),
-        .init("ssl.truststore.password", default: "", "The password of ssl.truststore.location."),
+            "The trust store file, in PEM, PKCS12 or JKS format. Defaults to the system's trusted "
+                + "certificates."
+        ),
+        .init("ssl.truststore.password", default: "", "The password of the trust store."),
         .init(
             "ssl.keystore.location", default: "",
-            "The client's own key and certificates, in PEM, PKCS12 or JKS."),
-        .init("ssl.keystore.password", default: "", "The password of ssl.keystore.location."),
-        .init("ssl.key.password", default: "", "The password of the key, where it has its own."),
+            "The key store file with the client's certificate and private key, in PEM, PKCS12 or "
+                + "JKS format."
+        ),
+        .init("ssl.keystore.password", default: "", "The password of the key store."),
+        .init(
+            "ssl.key.password", default: "",
+            "The password of the private key, if it differs from the key store's password."),
     ]
 
     var stores: TLSStores {

@@ -48,27 +48,32 @@ struct SinkKeys: WorkKeys {
             .init(
                 "jms.message.format", default: "string",
                 allowed: .oneOfIgnoringCase(["STRING", "JSON", "BYTES"]),
-                "What a message has of the record's value: its text, JSON, or its bytes."),
+                "The format in which the record value is written to the JMS message: string, JSON "
+                    + "or bytes."
+            ),
             .init(
                 "jms.forward.kafka.key", default: "false",
-                "Whether the record's key becomes the correlation id."),
+                "Whether to use the record key as the JMS correlation id."),
             .init(
                 "jms.forward.kafka.metadata", default: "false",
-                "Whether messages have the properties KAFKA_TOPIC, KAFKA_PARTITION and KAFKA_OFFSET."
+                "Whether to add the message properties KAFKA_TOPIC, KAFKA_PARTITION and "
+                    + "KAFKA_OFFSET."
             ),
             .init(
                 "jms.forward.kafka.headers", default: "false",
-                "Whether the record's headers become properties."),
+                "Whether to copy record headers to message properties."),
             .init(
                 "jms.producer.delivery.mode", default: "persistent",
                 allowed: .oneOfIgnoringCase(["PERSISTENT", "NON_PERSISTENT"]),
-                "Whether messages outlive a restart of the server."),
+                "The JMS delivery mode. Persistent messages survive a restart of the message "
+                    + "broker."
+            ),
             .init(
                 "jms.producer.priority", default: "4", allowed: .between(0, 9),
-                "Priority of the messages; 9 is the highest."),
+                "The JMS priority of the messages; 9 is the highest."),
             .init(
                 "jms.producer.time.to.live.ms", default: "0", allowed: .atLeast(0),
-                "After how many milliseconds the server may drop a message; 0 for never."),
+                "The time in milliseconds after which a message expires; 0 for never."),
             .encoding,
         ]
 

@@ -43,23 +43,27 @@ struct SourceKeys: WorkKeys {
         "receiver.threads",
     ]
     static let texts: [SettingText] =
-        [.init("kafka.topic", allowed: .nonEmptyString, "The topic of Kafka to write to.")]
+        [.init("kafka.topic", allowed: .nonEmptyString, "The Kafka topic to write to.")]
         + DestinationKeys.texts + [
             .init(
                 "jms.message.selector", default: "",
-                "Which messages to read: a condition on their headers and properties."),
+                "The JMS selector that filters messages by their headers and properties."),
             .init(
                 "jms.subscription.durable", default: "false",
-                "Whether a topic keeps messages while the connector is away."),
+                "Whether the topic subscription is durable, so that the broker retains messages "
+                    + "while the connector is offline."
+            ),
             .init(
                 "jms.subscription.name", default: "",
-                "The name under which a topic keeps them."),
+                "The name of the durable subscription."),
             .init(
                 "batch.size", default: "1024", allowed: .atLeast(1),
-                "The most messages that are handed over at once."),
+                "The maximum number of messages in one batch of records."),
             .init(
                 "max.pending.messages", default: "4096", allowed: .atLeast(1),
-                "The most messages that the server sends before Kafka has the first of them."),
+                "The maximum number of messages that have been received but not yet acknowledged "
+                    + "by Kafka."
+            ),
             .encoding,
         ]
 
@@ -75,7 +79,7 @@ struct SourceKeys: WorkKeys {
             (
                 "jms.subscription.name",
                 "Missing configuration jms.subscription.name, which jms.subscription.durable=true "
-                    + "needs: any name that no other subscriber has"
+                    + "requires; choose a name that no other subscriber uses"
             )
         ]
     }

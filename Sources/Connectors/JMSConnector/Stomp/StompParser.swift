@@ -45,14 +45,14 @@ struct StompParser {
     private func length(of frame: StompFrame) throws(StompError) -> Int? {
         guard let text = frame["content-length"] else { return nil }
         guard let length = Int(text), length >= 0 else {
-            throw StompError("a frame has the content-length \(text)")
+            throw StompError("a STOMP frame has the invalid content-length \(text)")
         }
         guard length <= bodyLimit else { throw tooLong }
         return length
     }
 
     private var tooLong: StompError {
-        StompError("a message has more than \(bodyLimit) bytes")
+        StompError("a STOMP message exceeds the limit of \(bodyLimit) bytes")
     }
 
     /// Consumes the command and header lines, up to the empty line.
@@ -70,7 +70,8 @@ struct StompParser {
             return bytes[start..<previous]
         }
         guard bytes.count - start <= Self.headLimit else {
-            throw StompError("a frame has more than \(Self.headLimit) bytes of headers")
+            throw StompError(
+                "the headers of a STOMP frame exceed the limit of \(Self.headLimit) bytes")
         }
         return nil
     }
@@ -80,7 +81,8 @@ struct StompParser {
         if let length {
             guard start + length < bytes.count else { return nil }
             guard bytes[start + length] == 0 else {
-                throw StompError("a body is longer than its content-length of \(length)")
+                throw StompError(
+                    "the body of a STOMP frame is longer than its content-length of \(length)")
             }
             return start + length
         }
@@ -100,7 +102,9 @@ struct StompParser {
         for line in lines {
             guard let colon = line.firstIndex(of: UInt8(ascii: ":")) else {
                 throw StompError(
-                    "a header has no colon: \(String(decoding: line.prefix(100), as: UTF8.self))")
+                    "a STOMP header has no colon: "
+                        + "\(String(decoding: line.prefix(100), as: UTF8.self))"
+                )
             }
             let name = line[..<colon]
             let value = line[(colon + 1)...]
@@ -132,7 +136,9 @@ struct StompParser {
             case UInt8(ascii: "r"): bytes.append(carriageReturn)
             default:
                 throw StompError(
-                    "a header has an unknown escape: \(String(decoding: text, as: UTF8.self))")
+                    "a STOMP header has an invalid escape sequence: "
+                        + "\(String(decoding: text, as: UTF8.self))"
+                )
             }
         }
         return String(decoding: bytes, as: UTF8.self)

@@ -39,7 +39,10 @@ final class StompSession: Sendable {
         parser.withLock { $0.append(first) }
         let answer = try await next()
         guard answer.command == "CONNECTED" else {
-            throw RetriableError("\(address) answers with \(answer.command) to CONNECT")
+            throw RetriableError(
+                "\(address) responded to the STOMP CONNECT frame with an unexpected "
+                    + "\(answer.command) frame"
+            )
         }
         keepAlive(answer["heart-beat"] ?? "0,0")
     }
@@ -87,14 +90,14 @@ final class StompSession: Sendable {
         let reason = body.isEmpty || body == text ? text : "\(text): \(body)"
         let lowercased = reason.lowercased()
         if lowercased.contains("selector") {
-            return RunFailure("jms.message.selector: the server says: \(reason)")
+            return RunFailure("jms.message.selector: the server reported an error: \(reason)")
         }
         let refusals = ["password", "access refused", "not authorized", "denied"]
         guard refusals.contains(where: lowercased.contains) else {
-            return RetriableError("the server says: \(reason)")
+            return RetriableError("the server reported an error: \(reason)")
         }
         return RunFailure(
-            "\(server.keys.username)=\(server.username): the server says: \(reason)")
+            "\(server.keys.username)=\(server.username): the server reported an error: \(reason)")
     }
 
     /// Sends a frame and waits for its receipt, which confirms that the server has processed

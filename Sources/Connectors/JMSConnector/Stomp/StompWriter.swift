@@ -21,7 +21,8 @@ final class StompWriter: JMSWriter {
         session.send(StompFrame("BEGIN", ["transaction": transaction]))
         for (index, message) in messages.enumerated() {
             guard var frame = StompFrame(message, to: destination) else {
-                rejected[index] = "a text with a zero byte needs jms.message.format=bytes"
+                rejected[index] =
+                    "a STOMP text message cannot contain a NUL byte; set jms.message.format=bytes"
                 continue
             }
             frame.headers.insert(.init("transaction", transaction), at: 0)

@@ -96,7 +96,7 @@ extension String {
     /// The string's UTF-8 bytes with a length prefix.
     fileprivate var mqttBytes: [UInt8] {
         let text = Array(utf8)
-        precondition(text.count <= Self.mqttLimit, "a text is too long for MQTT")
+        precondition(text.count <= Self.mqttLimit, "the string exceeds MQTT's length limit")
         return UInt16(text.count).bytes + text
     }
 }

@@ -24,7 +24,7 @@ struct MQTTParser {
     /// Returns the next complete packet, or nil if more bytes are needed.
     mutating func next() throws(MQTTError) -> ServerPacket? {
         if start < bytes.count, !Self.types.contains(bytes[start] >> 4) {
-            throw MQTTError("the server does not speak MQTT")
+            throw MQTTError("the server's response is not a valid MQTT packet")
         }
         guard let (length, headEnd) = try length(), headEnd + length <= bytes.count else {
             return nil
@@ -44,11 +44,11 @@ struct MQTTParser {
             length |= Int(bytes[place] & 0x7F) << (7 * index)
             guard bytes[place] & 0x80 == 0 else { continue }
             guard length <= limit else {
-                throw MQTTError("a message has more than \(limit) bytes")
+                throw MQTTError("an MQTT message exceeds the limit of \(limit) bytes")
             }
             return (length, place + 1)
         }
-        throw MQTTError("the server does not speak MQTT")
+        throw MQTTError("the server's response is not a valid MQTT packet")
     }
 
     private static func packet(
@@ -71,7 +71,7 @@ struct MQTTParser {
         _ first: UInt8, _ body: inout PacketBody
     ) throws(MQTTError) -> MQTTMessage {
         let qos = first >> 1 & 3
-        guard qos < 3 else { throw MQTTError("a message has QoS 3, which does not exist") }
+        guard qos < 3 else { throw MQTTError("an MQTT message has the invalid QoS 3") }
         let topic = try body.text()
         let id = qos > 0 ? try body.number() : 0
         return MQTTMessage(
@@ -86,7 +86,7 @@ private struct PacketBody {
     init(_ bytes: ArraySlice<UInt8>) { rest = bytes }
 
     mutating func byte() throws(MQTTError) -> UInt8 {
-        guard let byte = rest.popFirst() else { throw MQTTError("a packet is too short") }
+        guard let byte = rest.popFirst() else { throw MQTTError("an MQTT packet is truncated") }
         return byte
     }
 
@@ -97,7 +97,7 @@ private struct PacketBody {
 
     mutating func text() throws(MQTTError) -> String {
         let count = Int(try number())
-        guard count <= rest.count else { throw MQTTError("a packet is too short") }
+        guard count <= rest.count else { throw MQTTError("an MQTT packet is truncated") }
         defer { rest = rest.dropFirst(count) }
         return String(decoding: rest.prefix(count), as: UTF8.self)
     }

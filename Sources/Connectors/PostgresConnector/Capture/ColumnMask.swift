@@ -27,7 +27,7 @@ enum ColumnMask: Sendable, Equatable {
             self = .truncate(length: Int(length))
         } else if let match = key.wholeMatch(of: #/column\.mask\.with\.([0-9]+)\.chars/#) {
             guard let count = Int(match.1), count <= Self.maxAsterisks else {
-                throw DataError("a mask has at most \(Self.maxAsterisks) characters")
+                throw DataError("a column mask can have at most \(Self.maxAsterisks) characters")
             }
             self = .asterisks(count: count)
         } else if let match = key.wholeMatch(

@@ -58,7 +58,12 @@ struct Publication {
         try await alter(dropping: removed, adding: added)
         let late = try await existing(added.isEmpty ? [] : coverage.unpublished, onlyWritten: true)
         for table in late {
-            log.warning("\(table) is captured from now on: its rows need an incremental snapshot")
+            log.warning(
+                """
+                now capturing the table \(table); run an incremental snapshot to capture its \
+                existing rows
+                """
+            )
         }
         return late
     }
@@ -68,14 +73,16 @@ struct Publication {
         switch settings.publications {
         case .disabled:
             throw RunFailure(
-                "there is no publication \(name), and publication.autocreate.mode is disabled: "
-                    + "run CREATE PUBLICATION \(name.asName) FOR ALL TABLES")
+                "the publication \(name) does not exist, and publication.autocreate.mode is "
+                    + "disabled: run CREATE PUBLICATION \(name.asName) FOR ALL TABLES"
+            )
         case .allTables: tables = " FOR ALL TABLES"
         case .noTables: tables = ""
         case .filtered:
             let captured = try await settings.coverage(control).additions(after: [])
             guard !captured.isEmpty else {
-                throw RunFailure("table.include.list and the other lists leave no table to read")
+                throw RunFailure(
+                    "no table matches table.include.list and the other include and exclude lists")
             }
             tables = " FOR TABLE \(Self.list(captured))"
         }

@@ -30,8 +30,9 @@ struct ReplicationSlot {
             row[1].string?.hasSameBytes(as: settings.database) == true
         else {
             throw RunFailure(
-                "the slot \(settings.slot) belongs to \(row[0].string ?? "no plugin") in "
-                    + "\(row[1].string ?? "no database"): give another slot.name")
+                "the replication slot \(settings.slot) belongs to \(row[0].string ?? "no plugin") "
+                    + "in \(row[1].string ?? "no database"); choose another slot.name"
+            )
         }
         guard row[2].string != "lost" else {
             throw RunFailure(
@@ -76,7 +77,7 @@ enum SlotGap: Equatable, CustomStringConvertible {
     /// Completes a sentence that starts with the slot's name.
     var description: String {
         switch self {
-        case .missing: "is gone, and with it the changes after the stored offset"
+        case .missing: "no longer exists, so the changes after the stored offset are lost"
         case .ahead(let slot, let offset):
             "starts at \(slot), after the stored offset \(offset): it was recreated or advanced, "
                 + "and the changes in between are no longer available"

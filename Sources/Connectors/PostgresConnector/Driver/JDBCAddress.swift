@@ -13,7 +13,7 @@ extension PostgresAddress {
     ) throws(JDBCError) {
         let scheme = "jdbc:postgresql:"
         guard text.hasBytePrefix(scheme) else {
-            throw JDBCError("the URL must start with \(scheme)//: only PostgreSQL works here")
+            throw JDBCError("the URL must start with \(scheme)//; only PostgreSQL is supported")
         }
         let (location, query) = Self.split(text.utf8.dropFirst(scheme.utf8.count), at: "?")
         self.init(host: "localhost", port: 5432, database: "", user: user ?? "", password: password)
@@ -28,7 +28,9 @@ extension PostgresAddress {
         var options = options
         try addOptions(of: query, to: &options)
         try options.apply(to: &self)
-        guard !self.user.isEmpty else { throw JDBCError("no user is set: give connection.user") }
+        guard !self.user.isEmpty else {
+            throw JDBCError("no user is configured; set connection.user")
+        }
         if database.isEmpty { database = self.user }
     }
 
@@ -38,7 +40,9 @@ extension PostgresAddress {
                 "credentials before the host are not supported: use connection.user and "
                     + "connection.password")
         }
-        guard !server.contains(",") else { throw JDBCError("give one server, not several") }
+        guard !server.contains(",") else {
+            throw JDBCError("multiple hosts are not supported; specify one server")
+        }
         let parts = HostPort.split(server)
         if !parts.host.isEmpty { host = try Self.withoutPassword(parts.host) }
         guard let portText = parts.port else { return }

@@ -54,7 +54,8 @@ struct PolledRecords: AsyncSequence {
             let isThere = try await session.begin(&polls[next])
             self.session = session
             if !isThere {
-                source.log.warning("there is no \(polls[next].name) now; looking again later")
+                source.log.warning(
+                    "\(polls[next].name) does not exist at the moment; retrying at the next poll")
                 finish(next)
             }
             return []

@@ -129,62 +129,90 @@ struct PollingSettings: ConnectorSettings {
 
     static let documentation: [SettingText] = [
         .init("connection.url", importance: .high, "jdbc:postgresql://host:port/database"),
-        .init("connection.user", importance: .high, "User to log in as."),
-        .init("connection.password", importance: .high, "Password of the user."),
+        .init("connection.user", importance: .high, "The database user."),
+        .init("connection.password", importance: .high, "The password of the database user."),
         .init(
             "connection.attempts", default: "3", allowed: .atLeast(1),
-            "How often to try to connect when tables are looked for."),
+            "The maximum number of connection attempts when searching for tables."),
         .init(
             "connection.backoff.ms", default: "10000", allowed: .atLeast(0),
-            "Milliseconds between these attempts."),
+            "The backoff in milliseconds between connection attempts."),
         .init(
             "mode", importance: .high,
-            "How new rows are known: by a growing number, by a time of change, by both, or not at "
-                + "all (bulk)."),
+            "How new rows are detected: by an incrementing column, by a timestamp column, by both, "
+                + "or not at all (bulk)."
+        ),
         .init(
             "incrementing.column.name", default: "",
-            "Column that grows with each new row; without a name, the table's serial or identity."),
-        .init("incrementing.initial", "Number after which to begin; below all without one."),
+            "The strictly increasing column that identifies new rows. Defaults to the table's "
+                + "serial or identity column."
+        ),
+        .init(
+            "incrementing.initial",
+            "The value of the incrementing column after which to start reading. By default, all "
+                + "rows are read."
+        ),
         .init(
             "timestamp.column.name", default: "",
-            "Columns with the time of the last change; the first that is not null counts."),
+            "The columns that contain a row's modification time. The first non-null "
+                + "value is used."),
         .init(
             "timestamp.initial",
-            "Time after which to begin, in milliseconds since 1970; -1 for the present."),
-        .init("timestamp.initial.ms", "The same, as Aiven's connector names it."),
+            "The timestamp after which to start reading, in milliseconds since the epoch; -1 for "
+                + "the current time."
+        ),
+        .init("timestamp.initial.ms", "An alias of timestamp.initial, as in Aiven's connector."),
         .init(
             "timestamp.delay.interval.ms", default: "0", allowed: .atLeast(0),
-            "How old a row has to be, for transactions that end late."),
-        .init("timestamp.granularity", default: "connect_logical", "Form of timestamps."),
+            "The time in milliseconds to wait before reading a row, so that transactions with "
+                + "earlier timestamps can commit."
+        ),
+        .init(
+            "timestamp.granularity", default: "connect_logical",
+            "The representation of timestamp columns in records."),
         .init(
             "topic.prefix", importance: .high,
-            "Goes before the table's name to make the topic; the whole topic for a query."),
-        .init("table.whitelist", default: "", "Tables to read; all without any."),
-        .init("table.blacklist", default: "", "Tables to leave out."),
-        .init("table.types", default: "TABLE", "What counts as a table: TABLE, VIEW and others."),
-        .init("schema.pattern", "Schemas to look in, as for LIKE."),
-        .init("catalog.pattern", "The database of connection.url, or nothing."),
-        .init("query", "A SELECT to run in place of reading whole tables."),
-        .init("query.masked", "The same, and never shown."),
-        .init("query.suffix", default: "", "Text to end each statement with."),
+            "The prefix that is prepended to table names to form topic names. With a custom query, "
+                + "the entire topic name."
+        ),
+        .init("table.whitelist", default: "", "The tables to read. Empty means all tables."),
+        .init("table.blacklist", default: "", "The tables to exclude."),
+        .init("table.types", default: "TABLE", "The table types to read, such as TABLE or VIEW."),
+        .init(
+            "schema.pattern", "The SQL LIKE pattern of the schemas in which to search for tables."),
+        .init("catalog.pattern", "Must be empty or the name of the database in connection.url."),
+        .init("query", "A custom SELECT statement to run instead of reading entire tables."),
+        .init("query.masked", "An alternative to `query` whose value is hidden like a password."),
+        .init("query.suffix", default: "", "SQL text to append to each generated query."),
         .init(
             "poll.interval.ms", default: "5000", allowed: .atLeast(0), importance: .high,
-            "Milliseconds between two looks at a table."),
+            "The interval in milliseconds between polls of each table."),
         .init(
             "table.poll.interval.ms", default: "60000", allowed: .atLeast(1),
-            "Milliseconds between two searches for new tables."),
+            "The interval in milliseconds between checks for new or removed tables."),
         .init(
-            "batch.max.rows", default: "1000", allowed: .atLeast(1), "Rows to read at a time."),
+            "batch.max.rows", default: "1000", allowed: .atLeast(1),
+            "The maximum number of rows to fetch in one batch."),
         .init(
             "validate.non.null", default: "true",
-            "Whether the columns that tell new rows have to be NOT NULL."),
-        .init("numeric.mapping", "Which numeric columns become plain numbers."),
+            "Whether to require that the incrementing and timestamp columns are NOT NULL."),
+        .init(
+            "numeric.mapping",
+            "Which NUMERIC columns are mapped to integer or floating-point types instead of "
+                + "decimals."
+        ),
         .init(
             "numeric.precision.mapping", default: "false",
-            "The older name of numeric.mapping=precision_only."),
-        .init("quote.sql.identifiers", default: "always", "Whether names are quoted."),
-        .init("sql.quote.identifiers", default: "true", "The same, as Aiven's connector names it."),
-        .init("db.timezone", default: "UTC", "Zone of timestamps that have none."),
+            "The deprecated equivalent of numeric.mapping=precision_only."),
+        .init(
+            "quote.sql.identifiers", default: "always",
+            "Whether to quote table and column names in SQL statements."),
+        .init(
+            "sql.quote.identifiers", default: "true",
+            "An alias of timestamp.initial, as in Aiven's connector."),
+        .init(
+            "db.timezone", default: "UTC", "The time zone of timestamp columns without a time zone."
+        ),
         .init("table.include.list", "Not supported: use table.whitelist."),
         .init("table.exclude.list", "Not supported: use table.blacklist."),
         .init("timestamp.columns.mapping", "Not supported: use timestamp.column.name."),
@@ -231,34 +259,40 @@ extension PollingSettings {
             let catalog = settings.catalog ?? ""
             refuse(
                 .catalog, when: !catalog.isEmpty && !catalog.hasSameBytes(as: database),
-                "'\(catalog)' is not \(database), the database of connection.url: leave it out")
+                "'\(catalog)' is not the database in connection.url (\(database)); remove this "
+                    + "setting"
+            )
         } catch { errors.append(error.validationError) }
         let mode = settings.mode
         refuse(
             .timestampColumns, when: mode.hasTimes && settings.timeColumns.isEmpty,
-            "mode=\(mode.rawValue) needs the column that has the time of a row's last change")
+            "mode=\(mode.rawValue) requires a column that contains each row's modification time")
         let isQuery = settings.statement != nil
         refuse(
             .incrementingColumn,
             when: mode.hasNumbers && isQuery && settings.incrementingColumn.isEmpty,
-            "mode=\(mode.rawValue) with a query needs the column that grows")
+            "mode=\(mode.rawValue) with a custom query requires the name of the incrementing column"
+        )
         refuse(
             .query, when: settings.query?.isEmpty == false && settings.maskedQuery != nil,
             "Set query or query.masked, not both")
         refuse(
             .tables, when: isQuery && !(settings.tables.isEmpty && settings.tablesExclude.isEmpty),
-            "A query is read in place of tables: leave out table.whitelist and table.blacklist")
+            "A custom query cannot be combined with table.whitelist or table.blacklist; remove them"
+        )
         refuse(
             .tablesExclude, when: !settings.tables.isEmpty && !settings.tablesExclude.isEmpty,
             "Set table.whitelist or table.blacklist, not both")
         refuse(
             .zone, when: TimeZoneOffsets(settings.zone) == nil,
-            "There is no time zone '\(settings.zone)': give a name such as Europe/Berlin or +01:00")
+            "Unknown time zone '\(settings.zone)'; use a name such as Europe/Berlin or an offset "
+                + "such as +01:00"
+        )
         for type in settings.types where !TableSearch.knows(type) {
             errors.append(
                 (
                     CodingKeys.types.rawValue,
-                    "PostgreSQL has no '\(type)': give some of \(TableSearch.typeNames)"
+                    "Unknown table type '\(type)'; expected any of \(TableSearch.typeNames)"
                 ))
         }
         refuseMissing(settings, &errors)

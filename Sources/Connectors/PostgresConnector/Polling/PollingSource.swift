@@ -25,7 +25,7 @@ struct PollingSource<Name: ClassName>: SourceConnector {
         try requireValidConfig(Self.check(settings))
         try settings.address().warnOfIgnoredOptions(task.log)
         guard let zone = TimeZoneOffsets(settings.zone) else {
-            throw RunFailure("db.timezone: there is no time zone '\(settings.zone)'")
+            throw RunFailure("db.timezone: unknown time zone '\(settings.zone)'")
         }
         self.settings = settings
         self.zone = zone
@@ -63,9 +63,10 @@ struct PollingSource<Name: ClassName>: SourceConnector {
         if tables.isEmpty {
             log.warning(
                 """
-                there are no tables to read for topic.prefix=\(settings.prefix); \
-                looking again every \(settings.tablePollMs) ms
-                """)
+                found no tables to read for topic.prefix=\(settings.prefix); checking again every \
+                \(settings.tablePollMs) ms
+                """
+            )
         }
         return tables.parts(atMost: count).map { part in
             [PollingSettings.ownTablesKey: part.map(\.quoted).joined(separator: ",")]
@@ -92,10 +93,10 @@ struct PollingSource<Name: ClassName>: SourceConnector {
     static func check(offset: ConnectMap?, of partition: ConnectMap) -> String? {
         guard partition["table"]?.string != nil || partition["query"]?.string != nil else {
             return
-                "The partition has to be {\"protocol\": \"1\", \"table\": \"schema.table\"} or "
+                "The partition must be {\"protocol\": \"1\", \"table\": \"schema.table\"} or "
                 + "{\"query\": \"query\"}"
         }
         guard let offset, PollOffset(offset) == PollOffset() else { return nil }
-        return "The offset has to be null, or to have the numbers incrementing or timestamp"
+        return "The offset must be null, or contain the numeric field 'incrementing' or 'timestamp'"
     }
 }

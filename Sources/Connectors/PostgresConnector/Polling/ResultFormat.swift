@@ -32,9 +32,10 @@ struct ResultFormat {
                 let type = types.name(of: column.type)
                 log.warning(
                     """
-                    \(name ?? "the query"): the column \(column.name) is left out, for its type \
-                    \(type) has no form in records
-                    """)
+                    \(name ?? "the query"): skipping the column \(column.name) because its type \
+                    \(type) is not supported
+                    """
+                )
                 continue
             }
             type.schema.isOptional = !required[place]
@@ -57,10 +58,10 @@ struct ResultFormat {
             let value = field.read(text)
             guard !value.isNull else {
                 throw DataError(
-                    "the value \(String(decoding: text.prefix(50), as: UTF8.self)) of "
-                        + "\(field.name) does not fit the column's type in records: give the "
-                        + "column a precision and scale that hold its values, or cast it in a "
-                        + "query")
+                    "the value \(String(decoding: text.prefix(50), as: UTF8.self)) of column "
+                        + "\(field.name) does not fit the column's Connect type; give the column a "
+                        + "precision and scale that hold its values, or cast it in a custom query"
+                )
             }
             values.append(value)
         }

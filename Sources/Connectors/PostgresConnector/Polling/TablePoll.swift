@@ -148,7 +148,8 @@ struct TablePoll {
     private func number(_ value: RowText.Value, _ column: String) throws -> Int64 {
         if case .text(let text) = value, let number = PolledType.whole(text) { return number }
         throw RunFailure(
-            "\(name) has a row whose \(column) is \(value.string ?? "null"), which is no whole "
-                + "number: it cannot be the incrementing column")
+            "\(name) has a row in which the incrementing column \(column) is "
+                + "\(value.string ?? "null"), which is not an integer"
+        )
     }
 }

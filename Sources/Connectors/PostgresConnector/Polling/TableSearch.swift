@@ -37,7 +37,7 @@ struct TableSearch {
                     try await found(try await PostgresConnection.open(settings.address())))
             } catch let error as PostgresError {
                 guard error.isRetriable, attempt < settings.attempts else { throw error }
-                log.warning("no tables yet, trying again: \(error)")
+                log.warning("cannot list the database's tables, retrying: \(error)")
                 attempt += 1
                 try await Task.sleep(for: .milliseconds(settings.backoffMs))
             }
@@ -76,8 +76,9 @@ struct TableSearch {
         where same.count > 1 {
             let names = same.map(\.description).joined(separator: " and ")
             throw JDBCError(
-                "\(names) would share the topic \(settings.prefix + name.string): choose one "
-                    + "of them with table.whitelist or schema.pattern")
+                "the tables \(names) would share the topic \(settings.prefix + name.string); "
+                    + "select one of them with table.whitelist or schema.pattern"
+            )
         }
         return tables
     }

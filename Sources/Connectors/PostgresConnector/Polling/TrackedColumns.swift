@@ -32,13 +32,16 @@ struct TrackedColumns: Sendable, Equatable {
         let required = UTF8Set(columns.filter(\.isRequired).map(\.name))
         if let number, !required.contains(number) {
             throw RunFailure(
-                "the column \(number) of \(table) may be null, and rows without a number are never "
-                    + "seen: make it NOT NULL, or set validate.non.null=false")
+                "the incrementing column \(number) of \(table) is nullable, and rows where it is "
+                    + "null would never be read; make it NOT NULL, or set validate.non.null=false"
+            )
         }
         if !times.isEmpty, !times.contains(where: required.contains) {
             throw RunFailure(
-                "\(times.joined(separator: ", ")) of \(table) may be null, and rows without a time "
-                    + "are never seen: make one NOT NULL, or set validate.non.null=false")
+                "the timestamp columns of \(table) (\(times.joined(separator: ", "))) are "
+                    + "nullable, and rows without a timestamp would never be read; make one NOT "
+                    + "NULL, or set validate.non.null=false"
+            )
         }
     }
 
@@ -57,8 +60,7 @@ struct TrackedColumns: Sendable, Equatable {
             """)
         guard let name = rows.first?[0].string else {
             throw RunFailure(
-                "no column of \(table) gets its numbers from a sequence: set "
-                    + "incrementing.column.name")
+                "the table \(table) has no serial or identity column; set incrementing.column.name")
         }
         return name
     }
@@ -70,7 +72,7 @@ struct TrackedColumns: Sendable, Equatable {
         let similar = names.filter { $0.lowercased().hasSameBytes(as: name.lowercased()) }
         guard similar.count == 1 else {
             throw RunFailure(
-                "\(what) has no column \(name): there are \(names.joined(separator: ", "))")
+                "\(what) has no column \(name); its columns are \(names.joined(separator: ", "))")
         }
         return similar[0]
     }

@@ -40,7 +40,7 @@ actor ChunkReader {
         _ progress: SnapshotProgress, id: String
     ) async throws -> Result<SnapshotChunk, DataError> {
         guard let table = progress.tables.first else {
-            return .failure(DataError("there is nothing to read"))
+            return .failure(DataError("the snapshot has no table left to read"))
         }
         let connection: PostgresConnection
         if let open = self.connection {
@@ -107,9 +107,12 @@ actor ChunkReader {
         let names =
             settings.messageKey(of: table.name, columns: known.columns.map(\.name)) ?? known.key
         let key = names.compactMap(known.index)
-        guard !known.columns.isEmpty else { throw DataError("there is no such table") }
+        guard !known.columns.isEmpty else { throw DataError("the table does not exist") }
         guard !key.isEmpty, key.count == names.count else {
-            throw DataError("it has no primary key, by which its rows could be read in order")
+            throw DataError(
+                "the table has no primary key, which an incremental snapshot needs to read rows in "
+                    + "order"
+            )
         }
         var new = try await selectedFormat(of: table.name, known, connection)
         if let format, format.envelope == new.envelope { new = format }

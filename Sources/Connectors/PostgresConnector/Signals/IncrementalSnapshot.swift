@@ -60,7 +60,12 @@ struct IncrementalSnapshot {
         if let error = error as? PostgresError, error.code == nil || error.isRetriable {
             throw error
         }
-        log.error("the incremental snapshot has ended, for its marks cannot be written: \(error)")
+        log.error(
+            """
+            aborted the incremental snapshot because its watermarks cannot be written to the \
+            signal table: \(error)
+            """
+        )
         progress = SnapshotProgress()
         readNext()
     }
@@ -75,12 +80,13 @@ struct IncrementalSnapshot {
         _ control: PostgresConnection
     ) async throws -> [SourceRecord] {
         guard row.count >= 3, let id = row[0].string, let type = row[1].string else {
-            log.warning("a signal was left out: its table needs the columns id, type and data")
+            log.warning(
+                "ignoring a signal: the signal table must have the columns id, type and data")
             return []
         }
         let signal: Signal
         do throws(DataError) { signal = try Signal(type: type, data: row[2].string) } catch {
-            log.warning("the signal '\(id)' was left out: \(error)")
+            log.warning("ignoring the signal '\(id)': \(error)")
             return []
         }
         switch signal {
@@ -90,10 +96,10 @@ struct IncrementalSnapshot {
             try await add(tables, conditions, signal: id, control)
         case .stop(let tables): stop(tables)
         case .pause:
-            log.info("the incremental snapshot pauses")
+            log.info("paused the incremental snapshot")
             isPaused = true
         case .resume:
-            log.info("the incremental snapshot goes on")
+            log.info("resumed the incremental snapshot")
             isPaused = false
             if run == nil { readNext() }
         case .log(let message):
@@ -125,7 +131,8 @@ struct IncrementalSnapshot {
             let found =
                 exact.isEmpty ? captured.filter { $0.description.matches(pattern) } : exact
             if found.isEmpty {
-                log.warning("the signal '\(signal)' names \(pattern), which is not captured")
+                log.warning(
+                    "the signal '\(signal)' names \(pattern), which matches no captured table")
             }
             tables += found.filter { !tables.contains($0) }
         }
@@ -136,7 +143,7 @@ struct IncrementalSnapshot {
                 let condition = conditions.first { table.description.matches($0.tables) }
                 return .init(name: table, filter: condition?.filter, signal: signal)
             }, signal: signal)
-        log.info("an incremental snapshot reads \(tables.map(\.description))")
+        log.info("starting an incremental snapshot of \(tables.map(\.description))")
         if isIdle { readNext() }
     }
 
@@ -148,7 +155,12 @@ struct IncrementalSnapshot {
                     table.description.hasSameBytes(as: $0) || table.description.matches($0)
                 }
         }
-        log.info("the incremental snapshot goes on with \(progress.tables.map(\.name.description))")
+        log.info(
+            """
+            the incremental snapshot continues with the tables \
+            \(progress.tables.map(\.name.description))
+            """
+        )
         // Abandon the chunk in progress; its watermarks will be ignored.
         if progress.tables.first != current { readNext() }
     }
@@ -185,7 +197,7 @@ struct IncrementalSnapshot {
         switch try await run.chunk() {
         case .success(let found): chunk = found
         case .failure(let error):
-            log.error("the incremental snapshot leaves out \(table.name): \(error)")
+            log.error("the incremental snapshot is skipping the table \(table.name): \(error)")
             progress.finishTable()
             readNext()
             return []
@@ -233,7 +245,7 @@ struct IncrementalSnapshot {
     private mutating func finish(_ chunk: SnapshotChunk) {
         progress.lastKey = chunk.rows.last?.key ?? progress.lastKey
         guard chunk.isLast else { return }
-        log.info("the incremental snapshot has read \(chunk.format.table)")
+        log.info("the incremental snapshot has finished the table \(chunk.format.table)")
         progress.finishTable()
         if progress.tables.isEmpty { log.info("the incremental snapshot is complete") }
     }

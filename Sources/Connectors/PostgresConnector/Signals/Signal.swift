@@ -35,10 +35,11 @@ enum Signal: Equatable {
             try Self.checkType(data)
             guard let tables = try Self.tables(data), !tables.isEmpty else {
                 throw DataError(
-                    #"data has to name tables: {"data-collections": ["public.orders"]}"#)
+                    #"the signal data must name tables: {"data-collections": ["public.orders"]}"#)
             }
             guard data["surrogate-key"]?.string?.isEmpty ?? true else {
-                throw DataError("surrogate-key is not supported: tables are read by their keys")
+                throw DataError(
+                    "surrogate-key is not supported; tables are read in primary key order")
             }
             self = .execute(tables, try Self.conditions(data))
         case "stop-snapshot":
@@ -47,13 +48,14 @@ enum Signal: Equatable {
             self = .stop(try Self.tables(data) ?? [])
         case "log":
             guard let message = try Self.object(data)["message"]?.string, !message.isEmpty else {
-                throw DataError(#"data has to be {"message": "…"}"#)
+                throw DataError(#"the signal data must be {"message": "…"}"#)
             }
             self = .log(message)
         default:
             throw DataError(
-                "there is no type '\(type)': give execute-snapshot, stop-snapshot, pause-snapshot, "
-                    + "resume-snapshot or log")
+                "unknown signal type '\(type)'; expected execute-snapshot, stop-snapshot, "
+                    + "pause-snapshot, resume-snapshot or log"
+            )
         }
     }
 
@@ -61,25 +63,27 @@ enum Signal: Equatable {
         guard let text, !text.isEmpty else { return ConnectMap() }
         let value: ConnectValue
         do throws(DataError) { value = try PlainJSON.parse(Array(text.utf8)) } catch {
-            throw DataError("its data are no JSON: \(error)")
+            throw DataError("the signal data is not valid JSON: \(error)")
         }
-        guard let map = value.map else { throw DataError("its data are no JSON object: \(text)") }
+        guard let map = value.map else {
+            throw DataError("the signal data is not a JSON object: \(text)")
+        }
         return map
     }
 
     private static func checkType(_ data: ConnectMap) throws(DataError) {
         guard let type = data["type"]?.string, type.lowercased() != "incremental" else { return }
-        throw DataError("snapshots of the type '\(type)' are not supported: give incremental")
+        throw DataError("the snapshot type '\(type)' is not supported; use incremental")
     }
 
     private static func tables(_ data: ConnectMap) throws(DataError) -> [String]? {
         guard let list = data["data-collections"] else { return nil }
         guard let names = list.array, names.allSatisfy({ $0.string != nil }) else {
-            throw DataError("data-collections has to be a list of texts")
+            throw DataError("data-collections must be an array of strings")
         }
         let texts = names.compactMap(\.string)
         for text in texts where JavaPattern.problem(in: text) != nil {
-            throw DataError("'\(text)' of data-collections is no regular expression")
+            throw DataError("'\(text)' in data-collections is not a valid regular expression")
         }
         return texts
     }
@@ -91,7 +95,7 @@ enum Signal: Equatable {
                 let filter = entry.map?["filter"]?.string, JavaPattern.problem(in: tables) == nil
             else {
                 throw DataError(
-                    "additional-conditions has to be a list of "
+                    "additional-conditions must be an array of objects such as "
                         + #"{"data-collection": "public.orders", "filter": "id > 5"}"#)
             }
             conditions.append(Condition(tables: tables, filter: filter))

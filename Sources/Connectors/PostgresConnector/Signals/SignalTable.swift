@@ -13,13 +13,14 @@ extension PostgresSourceSettings {
         let columns = try await TableColumns(table, control).columns
         guard !columns.isEmpty else {
             throw RunFailure(
-                "there is no table \(table), which signal.data.collection names: run CREATE TABLE "
-                    + "\(table.quoted) (id varchar(42) PRIMARY KEY, type varchar(32) NOT NULL, "
-                    + "data varchar(2048))")
+                "the signal table \(table) (signal.data.collection) does not exist: run CREATE "
+                    + "TABLE \(table.quoted) (id varchar(42) PRIMARY KEY, type varchar(32) NOT "
+                    + "NULL, data varchar(2048))"
+            )
         }
         guard columns.count == 3 else {
             throw RunFailure(
-                "the signal table \(table) needs three columns, for id, type and data; it has "
+                "the signal table \(table) must have three columns (id, type and data), but has "
                     + columns.map(\.name).joined(separator: ", "))
         }
         let found = try await control.query(
@@ -31,8 +32,9 @@ extension PostgresSourceSettings {
         let statement = "ALTER PUBLICATION \(publication.asName) ADD TABLE \(table.quoted)"
         guard publications == .filtered else {
             throw RunFailure(
-                "the publication \(publication) lacks the signal table \(table), so that no signal "
-                    + "would arrive: run \(statement)")
+                "the publication \(publication) does not contain the signal table \(table), so "
+                    + "signals would not be received: run \(statement)"
+            )
         }
         try await control.query(statement)
     }

@@ -32,7 +32,7 @@ struct PackedBody: FileBody {
 
     mutating func append(_ record: RecordContent) throws -> [UInt8] {
         guard case .bytes(let bytes) = record else {
-            preconditionFailure("rows are for Parquet's files")
+            preconditionFailure("only a Parquet file body accepts rows")
         }
         piece += bytes
         pieceCount += 1

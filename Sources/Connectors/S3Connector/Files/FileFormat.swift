@@ -36,15 +36,16 @@ struct FileFormat {
         guard let kind = Kind(name: settings.format) else {
             throw SettingError(
                 "format.class", settings.format,
-                "there are io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
-                    + "….parquet.ParquetFormat and ….bytearray.ByteArrayFormat")
+                "expected io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
+                    + "….parquet.ParquetFormat or ….bytearray.ByteArrayFormat"
+            )
         }
         // Other formats accept `parquet.codec` but ignore it.
         let name = kind == .parquet ? settings.parquetCodec.lowercased() : "none"
         guard let codec = ParquetCodec(rawValue: name) else {
             throw SettingError(
                 "parquet.codec", settings.parquetCodec,
-                "there are \(ParquetCodec.allCases.map(\.rawValue).joined(separator: ", "))")
+                "expected one of \(ParquetCodec.allCases.map(\.rawValue).joined(separator: ", "))")
         }
         self.codec = codec
         groupSize = settings.partSize
@@ -69,7 +70,7 @@ struct FileFormat {
             "decimal.format": settings.decimalFormat,
         ]
         guard let json = try ConnectPlugins.converters[converter]?.make(plain) else {
-            throw RunFailure("there is no \(converter)")
+            throw RunFailure("the built-in converter \(converter) is not registered")
         }
         self.json = json
     }
@@ -142,8 +143,9 @@ struct FileFormat {
         case .bytes:
             guard let bytes = record.value.value.bytes else {
                 throw DataError(
-                    "ByteArrayFormat writes bytes, the value is something else; set "
-                        + "value.converter=org.apache.kafka.connect.converters.ByteArrayConverter")
+                    "ByteArrayFormat requires the record value to be bytes; set "
+                        + "value.converter=org.apache.kafka.connect.converters.ByteArrayConverter"
+                )
             }
             return .bytes(bytes + separator)
         }
@@ -152,8 +154,9 @@ struct FileFormat {
     private func schema(of record: ConnectRecord) throws(DataError) -> ConnectSchema {
         if let schema = record.value.schema { return schema }
         throw DataError(
-            "\(kind.rawValue) needs a schema, which the value does not have; set "
-                + "value.converter.schemas.enable=true")
+            "\(kind.rawValue) requires a schema, but the record value has none; set "
+                + "value.converter.schemas.enable=true"
+        )
     }
 }
 

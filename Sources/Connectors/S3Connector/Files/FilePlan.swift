@@ -12,7 +12,9 @@ struct FilePlan {
         guard let source = RecordTimes.Source(name: settings.timestampExtractor) else {
             throw SettingError(
                 "timestamp.extractor", settings.timestampExtractor,
-                "there are \(RecordTimes.Source.allCases.map(\.rawValue).joined(separator: ", "))")
+                "expected one of "
+                    + "\(RecordTimes.Source.allCases.map(\.rawValue).joined(separator: ", "))"
+            )
         }
         times = RecordTimes(source: source, field: settings.timestampField)
         folders = try Folders(settings)

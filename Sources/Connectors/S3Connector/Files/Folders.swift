@@ -37,11 +37,12 @@ struct Folders {
         guard let kind = Kind(name: settings.partitioner) else {
             throw SettingError(
                 "partitioner.class", settings.partitioner,
-                "there are \(Kind.allCases.map(\.rawValue).joined(separator: ", "))")
+                "expected one of \(Kind.allCases.map(\.rawValue).joined(separator: ", "))")
         }
         let zone = settings.timeZone.flatMap { $0.isEmpty ? nil : $0 } ?? "UTC"
         guard let offsets = TimeZoneOffsets(zone) else {
-            throw SettingError("timezone", zone, "write a name like Europe/Paris, UTC or +01:00")
+            throw SettingError(
+                "timezone", zone, "expected a time zone such as Europe/Paris, UTC or +01:00")
         }
         self.offsets = offsets
         isByTime = kind != .partition && kind != .field
@@ -56,7 +57,8 @@ struct Folders {
         case .field:
             let fields = (settings.partitionFields ?? []).filter { !$0.isEmpty }
             guard !fields.isEmpty else {
-                throw SettingError("partition.field.name", "", "FieldPartitioner needs a field")
+                throw SettingError(
+                    "partition.field.name", "", "FieldPartitioner requires at least one field name")
             }
             return .fields(fields)
         case .day: break
@@ -69,13 +71,17 @@ struct Folders {
             guard duration > 0 else {
                 throw SettingError(
                     "partition.duration.ms", String(duration),
-                    "TimeBasedPartitioner needs the milliseconds of a folder, such as 3600000")
+                    "TimeBasedPartitioner requires a positive duration in milliseconds, such as "
+                        + "3600000"
+                )
             }
             while pattern.hasSuffix("/") { pattern.removeLast() }
             guard !pattern.isEmpty else {
                 throw SettingError(
                     "path.format", pattern,
-                    "TimeBasedPartitioner needs folders, such as 'year'=YYYY/'month'=MM/'day'=dd")
+                    "TimeBasedPartitioner requires a path format, such as "
+                        + "'year'=YYYY/'month'=MM/'day'=dd"
+                )
             }
         }
         do throws(DataError) {
@@ -84,7 +90,9 @@ struct Folders {
             let hasNames = path.fields.contains { ["MMM", "E", "a"].contains(where: $0.hasPrefix) }
             guard !hasNames || language == "en" || language.isEmpty else {
                 throw DataError(
-                    "names of months and days are English; set locale=en or use numbers")
+                    "month and weekday names are available only in English; set locale=en or use "
+                        + "numbers"
+                )
             }
             return .time(duration, path)
         } catch { throw SettingError("path.format", pattern, error.description) }
@@ -104,7 +112,12 @@ struct Folders {
                 guard
                     let text = value.string ?? value.integer.map({ String($0) })
                         ?? value.boolean.map({ String($0) })
-                else { throw DataError("the field \(field) names no folder: it is no scalar") }
+                else {
+                    throw DataError(
+                        "cannot partition by the field \(field) because its value is not a string, "
+                            + "number or boolean"
+                    )
+                }
                 names.append("\(field)=\(text)")
             }
             return names.joined(separator: delimiter)

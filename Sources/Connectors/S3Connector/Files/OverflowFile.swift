@@ -11,7 +11,10 @@ final class OverflowFile {
     /// - Throws: `RunFailure` if the temporary file cannot be created.
     init() throws(RunFailure) {
         guard let file = tmpfile() else {
-            throw RunFailure("there is no temporary file: \(String(cString: strerror(errno)))")
+            throw RunFailure(
+                "cannot create a temporary file for buffering upload parts: "
+                    + "\(String(cString: strerror(errno)))"
+            )
         }
         self.file = file
     }
@@ -45,6 +48,8 @@ final class OverflowFile {
 
     private var failure: RunFailure {
         RunFailure(
-            "the temporary file for parts cannot be used: \(String(cString: strerror(errno)))")
+            "cannot access the temporary file that buffers upload parts: "
+                + "\(String(cString: strerror(errno)))"
+        )
     }
 }

@@ -9,7 +9,7 @@ extension ConnectRecord {
         var current = value.value
         for name in path.split(separator: ".") {
             guard let next = current.member(String(name)), !next.isNull else {
-                throw DataError("the value has no field \(path)")
+                throw DataError("the record value has no field \(path)")
             }
             current = next
         }

@@ -24,7 +24,9 @@ struct RecordTimes {
         switch source {
         case .wallclock: return now
         case .record:
-            guard let time = record.timestamp else { throw DataError("the record has no time") }
+            guard let time = record.timestamp else {
+                throw DataError("the record has no timestamp")
+            }
             return time
         case .field:
             let value = try record.field(field)
@@ -33,7 +35,9 @@ struct RecordTimes {
             if case .float64(let time) = value, let whole = Int64(exactly: time) { return whole }
             guard let text = value.string, let time = Self.time(text) else {
                 throw DataError(
-                    "the field \(field) is no time: neither milliseconds nor ISO 8601 text")
+                    "the field \(field) is not a timestamp; expected epoch milliseconds or an ISO "
+                        + "8601 string"
+                )
             }
             return time
         }

@@ -10,7 +10,7 @@ struct ParquetBody: FileBody {
 
     mutating func append(_ record: RecordContent) throws -> [UInt8] {
         guard case .row(let row) = record else {
-            preconditionFailure("Parquet's files have rows")
+            preconditionFailure("a Parquet file body accepts only rows")
         }
         return try writer.append(row)
     }

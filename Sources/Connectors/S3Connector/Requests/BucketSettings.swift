@@ -28,7 +28,7 @@ extension BucketSettings {
             guard let proxy, !proxy.isEmpty else { return nil }
             let url = URLComponents(string: proxy.contains("://") ? proxy : "http://\(proxy)")
             guard let url, let host = url.host, !host.isEmpty else {
-                throw SettingError("s3.proxy.url", proxy, "write http://host:port")
+                throw SettingError("s3.proxy.url", proxy, "expected a URL such as http://host:port")
             }
             return HTTPProxy(
                 host: host, port: url.port ?? 8080, user: proxyUser ?? url.user,
@@ -44,14 +44,15 @@ extension BucketSettings {
             errors.append(
                 SettingError(
                     "s3.credentials.provider.class", name,
-                    "there are \(Credentials.knownClasses.joined(separator: ", ")); or set "
-                        + "aws.access.key.id and aws.secret.access.key"))
+                    "expected one of \(Credentials.knownClasses.joined(separator: ", ")); or set "
+                        + "aws.access.key.id and aws.secret.access.key"
+                ))
         }
         if (accessKey ?? "").isEmpty != (secretKey?.text ?? "").isEmpty {
             errors.append(
                 SettingError(
                     "aws.access.key.id", accessKey ?? "",
-                    "aws.access.key.id and aws.secret.access.key are set together"))
+                    "aws.access.key.id and aws.secret.access.key must be set together"))
         }
         return errors
     }

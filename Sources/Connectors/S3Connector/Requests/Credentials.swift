@@ -41,9 +41,10 @@ struct Credentials: Equatable {
             return found
         }
         throw RunFailure(
-            "there are no credentials for S3: set aws.access.key.id and aws.secret.access.key, the "
-                + "environment's AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the profile "
-                + "\(profile) in \(path)")
+            "no S3 credentials were found: set aws.access.key.id and aws.secret.access.key, the "
+                + "environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the "
+                + "profile \(profile) in \(path)"
+        )
     }
 
     /// Parses a profile from a shared credentials file. Returns nil if the profile has no

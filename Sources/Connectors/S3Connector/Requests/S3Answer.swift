@@ -66,7 +66,7 @@ struct S3Answer {
             return RetriableError(reason)
         }
         switch code {
-        case "NoSuchBucket": return RunFailure("\(reason); see s3.bucket.name")
+        case "NoSuchBucket": return RunFailure("\(reason); check s3.bucket.name")
         case "AuthorizationHeaderMalformed", "PermanentRedirect":
             let region =
                 found.element("Region") ?? answer.header("x-amz-bucket-region") ?? "another"

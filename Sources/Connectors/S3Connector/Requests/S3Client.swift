@@ -32,9 +32,10 @@ struct S3Client {
         // another region.
         if answer.status < 300 || answer.status == 403 { return }
         let region = answer.header("x-amz-bucket-region").map { "; its s3.region is \($0)" } ?? ""
-        let reason = "the bucket \(settings.bucket) answers with \(answer.status)\(region)"
+        let reason =
+            "the request for bucket \(settings.bucket) failed with status \(answer.status)\(region)"
         guard answer.status < 500 else { throw RetriableError(reason) }
-        throw RunFailure("\(reason); see s3.bucket.name, s3.region and store.url")
+        throw RunFailure("\(reason); check s3.bucket.name, s3.region and store.url")
     }
 
     /// Writes an object in one request.
@@ -47,7 +48,7 @@ struct S3Client {
     func begin(_ key: String) async throws -> String {
         let answer = try await send("POST", key, [("uploads", "")], headers: objectHeaders)
         guard answer.status == 200, let id = S3Answer(answer.body).element("UploadId") else {
-            throw S3Answer.failure(answer, "upload of \(key)")
+            throw S3Answer.failure(answer, "cannot upload \(key)")
         }
         return id
     }
@@ -57,7 +58,7 @@ struct S3Client {
         let query = [("partNumber", String(part)), ("uploadId", upload)]
         let answer = try await send("PUT", key, query, headers: encryption, body: body)
         guard answer.status == 200, let tag = answer.header("etag") else {
-            throw S3Answer.failure(answer, "part \(part) of \(key)")
+            throw S3Answer.failure(answer, "cannot upload part \(part) of \(key)")
         }
         return tag
     }
@@ -78,14 +79,14 @@ struct S3Client {
                 return
             }
         }
-        throw S3Answer.failure(answer, "end of the upload of \(key)")
+        throw S3Answer.failure(answer, "cannot complete the multipart upload of \(key)")
     }
 
     /// Aborts a multipart upload, whose parts would otherwise be billed indefinitely.
     func abort(_ key: String, _ upload: String) async throws {
         let answer = try await send("DELETE", key, [("uploadId", upload)])
         guard answer.status < 300 || answer.status == 404 else {
-            throw S3Answer.failure(answer, "end of the upload of \(key)")
+            throw S3Answer.failure(answer, "cannot complete the multipart upload of \(key)")
         }
     }
 
@@ -99,7 +100,9 @@ struct S3Client {
         var query = [("list-type", "2"), ("prefix", prefix)]
         if let token { query.append(("continuation-token", token)) }
         let answer = try await send("GET", "", query)
-        guard answer.status == 200 else { throw S3Answer.failure(answer, "list of \(prefix)") }
+        guard answer.status == 200 else {
+            throw S3Answer.failure(answer, "cannot list the objects under \(prefix)")
+        }
         let found = S3Answer(answer.body)
         let objects = found.elements("Contents").compactMap { StoredObject($0) }
         return (objects, found.element("NextContinuationToken"))
@@ -115,7 +118,8 @@ struct S3Client {
         switch answer.status {
         case 200, 206: return answer.body
         case 404, 412:
-            throw RetriableError("\(object.key) is gone, or has changed while it was read")
+            throw RetriableError(
+                "the object \(object.key) was deleted or modified while it was being read")
         default: throw S3Answer.failure(answer, "GET \(object.key)")
         }
     }
@@ -157,7 +161,7 @@ struct S3Client {
     ) throws -> [(String, String)] {
         guard let text = settings.customerKey?.text, !text.isEmpty else { return [] }
         guard let key = Base64.decode(text), key.count == 32 else {
-            throw RunFailure("s3.sse.customer.key has to be 32 bytes in base64")
+            throw RunFailure("s3.sse.customer.key must be 32 bytes encoded in Base64")
         }
         let prefix = "x-amz-server-side-encryption-customer-"
         let digest = Base64.encode(Array(Insecure.MD5.hash(data: key)))
@@ -185,7 +189,7 @@ struct S3Address {
             guard let parts = URLComponents(string: url), let scheme = parts.scheme,
                 ["http", "https"].contains(scheme), let name = parts.host, !name.isEmpty
             else {
-                throw SettingError("store.url", url, "write http://host:port")
+                throw SettingError("store.url", url, "expected a URL such as http://host:port")
             }
             self.scheme = scheme
             let isUsual = parts.port == nil || parts.port == (scheme == "http" ? 80 : 443)

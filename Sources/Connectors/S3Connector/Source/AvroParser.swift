@@ -36,7 +36,7 @@ struct AvroParser: FileParser {
                 cursor = next
             }
         } catch is Incomplete {
-            if isLast { throw DataError("the Avro file ends early") }
+            if isLast { throw DataError("the Avro file is truncated") }
         }
         rest.removeFirst(cursor.position)
         return records
@@ -46,7 +46,7 @@ struct AvroParser: FileParser {
 
     private static func header(_ cursor: inout Cursor) throws -> Header {
         guard try cursor.take(4) == AvroFile.magic else {
-            throw DataError("it is no Avro file")
+            throw DataError("not an Avro container file")
         }
         var entries: [String: String] = [:]
         while true {
@@ -62,7 +62,7 @@ struct AvroParser: FileParser {
             }
         }
         guard let schema = entries["avro.schema"] else {
-            throw DataError("the Avro file has no schema")
+            throw DataError("the Avro file's header has no schema")
         }
         return Header(
             codec: entries["avro.codec"] ?? "null", marker: try cursor.take(16),
@@ -73,7 +73,7 @@ struct AvroParser: FileParser {
         let count = try cursor.number()
         let packed = try cursor.data()
         guard let header, try cursor.take(16) == header.marker, count >= 0 else {
-            throw DataError("a block of the Avro file is damaged")
+            throw DataError("a block of the Avro file is corrupt")
         }
         guard count > 0 else { return [] }
         return try header.reader.read(block: try Self.unpack(packed, header.codec), count: count)
@@ -92,8 +92,9 @@ struct AvroParser: FileParser {
             return try Compression.decompress(data.span.bytes, from: .snappy, limit: blockLimit)
         default:
             throw DataError(
-                "the Avro file has the codec \(codec); there are null, deflate, snappy and "
-                    + "zstandard")
+                "the Avro codec \(codec) is not supported; the supported codecs are null, deflate, "
+                    + "snappy and zstandard"
+            )
         }
     }
 

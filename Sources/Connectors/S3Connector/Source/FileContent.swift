@@ -44,7 +44,9 @@ extension S3Client {
             let end = min(start + Self.requestSize, range.upperBound)
             let found = try await read(object, start..<end)
             guard found.count == end - start else {
-                throw RetriableError("\(object.key): the store sent another part of it")
+                throw RetriableError(
+                    "\(object.key): the object store returned a different byte range than requested"
+                )
             }
             bytes += found
         }

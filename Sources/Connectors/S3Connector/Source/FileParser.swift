@@ -56,7 +56,7 @@ struct LineParser: FileParser {
         count += 1
         do throws(DataError) {
             if let value = try json?.toConnect(topic: "", Array(line)) { records.append(value) }
-        } catch { throw DataError("record \(count) is no JSON: \(error)") }
+        } catch { throw DataError("record \(count) is not valid JSON: \(error)") }
     }
 }
 

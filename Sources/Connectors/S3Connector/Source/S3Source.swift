@@ -32,10 +32,10 @@ public struct S3Source: SourceConnector {
 
     public static func check(offset: ConnectMap?, of partition: ConnectMap) -> String? {
         guard partition["folder"]?.string != nil || partition["file"]?.string != nil else {
-            return "a partition of this connector names a folder, or a file"
+            return "The partition must contain the key 'folder' or 'file'"
         }
         if let offset, FilePosition(offset) == nil {
-            return "an offset of this connector has lastFileRead, fileOffset and eof"
+            return "The offset must contain the keys 'lastFileRead', 'fileOffset' and 'eof'"
         }
         return nil
     }
@@ -131,12 +131,12 @@ public struct S3Records: AsyncSequence {
                 open = next.position.isComplete ? nil : file
                 return next.records
             } catch let error where error is DataError || error is CompressionError {
-                let reason = "\(file.file.object.key) cannot be read: \(error)"
+                let reason = "cannot read the object \(file.file.object.key): \(error)"
                 guard source.settings.onError.lowercased() != "fail" else {
                     throw RunFailure(
-                        "\(reason); behavior.on.error=ignore leaves such files out")
+                        "\(reason); set behavior.on.error=ignore to skip such files")
                 }
-                source.task.log.warning("task \(source.task.id) leaves out \(reason)")
+                source.task.log.warning("task \(source.task.id) skipped a file: \(reason)")
                 pass(file)
                 return nil
             }

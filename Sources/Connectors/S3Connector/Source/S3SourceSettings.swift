@@ -93,55 +93,80 @@ extension S3SourceSettings {
         .init(
             "mode", default: "RESTORE_BACKUP",
             allowed: .oneOfIgnoringCase(["RESTORE_BACKUP", "GENERIC"]), importance: .high,
-            "RESTORE_BACKUP reads what the sink wrote, GENERIC any files by topic.regex.list."),
-        .init("s3.bucket.name", allowed: .nonEmptyString, importance: .high, "The bucket."),
-        .init("s3.region", default: "us-west-2", "The bucket's region."),
-        .init("store.url", "Address of a store that is not Amazon's, such as http://minio:9000."),
+            "Which files to read: RESTORE_BACKUP reads files written by the S3 sink, GENERIC reads "
+                + "any files that match topic.regex.list."
+        ),
+        .init(
+            "s3.bucket.name", allowed: .nonEmptyString, importance: .high,
+            "The name of the S3 bucket."),
+        .init("s3.region", default: "us-west-2", "The AWS region of the bucket."),
+        .init(
+            "store.url",
+            "The endpoint URL of an S3-compatible object store, such as http://minio:9000."),
         .init(
             "s3.path.style.access", default: "true", importance: .low,
-            "The bucket stands in the path, not in the host's name."),
-        .init("s3.wan.mode", default: "false", "Uses the bucket's accelerated address."),
+            "Whether to use path-style requests, which put the bucket name in the path instead of "
+                + "the host name."
+        ),
+        .init(
+            "s3.wan.mode", default: "false", "Whether to use the S3 Transfer Acceleration endpoint."
+        ),
         .init(
             "aws.access.key.id",
-            "Access key. Without it, those of the environment or of ~/.aws/credentials are used."),
-        .init("aws.secret.access.key", "The secret of the access key."),
+            "The AWS access key id. By default, credentials are read from the environment or from "
+                + "~/.aws/credentials."
+        ),
+        .init("aws.secret.access.key", "The AWS secret access key."),
         .init(
             "s3.credentials.provider.class", importance: .low,
-            "Taken for the classes whose places are searched anyway."),
-        .init("s3.sse.customer.key", importance: .low, "The key with which the sink wrote."),
-        .init("s3.proxy.url", importance: .low, "A proxy to go through: http://host:port."),
-        .init("s3.proxy.username", importance: .low, "User of the proxy."),
-        .init("s3.proxy.password", importance: .low, "The proxy user's password."),
+            "The credentials provider class. Only providers for the default sources (config, "
+                + "environment, profile file) are accepted, and all of these sources are searched."
+        ),
+        .init(
+            "s3.sse.customer.key", importance: .low,
+            "The customer-provided key (SSE-C) with which the objects were encrypted."),
+        .init(
+            "s3.proxy.url", importance: .low,
+            "The URL of the HTTP proxy to connect through, as http://host:port."),
+        .init("s3.proxy.username", importance: .low, "The username for proxy authentication."),
+        .init("s3.proxy.password", importance: .low, "The password for proxy authentication."),
     ]
 
     private static let files: [SettingText] = [
         .init(
             "format.class", importance: .high,
-            "What the files are: io.confluent.connect.s3.format.json.JsonFormat, "
-                + "….avro.AvroFormat, ….parquet.ParquetFormat or ….bytearray.ByteArrayFormat."),
+            "The file format: io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
+                + "….parquet.ParquetFormat or ….bytearray.ByteArrayFormat."
+        ),
         .init(
             "format.bytearray.extension", default: ".bin",
-            "End of the names of files with bytes."),
+            "The file name extension for ByteArrayFormat."),
         .init(
             "format.json.schema.enable", default: "false",
-            "Each line of JSON has a schema and a payload."),
-        .init("topics.dir", default: "topics", importance: .high, "The folder above all others."),
-        .init("directory.delim", default: "/", "Stands between folders."),
+            "Whether each JSON line is an envelope with a schema and a payload."),
+        .init(
+            "topics.dir", default: "topics", importance: .high,
+            "The top-level directory in the bucket."),
+        .init("directory.delim", default: "/", "The delimiter between directories in object keys."),
         .init(
             "filename.regex", default: #"(.+)\+(\d+)\+.+$"#,
-            "Names of files that the sink wrote; the second group is the partition."),
+            "The regular expression for the names of files written by the sink. Its second group "
+                + "captures the partition."
+        ),
         .init(
             "topic.regex.list", importance: .high,
-            "For GENERIC: topics with patterns for whole paths, such as orders:.*\\.json."),
+            "With mode=GENERIC, a list of topic:regex pairs that map entire object keys to topics, "
+                + "such as orders:.*\\.json."
+        ),
         .init(
             "record.batch.max.size", default: "200", allowed: .between(1, 100_000),
-            "The most records that are handed over at once."),
+            "The maximum number of records in one batch."),
         .init(
             "s3.poll.interval.ms", default: "60000", allowed: .atLeast(1), importance: .low,
-            "How often to look for new files."),
+            "The interval in milliseconds between checks for new files."),
         .init(
             "behavior.on.error", default: "fail",
             allowed: .oneOfIgnoringCase(["FAIL", "IGNORE", "LOG"]),
-            "What a file does that cannot be read: end the task, or be left out."),
+            "How to handle a file that cannot be read: fail the task, or skip the file."),
     ]
 }

@@ -30,7 +30,8 @@ struct SourceFiles {
         _ = try Self.pattern(settings.filePattern, of: "filename.regex")
         if isGeneric, try topicPatterns().isEmpty {
             throw SettingError(
-                "topic.regex.list", "", "mode=GENERIC needs topics with patterns: orders:.*")
+                "topic.regex.list", "", "mode=GENERIC requires topic:regex pairs, such as orders:.*"
+            )
         }
     }
 
@@ -40,7 +41,7 @@ struct SourceFiles {
         _ text: String, of key: String
     ) throws(SettingError) -> JavaPattern {
         do throws(DataError) { return try JavaPattern(text) } catch {
-            throw SettingError(key, text, "it is no regular expression: \(error)")
+            throw SettingError(key, text, "invalid regular expression: \(error)")
         }
     }
 
@@ -48,7 +49,7 @@ struct SourceFiles {
         var found: [(topic: String, JavaPattern)] = []
         for entry in settings.topicPatterns ?? [] where !entry.isEmpty {
             guard let colon = entry.firstIndex(of: ":"), colon > entry.startIndex else {
-                throw SettingError("topic.regex.list", entry, "write TOPIC:PATTERN")
+                throw SettingError("topic.regex.list", entry, "expected TOPIC:REGEX")
             }
             let text = String(entry[entry.index(after: colon)...])
             found.append((String(entry[..<colon]), try Self.pattern(text, of: "topic.regex.list")))

@@ -13,8 +13,9 @@ struct SourceFormat {
         guard let kind = FileFormat.Kind(name: settings.format) else {
             throw SettingError(
                 "format.class", settings.format,
-                "there are io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
-                    + "….parquet.ParquetFormat and ….bytearray.ByteArrayFormat")
+                "expected io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
+                    + "….parquet.ParquetFormat or ….bytearray.ByteArrayFormat"
+            )
         }
         self.kind = kind
         separator = Array(kind == .json ? "\n".utf8 : settings.separator.unescaped.utf8)
@@ -28,7 +29,7 @@ struct SourceFormat {
         let properties = ["schemas.enable": String(settings.hasSchemas), "converter.type": "value"]
         do {
             guard let json = try ConnectPlugins.converters[name]?.make(properties) else {
-                throw RunFailure("there is no such converter")
+                throw RunFailure("the built-in converter is not registered")
             }
             self.json = json
         } catch { throw SettingError("format.class", settings.format, "\(name): \(error)") }

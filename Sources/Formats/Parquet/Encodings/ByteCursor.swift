@@ -35,14 +35,14 @@ struct ByteCursor {
 
     mutating func take(_ count: Int) throws(DataError) -> ArraySlice<UInt8> {
         guard count >= 0, count <= self.count else {
-            throw damaged("\(count) bytes are wanted where \(self.count) are left")
+            throw damaged("expected \(count) bytes, but only \(self.count) remain")
         }
         position += count
         return bytes[position - count..<position]
     }
 
     mutating func byte() throws(DataError) -> UInt8 {
-        guard position < end else { throw damaged("it ends early") }
+        guard position < end else { throw damaged("unexpected end of data") }
         position += 1
         return bytes[position - 1]
     }
@@ -66,7 +66,7 @@ struct ByteCursor {
             number |= UInt64(byte & 0x7f) << UInt64(shift)
             if byte < 0x80 { return number }
         }
-        throw damaged("a number does not end")
+        throw damaged("a varint is too long")
     }
 
     /// Reads a signed zigzag varint.
@@ -79,7 +79,10 @@ struct ByteCursor {
     mutating func number(in allowed: ClosedRange<Int>) throws(DataError) -> Int {
         let number = try variable()
         guard let fitting = Int(exactly: number), allowed.contains(fitting) else {
-            throw damaged("\(number) is not from \(allowed.lowerBound) to \(allowed.upperBound)")
+            throw damaged(
+                "the count \(number) is outside the range \(allowed.lowerBound) to "
+                    + "\(allowed.upperBound)"
+            )
         }
         return fitting
     }

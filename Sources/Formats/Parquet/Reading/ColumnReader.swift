@@ -41,7 +41,7 @@ struct ColumnReader {
     /// Consumes and returns the next value, which is null if it is not defined.
     mutating func take() throws(DataError) -> ParquetValue {
         guard let levels = try levels() else {
-            throw cursor.damaged("\(column.path.joined(separator: ".")) has too few values")
+            throw cursor.damaged("column \(column.path.joined(separator: ".")) has too few values")
         }
         next += 1
         guard levels.definition == column.definition else { return .null }
@@ -56,7 +56,7 @@ struct ColumnReader {
         let header = try ThriftValue(&cursor)
         guard let size = header.number(2), let packedSize = header.number(3),
             (0...Self.sizeLimit).contains(size)
-        else { throw DataError("the page that begins at byte \(place) has no size that can be") }
+        else { throw DataError("the page at byte \(place) has a missing or invalid size") }
         let page = Array(try cursor.take(packedSize))
         do {
             switch header.number(1) {
@@ -67,7 +67,7 @@ struct ColumnReader {
             }
         } catch {
             let name = column.path.joined(separator: ".")
-            throw DataError("the page of \(name) that begins at byte \(place): \(error)")
+            throw DataError("cannot read the page of column \(name) at byte \(place): \(error)")
         }
     }
 
@@ -96,7 +96,7 @@ struct ColumnReader {
         func levels(_ largest: Int, _ encoding: Int?) throws -> [UInt32] {
             guard largest > 0 else { return [] }
             guard encoding == 3 else {
-                throw content.damaged("levels have the encoding \(encoding ?? -1), which is old")
+                throw content.damaged("the level encoding \(encoding ?? -1) is not supported")
             }
             let bytes = try content.take(Int(try content.fixed(UInt32.self)))
             var part = ByteCursor(Array(bytes), origin: place, isUnpacked: true)
@@ -147,14 +147,17 @@ struct ColumnReader {
     ) throws(DataError) {
         let present = UInt32(column.definition)
         let valueCount = definitions.isEmpty ? count : definitions.count { $0 == present }
-        guard let encoding else { throw content.damaged("the values have no encoding") }
+        guard let encoding else { throw content.damaged("the page header specifies no encoding") }
         values = try PageValues(type: column.type).read(
             &content, count: valueCount, encoding: encoding, dictionary: dictionary)
-        guard values.count == valueCount else { throw content.damaged("values are missing") }
+        guard values.count == valueCount else {
+            throw content.damaged("the page has fewer values than its header declares")
+        }
         self.count = count
     }
 
     private func tooMany(_ count: Int) -> DataError {
-        DataError("it has \(count) values, where \(min(left, Self.countLimit)) can be")
+        DataError(
+            "the page declares \(count) values, but the limit is \(min(left, Self.countLimit))")
     }
 }

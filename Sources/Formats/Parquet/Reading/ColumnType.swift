@@ -20,12 +20,12 @@ struct ColumnType {
     init(_ element: ThriftValue) throws(DataError) {
         let name = element.text(4) ?? ""
         guard let storage = element.number(1).flatMap({ PhysicalType(rawValue: $0) }) else {
-            throw DataError("the column \(name) has values of no known kind")
+            throw DataError("column \(name) has an unknown physical type")
         }
         self.storage = storage
         length = element.number(2) ?? 0
         guard storage != .fixedBytes || (1...1 << 20).contains(length) else {
-            throw DataError("the column \(name) has values of \(length) bytes")
+            throw DataError("column \(name) has the invalid fixed length \(length)")
         }
         meaning = Self.meaning(element, storage)
     }
@@ -108,7 +108,8 @@ struct ColumnType {
             return .integer(number / unit - (number % unit < 0 ? 1 : 0))
         case .integer(_, isSigned: false):
             guard storage != .int64 || number >= 0 else {
-                throw DataError("\(UInt64(bitPattern: number)) is too large for int64")
+                throw DataError(
+                    "the unsigned value \(UInt64(bitPattern: number)) is too large for int64")
             }
             return .integer(storage == .int64 ? number : number & 0xffff_ffff)
         default: return .integer(number)

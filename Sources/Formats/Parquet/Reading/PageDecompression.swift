@@ -18,11 +18,17 @@ enum PageDecompression {
         case 6: plain = try Compression.decompress(bytes, from: .zstd, limit: size)
         case 7: plain = try lz4Block(page[...], size: size)
         default:
-            let name = [3: "LZO", 4: "Brotli"][codec] ?? "the codec \(codec)"
-            throw DataError("it is packed with \(name); snappy, gzip, zstd and lz4 can be read")
+            let name = [3: "LZO", 4: "Brotli"][codec] ?? "number \(codec)"
+            throw DataError(
+                "the compression codec \(name) is not supported; the supported codecs are snappy, "
+                    + "gzip, zstd and lz4"
+            )
         }
         guard plain.count == size else {
-            throw DataError("a page has \(plain.count) bytes, and should have \(size)")
+            throw DataError(
+                "the page has \(plain.count) bytes after decompression, but its header declares "
+                    + "\(size)"
+            )
         }
         return plain
     }
@@ -79,5 +85,5 @@ enum PageDecompression {
         return plain
     }
 
-    private static let damaged = DataError("a page is no valid lz4")
+    private static let damaged = DataError("the page contains invalid LZ4 data")
 }

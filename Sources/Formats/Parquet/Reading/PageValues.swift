@@ -24,7 +24,7 @@ struct PageValues {
         case (6, .bytes): return try texts(&cursor, count: count).map { type.value($0) }
         case (7, .bytes), (7, .fixedBytes): return try frontCoded(&cursor, count: count)
         case (9, _): return try split(&cursor, count: count)
-        default: throw cursor.damaged("values have the encoding \(encoding), which is not known")
+        default: throw cursor.damaged("the value encoding \(encoding) is not supported")
         }
     }
 
@@ -72,14 +72,18 @@ struct PageValues {
     private func places(
         _ cursor: inout ByteCursor, count: Int, _ dictionary: [ParquetValue]?
     ) throws(DataError) -> [ParquetValue] {
-        guard let dictionary else { throw cursor.damaged("a dictionary is missing") }
+        guard let dictionary else {
+            throw cursor.damaged("the page is dictionary-encoded, but the column has no dictionary")
+        }
         let width = Int(try cursor.byte())
-        guard width <= 32 else { throw cursor.damaged("places have \(width) bits") }
+        guard width <= 32 else {
+            throw cursor.damaged("invalid bit width \(width) for dictionary indices")
+        }
         var values: [ParquetValue] = []
         values.reserveCapacity(count)
         for place in try RLEBitPacking.decode(&cursor, width: width, count: count) {
             guard place < dictionary.count else {
-                throw cursor.damaged("the dictionary has no place \(place)")
+                throw cursor.damaged("dictionary index \(place) is out of range")
             }
             values.append(dictionary[Int(place)])
         }
@@ -109,12 +113,13 @@ struct PageValues {
         var (last, size): ([UInt8], Int) = ([], 0)
         for (length, rest) in zip(shared, try texts(&cursor, count: count)) {
             guard length >= 0, length <= last.count else {
-                throw cursor.damaged("a text shares more than the one before has")
+                throw cursor.damaged("a string's shared prefix is longer than the previous string")
             }
             last = Array(last.prefix(Int(length))) + rest
             size += last.count
             guard size <= Self.textLimit else {
-                throw cursor.damaged("there are more than \(Self.textLimit) bytes of texts")
+                throw cursor.damaged(
+                    "the strings of the page exceed the limit of \(Self.textLimit) bytes")
             }
             values.append(type.value(last[...]))
         }
@@ -130,9 +135,11 @@ struct PageValues {
         case .int32, .float: length = 4
         case .int64, .double: length = 8
         case .fixedBytes: length = type.length
-        default: throw cursor.damaged("values of this kind cannot be split")
+        default: throw cursor.damaged("BYTE_STREAM_SPLIT is not valid for this column type")
         }
-        guard count <= cursor.count / length else { throw cursor.damaged("values are missing") }
+        guard count <= cursor.count / length else {
+            throw cursor.damaged("the page has fewer values than its header declares")
+        }
         let bytes = try cursor.take(count * length)
         var joined: [UInt8] = []
         joined.reserveCapacity(bytes.count)

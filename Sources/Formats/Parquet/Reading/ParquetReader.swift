@@ -18,7 +18,8 @@ package struct ParquetReader {
         let chunks: [Chunk]
         /// The byte range that contains all chunks.
         var bytes: Range<Int> {
-            (chunks.map(\.bytes.lowerBound).min() ?? 0)..<(chunks.map(\.bytes.upperBound).max() ?? 0)
+            let start = chunks.map(\.bytes.lowerBound).min() ?? 0
+            return start..<(chunks.map(\.bytes.upperBound).max() ?? 0)
         }
     }
 
@@ -55,7 +56,7 @@ package struct ParquetReader {
 
     /// Returns the next records, or the byte range that the reader needs first.
     ///
-    /// - Throws: `DataError` if the file is corrupt, exceeds a limit or uses an unsupported feature.
+    /// - Throws: `DataError` if the file is corrupt, exceeds a limit or is not supported.
     package mutating func next() throws(DataError) -> Step {
         guard size >= 12 else { throw DataError("not a Parquet file: it has only \(size) bytes") }
         guard schema != nil else { return .read(tailStart..<size) }
@@ -120,7 +121,10 @@ package struct ParquetReader {
             let columns = group.list(1)
             guard columns.count == schema.columns.count, let rowCount = group.number(3),
                 rowCount >= 0
-            else { throw cursor.damaged("a row group lacks columns") }
+            else {
+                throw cursor.damaged(
+                    "a row group has the wrong number of columns or an invalid row count")
+            }
             var chunks: [Chunk] = []
             for (column, element) in zip(schema.columns, columns) {
                 chunks.append(try chunk(element, column, cursor))
@@ -134,18 +138,23 @@ package struct ParquetReader {
         _ element: ThriftValue, _ column: ParquetSchema.Column, _ cursor: ByteCursor
     ) throws(DataError) -> Chunk {
         let name = column.path.joined(separator: ".")
-        guard element[1] == nil else { throw DataError("\(name) is in a file of its own") }
+        guard element[1] == nil else {
+            throw DataError("column \(name) is stored in a separate file, which is not supported")
+        }
         guard element[8] == nil, let data = element[3] else {
-            throw DataError("\(name) is encrypted, which cannot be read here")
+            throw DataError("column \(name) is encrypted, which is not supported")
         }
         guard let length = data.number(7), let first = data.number(9), let codec = data.number(4),
             let count = data.number(5), count >= 0
-        else { throw cursor.damaged("it is not said where \(name) is") }
+        else { throw cursor.damaged("the metadata of column \(name) is incomplete") }
         // Some writers set the dictionary offset to 0 if there is no dictionary.
         let start = data.number(11).flatMap { $0 > 0 ? min($0, first) : nil } ?? first
         guard start >= 4, length >= 0, length <= size - 12, start <= size - 8 - length
         else {
-            throw cursor.damaged("\(name) is said to be at byte \(start), with \(length) bytes")
+            throw cursor.damaged(
+                "column \(name) has an invalid location (offset \(start), length \(length)) in the "
+                    + "footer ending"
+            )
         }
         return Chunk(codec: codec, count: count, bytes: start..<start + length)
     }

@@ -34,9 +34,9 @@ struct ParquetSchema {
         record = Self.group(fields, Level(definition: 0, repetition: 0))
         columns = reader.columns
         guard reader.rest.isEmpty else {
-            throw DataError("its schema has parts that belong nowhere")
+            throw DataError("the Parquet schema has elements that belong to no group")
         }
-        guard !columns.isEmpty else { throw DataError("it has no columns") }
+        guard !columns.isEmpty else { throw DataError("the Parquet schema has no columns") }
     }
 
     private typealias Field = (name: String, node: ParquetNode)
@@ -62,7 +62,7 @@ struct ParquetSchema {
 
         mutating func element() throws(DataError) -> ThriftValue {
             guard let element = rest.popFirst() else {
-                throw DataError("its schema has fewer parts than it says")
+                throw DataError("the Parquet schema has fewer elements than its groups declare")
             }
             return element
         }
@@ -70,7 +70,9 @@ struct ParquetSchema {
         mutating func children(
             of group: ThriftValue, path: [String], definition: Int, repetition: Int, depth: Int
         ) throws(DataError) -> [Field] {
-            guard depth < depthLimit else { throw DataError("its schema is nested too deeply") }
+            guard depth < depthLimit else {
+                throw DataError("the Parquet schema is nested too deeply")
+            }
             var fields: [Field] = []
             for _ in 0..<max(0, group.number(5) ?? 0) {
                 let child = try element()
@@ -162,7 +164,10 @@ struct ParquetSchema {
                 of: entry, path: path, definition: level.definition + 1,
                 repetition: level.repetition + 1, depth: depth + 1)
             guard fields.count == 2 else {
-                throw DataError("the map \(path.joined(separator: ".")) has no key and value")
+                throw DataError(
+                    "the map \(path.joined(separator: ".")) must have exactly one key field and "
+                        + "one value field"
+                )
             }
             let inner = Level(definition: level.definition + 1, repetition: level.repetition + 1)
             var node = Self.makeList(group(fields, inner), level.definition, inner.repetition)
