@@ -115,13 +115,19 @@ let swiftTargets: [Target] = [
     shell("Connectors/ElasticsearchConnector", ["KafkaRecords", "KafkaText", "MartletConnect"]),
     shell(
         "Connectors/HTTPConnector",
-        ["HTTPServer", "Hummingbird", "KafkaText", "MartletClient", "MartletConnect", "NIOCore"]),
+        [
+            "HTTPServer", "Hummingbird", "KafkaTLS", "KafkaText", "MartletClient", "MartletConnect",
+            "NIOCore",
+        ]),
     shell(
         "Connectors/JMSConnector",
-        ["AMQPWire", "ConnectorNetwork", "KafkaText", "MartletClient", "MartletConnect", "NIOSSL"]),
+        [
+            "AMQPWire", "ConnectorNetwork", "KafkaTLS", "KafkaText", "MartletClient",
+            "MartletConnect", "NIOSSL",
+        ]),
     shell(
         "Connectors/MQTTConnector",
-        ["ConnectorNetwork", "MartletClient", "MartletConnect", "NIOSSL"]),
+        ["ConnectorNetwork", "KafkaTLS", "MartletClient", "MartletConnect", "NIOSSL"]),
     shell(
         "Connectors/PostgresConnector",
         [

@@ -13,7 +13,7 @@ public struct AMQPFrame: Sendable, Hashable {
         self.payload = payload
     }
 
-    private var isLogin: Bool {
+    private var isSASL: Bool {
         switch performative {
         case .mechanisms, .login, .outcome: true
         default: false
@@ -25,7 +25,7 @@ public struct AMQPFrame: Sendable, Hashable {
         let body = performative?.value.encoded ?? []
         var bytes: [UInt8] = []
         bytes.append(bigEndian: UInt32(Self.headSize + body.count + payload.count))
-        return bytes + [2, isLogin ? 1 : 0, 0, 0] + body + payload
+        return bytes + [2, isSASL ? 1 : 0, 0, 0] + body + payload
     }
 
     static let headSize = 8

@@ -7,14 +7,14 @@ import Synchronization
 /// A TCP connection to a connector's server, optionally with TLS. One task reads; any thread may
 /// write.
 public final class ByteConnection: Sendable {
-    private struct Upkeep {
+    private struct ConnectionState {
         /// Bytes written but not yet passed to the socket.
         var outgoing = ByteBuffer()
         var lastWrite = NIODeadline.now()
         /// The heartbeat to send after this interval without writes.
-        var pulse: (bytes: [UInt8], every: TimeAmount)?
+        var heartbeat: (bytes: [UInt8], every: TimeAmount)?
         /// The maximum time without data from the server.
-        var silenceLimit: TimeAmount?
+        var idleTimeout: TimeAmount?
         /// The interval at which a waiting `read` returns, and the next time that it does.
         var wake: (every: TimeAmount, next: NIODeadline)?
     }
@@ -23,21 +23,21 @@ public final class ByteConnection: Sendable {
     private let address: ServerAddress
     private let channel: any Channel
     private let inbox: Inbox
-    private let upkeep = Mutex(Upkeep())
+    private let state = Mutex(ConnectionState())
 
     /// Opens a connection. The TLS handshake continues in the background; if it fails, `read`
     /// throws the error.
     ///
     /// - Parameters:
-    ///   - patience: the connect timeout, and the read timeout until `keepAlive` changes it.
+    ///   - timeout: the connect timeout, and the read timeout until `keepAlive` changes it.
     ///   - readAhead: the number of unread bytes at which socket reads pause.
     /// - Throws: `ConnectionFailure`.
     public static func open(
-        _ address: ServerAddress, tls: NIOSSLContext?, patience: Duration, readAhead: Int = 1 << 20
+        _ address: ServerAddress, tls: NIOSSLContext?, timeout: Duration, readAhead: Int = 1 << 20
     ) async throws(ConnectionFailure) -> ByteConnection {
         let inbox = Inbox(address, readAhead: readAhead)
         let bootstrap = ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup)
-            .connectTimeout(TimeAmount(patience))
+            .connectTimeout(TimeAmount(timeout))
             .channelOption(.socketOption(.so_keepalive), value: 1)
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelInitializer { channel in
@@ -51,19 +51,19 @@ public final class ByteConnection: Sendable {
             }
         do {
             let channel = try await bootstrap.connect(host: address.host, port: address.port).get()
-            return ByteConnection(address, channel, inbox, patience)
+            return ByteConnection(address, channel, inbox, timeout)
         } catch {
             throw ConnectionFailure("cannot connect to \(address): \(error.reason)")
         }
     }
 
     private init(
-        _ address: ServerAddress, _ channel: any Channel, _ inbox: Inbox, _ patience: Duration
+        _ address: ServerAddress, _ channel: any Channel, _ inbox: Inbox, _ timeout: Duration
     ) {
         self.address = address
         self.channel = channel
         self.inbox = inbox
-        upkeep.withLock { $0.silenceLimit = TimeAmount(patience) }
+        state.withLock { $0.idleTimeout = TimeAmount(timeout) }
         let clock = channel.eventLoop.scheduleRepeatedTask(
             initialDelay: Self.clock, delay: Self.clock
         ) { [weak self] _ in self?.tick() }
@@ -92,7 +92,7 @@ public final class ByteConnection: Sendable {
 
     /// Makes a waiting `read` return no bytes once per `interval`.
     public func wakeReader(every interval: Duration) {
-        upkeep.withLock { $0.wake = (TimeAmount(interval), .now() + TimeAmount(interval)) }
+        state.withLock { $0.wake = (TimeAmount(interval), .now() + TimeAmount(interval)) }
     }
 
     /// Waits for data and returns all bytes that are available. See also `wakeReader`.
@@ -114,19 +114,19 @@ public final class ByteConnection: Sendable {
 
     /// Queues bytes for sending, in order. A write failure is reported by `read`.
     public func write(_ bytes: [UInt8]) {
-        let isFirst = upkeep.withLock { upkeep in
-            defer { upkeep.outgoing.writeBytes(bytes) }
-            return upkeep.outgoing.readableBytes == 0
+        let isFirst = state.withLock { state in
+            defer { state.outgoing.writeBytes(bytes) }
+            return state.outgoing.readableBytes == 0
         }
         // Writes from all threads are coalesced until the event loop flushes them.
         if isFirst { channel.eventLoop.execute { self.flush() } }
     }
 
     private func flush() {
-        let bytes = upkeep.withLock { upkeep in
-            defer { upkeep.outgoing = ByteBuffer() }
-            upkeep.lastWrite = .now()
-            return upkeep.outgoing
+        let bytes = state.withLock { state in
+            defer { state.outgoing = ByteBuffer() }
+            state.lastWrite = .now()
+            return state.outgoing
         }
         channel.writeAndFlush(bytes, promise: nil)
     }
@@ -134,35 +134,36 @@ public final class ByteConnection: Sendable {
     /// Configures heartbeats, and the timeout after which a silent server is disconnected.
     ///
     /// - Parameters:
-    ///   - pulse: the heartbeat, sent after `every` without writes; none is sent if `every` is nil.
-    ///   - silenceLimit: the maximum time without a byte from the server; nil for no limit.
+    ///   - heartbeat: the bytes sent after `every` without writes; none is sent if `every` is nil.
+    ///   - idleTimeout: the maximum time without a byte from the server; nil for no limit.
     public func keepAlive(
-        pulse: [UInt8] = [], every: Duration? = nil, silenceLimit: Duration?
+        heartbeat: [UInt8] = [], every: Duration? = nil, idleTimeout: Duration?
     ) {
-        inbox.restartSilence()
-        upkeep.withLock { upkeep in
-            upkeep.pulse = every.map { (pulse, TimeAmount($0)) }
-            upkeep.silenceLimit = silenceLimit.map { TimeAmount($0) }
+        inbox.resetIdleTimer()
+        state.withLock { state in
+            state.heartbeat = every.map { (heartbeat, TimeAmount($0)) }
+            state.idleTimeout = idleTimeout.map { TimeAmount($0) }
         }
     }
 
     private func tick() {
         let now = NIODeadline.now()
-        let (pulse, limit) = upkeep.withLock { upkeep -> ([UInt8]?, TimeAmount?) in
-            guard let pulse = upkeep.pulse, now - upkeep.lastWrite + Self.clock >= pulse.every
+        let (heartbeat, limit) = state.withLock { state -> ([UInt8]?, TimeAmount?) in
+            guard let heartbeat = state.heartbeat,
+                now - state.lastWrite + Self.clock >= heartbeat.every
             else {
-                return (nil, upkeep.silenceLimit)
+                return (nil, state.idleTimeout)
             }
-            return (pulse.bytes, upkeep.silenceLimit)
+            return (heartbeat.bytes, state.idleTimeout)
         }
-        if let pulse { write(pulse) }
-        let isWakeDue = upkeep.withLock { upkeep in
-            guard let wake = upkeep.wake, wake.next <= now else { return false }
-            upkeep.wake?.next = now + wake.every
+        if let heartbeat { write(heartbeat) }
+        let isWakeDue = state.withLock { state in
+            guard let wake = state.wake, wake.next <= now else { return false }
+            state.wake?.next = now + wake.every
             return true
         }
         if isWakeDue { inbox.wake() }
-        if let limit, inbox.isSilent(since: now - limit) {
+        if let limit, inbox.isIdle(since: now - limit) {
             inbox.end("no response for \(limit.nanoseconds / 1_000_000) ms")
             close()
         }

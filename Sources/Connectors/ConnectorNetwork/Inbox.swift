@@ -103,11 +103,11 @@ final class Inbox: Sendable {
         }
     }
 
-    func restartSilence() { state.withLock { $0.lastRead = .now() } }
+    func resetIdleTimer() { state.withLock { $0.lastRead = .now() } }
 
     /// Returns whether no data has arrived since `time` although the connection is open and reads
     /// are not paused.
-    func isSilent(since time: NIODeadline) -> Bool {
+    func isIdle(since time: NIODeadline) -> Bool {
         state.withLock { !$0.isReadHeld && $0.end == nil && $0.lastRead < time }
     }
 }

@@ -25,22 +25,22 @@ public struct ServerAddress: Sendable, Hashable, CustomStringConvertible {
     /// - Returns: nil if the URL is malformed or has another scheme.
     public init?(_ url: String, ports: [String: Int]) {
         let parts = url.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
-        guard parts.count == 2, let usual = ports[parts[0].lowercased()] else { return nil }
+        guard parts.count == 2, let defaultPort = ports[parts[0].lowercased()] else { return nil }
         scheme = parts[0].lowercased()
-        let place = parts[1].prefix { $0 != "?" }
-        let query = parts[1].dropFirst(place.count + 1).split(separator: "&")
+        let location = parts[1].prefix { $0 != "?" }
+        let query = parts[1].dropFirst(location.count + 1).split(separator: "&")
         options = Dictionary(
             query.map { option in
                 let name = option.prefix { $0 != "=" }
                 return (String(name), String(option.dropFirst(name.count + 1)))
             }, uniquingKeysWith: { $1 })
-        let authority = place.prefix { $0 != "/" }
-        path = String(place.dropFirst(authority.count + 1))
+        let authority = location.prefix { $0 != "/" }
+        path = String(location.dropFirst(authority.count + 1))
         let server = HostPort.split(authority)
         // An IPv6 address needs its brackets.
         let forbidden = authority.first == "[" ? "@[]" : "@:"
         guard !server.host.isEmpty, !server.host.contains(where: forbidden.contains),
-            let number = server.port.map({ Int($0) }) ?? usual, (1...65_535).contains(number)
+            let number = server.port.map({ Int($0) }) ?? defaultPort, (1...65_535).contains(number)
         else { return nil }
         (host, port) = (server.host, number)
     }

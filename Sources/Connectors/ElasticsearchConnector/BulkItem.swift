@@ -2,7 +2,7 @@ import KafkaText
 import MartletConnect
 
 /// A record's topic, partition and offset, which identify it across retries.
-struct RecordPlace: Hashable, CustomStringConvertible {
+struct RecordPosition: Hashable, CustomStringConvertible {
     let topic: String
     let partition: Int32
     let offset: Int64
@@ -22,7 +22,7 @@ struct BulkItem {
         case index, create, update, delete
     }
 
-    let place: RecordPlace
+    let place: RecordPosition
     let action: Action
     /// The document's index and id; nil if Elasticsearch generates the id.
     let document: String?
@@ -113,7 +113,7 @@ struct BulkItems {
             lines.append(UInt8(ascii: "\n"))
         }
         return BulkItem(
-            place: RecordPlace(record), action: action,
+            place: RecordPosition(record), action: action,
             document: id.map { "\(resource.name)/\($0)" }, isVersioned: version != nil,
             lines: lines)
     }

@@ -18,7 +18,7 @@ public actor ElasticsearchSink: SinkConnector {
     private var mapped = UTF8Set()
     /// The finished records of the current write, which a retry skips. The value is the reason if
     /// the record was rejected.
-    private var settled: [RecordPlace: String?] = [:]
+    private var settled: [RecordPosition: String?] = [:]
 
     public init(_ settings: ElasticsearchSettings, _ task: TaskContext) throws {
         self.settings = settings
@@ -32,7 +32,7 @@ public actor ElasticsearchSink: SinkConnector {
 
     public func write(_ records: [SinkRecord]) async throws {
         var actions: [BulkItem] = []
-        for record in records where settled[RecordPlace(record)] == nil {
+        for record in records where settled[RecordPosition(record)] == nil {
             if let action = try await action(record) { actions.append(action) }
         }
         let size = settings.bulkSize < 0 ? nil : Int(settings.bulkSize)
@@ -41,7 +41,7 @@ public actor ElasticsearchSink: SinkConnector {
         }
         var reasons: [Int: String] = [:]
         for (index, record) in records.enumerated() {
-            if let reason = settled[RecordPlace(record)] ?? nil { reasons[index] = reason }
+            if let reason = settled[RecordPosition(record)] ?? nil { reasons[index] = reason }
         }
         settled = [:]
         if !reasons.isEmpty { throw RejectedRecords(reasons) }
@@ -52,11 +52,11 @@ public actor ElasticsearchSink: SinkConnector {
         let resource = names[record.topic]
         let action: BulkItem?
         do throws(DataError) { action = try items.item(record, to: resource) } catch {
-            refuse(RecordPlace(record), error.description, isDropped: settings.dropsInvalid)
+            reject(RecordPosition(record), error.description, isDropped: settings.dropsInvalid)
             return nil
         }
         guard let action else {
-            settled[RecordPlace(record)] = .some(nil)
+            settled[RecordPosition(record)] = .some(nil)
             return nil
         }
         try await prepare(resource, for: record)
@@ -64,7 +64,7 @@ public actor ElasticsearchSink: SinkConnector {
     }
 
     /// Skips a record, or passes it to the worker's error handling.
-    private func refuse(_ place: RecordPlace, _ reason: String, isDropped: Bool) {
+    private func reject(_ place: RecordPosition, _ reason: String, isDropped: Bool) {
         guard isDropped, !settings.hasDeadLetters else {
             settled[place] = .some(reason)
             return
@@ -81,26 +81,26 @@ public actor ElasticsearchSink: SinkConnector {
     private func send(_ actions: ArraySlice<BulkItem>) async throws {
         // Filter the response down to the status and error of each item.
         let path = "/_bulk?filter_path=errors,items.*.status,items.*.error"
-        let answer = try await client.send(
+        let response = try await client.send(
             "POST", path, actions.flatMap(\.lines), type: "application/x-ndjson")
-        switch answer.status {
-        case 200: try settle(actions, answer.body)
+        switch response.status {
+        case 200: try settle(actions, response.body)
         case 413 where actions.count > 1:
             let middle = actions.startIndex + actions.count / 2
             try await send(actions[..<middle])
             try await send(actions[middle...])
         case 413:
-            for action in actions { refuse(action, "413: the document is too large") }
-        default: throw RunFailure("POST _bulk: \(answer.status) \(answer.text)")
+            for action in actions { reject(action, "413: the document is too large") }
+        default: throw RunFailure("POST _bulk: \(response.status) \(response.text)")
         }
     }
 
-    private func settle(_ actions: ArraySlice<BulkItem>, _ answer: [UInt8]) throws {
+    private func settle(_ actions: ArraySlice<BulkItem>, _ response: [UInt8]) throws {
         var waiting: (count: Int, reason: String)?
-        for (action, outcome) in zip(actions, try BulkAnswer.outcomes(answer, of: actions)) {
+        for (action, outcome) in zip(actions, try BulkResponse.outcomes(response, of: actions)) {
             switch outcome {
             case .done: settled[action.place] = .some(nil)
-            case .refused(let reason): refuse(action, reason)
+            case .refused(let reason): reject(action, reason)
             case .later(let reason):
                 waiting = ((waiting?.count ?? 0) + 1, waiting?.reason ?? reason)
             case .failed(let reason): throw RunFailure("POST _bulk: \(reason)")
@@ -114,8 +114,8 @@ public actor ElasticsearchSink: SinkConnector {
         }
     }
 
-    private func refuse(_ action: BulkItem, _ reason: String) {
-        refuse(action.place, reason, isDropped: settings.onMalformed.lowercased() != "fail")
+    private func reject(_ action: BulkItem, _ reason: String) {
+        reject(action.place, reason, isDropped: settings.onMalformed.lowercased() != "fail")
     }
 
     // MARK: Indices
@@ -137,10 +137,10 @@ public actor ElasticsearchSink: SinkConnector {
                 !($0.value["mappings"]?.object?.isEmpty ?? true)
             } ?? false
         if !hasMapping {
-            let answer = try await client.send("PUT", "\(path)/_mapping", mapping.bytes)
-            guard answer.status == 200 else {
+            let response = try await client.send("PUT", "\(path)/_mapping", mapping.bytes)
+            guard response.status == 200 else {
                 throw RunFailure(
-                    "cannot create the mapping for \(resource.name): \(answer.text); set "
+                    "cannot create the mapping for \(resource.name): \(response.text); set "
                         + "schema.ignore=true to write without a mapping"
                 )
             }
@@ -157,12 +157,14 @@ public actor ElasticsearchSink: SinkConnector {
                     + "exist"
             )
         }
-        let answer = try await client.send(
+        let response = try await client.send(
             "PUT", resource.isDataStream ? "/_data_stream" + path : path)
         // Another task may have created it concurrently.
-        guard answer.status == 200 || answer.text.contains("already_exists") else {
+        guard response.status == 200 || response.text.contains("already_exists") else {
             throw RunFailure(
-                "cannot create \(resource.name) in Elasticsearch: \(answer.status) \(answer.text)")
+                "cannot create \(resource.name) in Elasticsearch: \(response.status) "
+                    + "\(response.text)"
+            )
         }
     }
 }
@@ -172,34 +174,34 @@ public actor ElasticsearchSink: SinkConnector {
 extension ElasticsearchSink {
     public static func check(_ settings: ElasticsearchSettings) -> [(key: String, error: String)] {
         var errors: [(key: String, error: String)] = []
-        func blame(_ key: String, _ error: String) {
+        func addError(_ key: String, _ error: String) {
             errors.append((key, "Invalid value for configuration \(key): \(error)"))
         }
         if !(settings.principal ?? "").isEmpty {
-            blame(
+            addError(
                 "kerberos.user.principal",
                 "Kerberos is not supported; use connection.username or connection.api.key")
         }
         if (settings.username == nil) != (settings.password == nil) {
-            blame(
+            addError(
                 settings.username == nil ? "connection.username" : "connection.password",
                 "connection.username and connection.password must be set together")
         }
         if settings.apiKey != nil, settings.username != nil {
-            blame(
+            addError(
                 "connection.api.key",
                 "set either connection.api.key or connection.username, not both")
         }
         let hasType = settings.streamType.lowercased() != "none"
         if hasType == (settings.streamDataset ?? "").isEmpty {
-            blame(
+            addError(
                 hasType ? "data.stream.dataset" : "data.stream.type",
                 "data.stream.type and data.stream.dataset must be set together")
         }
         if settings.writeMethod.lowercased() == "upsert",
             hasType || settings.resourceUsage.lowercased().hasSuffix("datastream")
         {
-            blame("write.method", "data streams do not support upsert; use insert")
+            addError("write.method", "data streams do not support upsert; use insert")
         }
         do throws(RunFailure) { _ = try ResourceNames(settings) } catch {
             errors.append(("topic.to.external.resource.mapping", error.description))

@@ -35,7 +35,7 @@ final class SearchClient: Sendable {
     func send(
         _ method: String, _ path: String, _ body: [UInt8] = [],
         type: String = "application/json"
-    ) async throws -> HTTPCalls.Answer {
+    ) async throws -> HTTPCalls.Reply {
         var headers = headers
         var body = body
         if !body.isEmpty {
@@ -47,25 +47,25 @@ final class SearchClient: Sendable {
         }
         let node = current.load(ordering: .relaxed)
         let url = urls[node] + path
-        let answer: HTTPCalls.Answer
+        let response: HTTPCalls.Reply
         do {
-            answer = try await calls.send(method, url, headers: headers, body: body)
+            response = try await calls.send(method, url, headers: headers, body: body)
         } catch let error as RetriableError {
             current.store((node + 1) % urls.count, ordering: .relaxed)
             throw error
         }
-        switch answer.status {
+        switch response.status {
         case 429, 500...:
             current.store((node + 1) % urls.count, ordering: .relaxed)
-            throw RetriableError("\(method) \(url): \(answer.status) \(answer.text)")
-        case 403 where answer.text.contains("cluster_block_exception"):
-            throw RetriableError("\(method) \(url): \(answer.status) \(answer.text)")
+            throw RetriableError("\(method) \(url): \(response.status) \(response.text)")
+        case 403 where response.text.contains("cluster_block_exception"):
+            throw RetriableError("\(method) \(url): \(response.status) \(response.text)")
         case 401, 403:
             throw RunFailure(
-                "\(method) \(url): \(answer.status) \(answer.text); check connection.username, "
+                "\(method) \(url): \(response.status) \(response.text); check connection.username, "
                     + "connection.password and connection.api.key"
             )
-        default: return answer
+        default: return response
         }
     }
 }

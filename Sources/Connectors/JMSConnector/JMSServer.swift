@@ -21,7 +21,7 @@ struct JMSServer: Sendable {
     }
 
     /// The response timeout that applies until heartbeats are negotiated.
-    private static let patience = Duration.seconds(15)
+    private static let timeout = Duration.seconds(15)
 
     /// Subscribes to a queue or a topic.
     ///
@@ -103,7 +103,7 @@ struct JMSServer: Sendable {
         for address in addresses {
             do {
                 let connection = try await ByteConnection.open(
-                    address, tls: JMSURL.usesTLS(address) ? tls : nil, patience: Self.patience)
+                    address, tls: JMSURL.usesTLS(address) ? tls : nil, timeout: Self.timeout)
                 do { return try await begin(connection, address) } catch {
                     connection.close()
                     throw error
@@ -146,7 +146,7 @@ protocol JMSReader: Sendable {
     /// Waits for and returns the next message.
     func next() async throws -> ReceivedMessage
     /// Returns the next message if one is already buffered.
-    func nextAtHand() throws -> ReceivedMessage?
+    func nextBuffered() throws -> ReceivedMessage?
     /// Disconnects. The server redelivers unacknowledged messages.
     func close() async
 }

@@ -114,7 +114,7 @@ struct JMSMessages: AsyncSequence {
                 messages.unacknowledged.note(found)
                 batch.append(found.message.record(for: messages.topic))
                 guard batch.count < messages.batchSize else { break }
-                received = try messages.reader.nextAtHand()
+                received = try messages.reader.nextBuffered()
             }
             return batch
         }

@@ -8,13 +8,16 @@ import Synchronization
 final class MQTTSession: Sendable {
     private let connection: ByteConnection
     private let parser = Mutex(MQTTParser())
-    private let receipts: Mutex<Receipts>
+    private let acknowledgements: Mutex<PendingAcknowledgements>
     private let filters: [String]
 
-    private init(_ connection: ByteConnection, _ receipts: Receipts, _ filters: [String]) {
+    private init(
+        _ connection: ByteConnection, _ acknowledgements: PendingAcknowledgements,
+        _ filters: [String]
+    ) {
         self.connection = connection
         self.filters = filters
-        self.receipts = Mutex(receipts)
+        self.acknowledgements = Mutex(acknowledgements)
     }
 
     /// Connects to the first server that responds, and subscribes.
@@ -25,7 +28,8 @@ final class MQTTSession: Sendable {
     static func open(
         _ settings: MQTTSettings, clientID: String, after previous: MQTTSession?
     ) async throws -> MQTTSession {
-        let receipts = previous?.receipts.withLock { $0 } ?? Receipts()
+        let acknowledgements =
+            previous?.acknowledgements.withLock { $0 } ?? PendingAcknowledgements()
         let addresses = settings.addresses
         let needsTLS = addresses.contains(where: MQTTSettings.usesTLS)
         let tls = try needsTLS ? settings.tlsContext() : nil
@@ -34,8 +38,8 @@ final class MQTTSession: Sendable {
             do {
                 let connection = try await ByteConnection.open(
                     address, tls: MQTTSettings.usesTLS(address) ? tls : nil,
-                    patience: .seconds(settings.connectSeconds))
-                let session = MQTTSession(connection, receipts, settings.topics)
+                    timeout: .seconds(settings.connectSeconds))
+                let session = MQTTSession(connection, acknowledgements, settings.topics)
                 do { try await session.begin(settings, clientID) } catch {
                     connection.close()
                     throw error
@@ -51,25 +55,26 @@ final class MQTTSession: Sendable {
     }
 
     private func begin(_ settings: MQTTSettings, _ clientID: String) async throws {
-        let login = ClientPacket.Login(
-            clientID: clientID, startsAnew: settings.startsAnew,
+        let login = ClientPacket.ConnectRequest(
+            clientID: clientID, isCleanSession: settings.isCleanSession,
             keepAlive: UInt16(settings.keepAliveSeconds), username: settings.username,
             password: settings.password.text)
         connection.write(ClientPacket.connect(login).encoded)
         guard case .connectAck(let hasSession, let code) = try await nextPacket() else {
             throw MQTTError("the server did not respond to the MQTT CONNECT packet with CONNACK")
         }
-        if code != 0 { throw Self.refusal(code, settings) }
-        receipts.withLock { $0.begin(hasSession: hasSession) }
+        if code != 0 { throw Self.rejection(code, settings) }
+        acknowledgements.withLock { $0.begin(hasSession: hasSession) }
         let subscription = ClientPacket.subscribe(
             id: 1, filters: settings.topics, qos: UInt8(settings.qos))
         connection.write(subscription.encoded)
         let interval = Duration.seconds(settings.keepAliveSeconds)
         connection.keepAlive(
-            pulse: ClientPacket.ping.encoded, every: interval * 3 / 4, silenceLimit: interval * 2)
+            heartbeat: ClientPacket.ping.encoded, every: interval * 3 / 4, idleTimeout: interval * 2
+        )
     }
 
-    private static func refusal(_ code: UInt8, _ settings: MQTTSettings) -> any Error {
+    private static func rejection(_ code: UInt8, _ settings: MQTTSettings) -> any Error {
         switch code {
         case 1: RunFailure("mqtt.server.uri: the server does not support MQTT 3.1.1")
         case 2: RunFailure("name: the server rejected the connector's name as an MQTT client id")
@@ -91,7 +96,7 @@ final class MQTTSession: Sendable {
     }
 
     /// Returns the next new message if one is already buffered.
-    func nextAtHand() throws -> MQTTMessage? {
+    func nextBuffered() throws -> MQTTMessage? {
         while let packet = try parser.withLock({ try $0.next() }) {
             if let message = try handle(packet) { return message }
         }
@@ -114,12 +119,12 @@ final class MQTTSession: Sendable {
     private func handle(_ packet: ServerPacket) throws -> MQTTMessage? {
         switch packet {
         case .publish(let message):
-            switch receipts.withLock({ $0.receive(message) }) {
+            switch acknowledgements.withLock({ $0.receive(message) }) {
             case .deliver: return message
-            case .send(let answer): connection.write(answer)
+            case .send(let response): connection.write(response)
             case .ignore: break
             }
-        case .release(let id): connection.write(receipts.withLock { $0.release(id) })
+        case .release(let id): connection.write(acknowledgements.withLock { $0.release(id) })
         case .subscribeAck(let codes):
             let refused = zip(filters, codes).filter { $0.1 == 0x80 }.map(\.0)
             guard refused.isEmpty else {
@@ -135,14 +140,14 @@ final class MQTTSession: Sendable {
 
     /// Acknowledges a message that is stored in Kafka.
     func acknowledge(_ id: UInt16) {
-        let answer = receipts.withLock { $0.store(id) }
-        if !answer.isEmpty { connection.write(answer) }
+        let response = acknowledgements.withLock { $0.store(id) }
+        if !response.isEmpty { connection.write(response) }
     }
 
     /// Disconnects. Returns after a timeout, or once the server has closed the connection and has
     /// therefore read everything sent.
     func close() async {
-        connection.keepAlive(silenceLimit: .seconds(2))
+        connection.keepAlive(idleTimeout: .seconds(2))
         connection.write(ClientPacket.disconnect.encoded)
         do { while true { _ = try await connection.read() } } catch { connection.close() }
     }

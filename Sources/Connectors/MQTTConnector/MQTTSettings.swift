@@ -7,7 +7,7 @@ struct MQTTSettings: ConnectorSettings {
     var topics: [String]
     var topic: String
     var qos: Int32
-    var startsAnew: Bool
+    var isCleanSession: Bool
     var username: String
     var password: HiddenText
     var connectSeconds: Int32
@@ -23,7 +23,7 @@ struct MQTTSettings: ConnectorSettings {
         case topics = "mqtt.topics"
         case topic = "kafka.topic"
         case qos = "mqtt.qos"
-        case startsAnew = "mqtt.clean.session.enabled"
+        case isCleanSession = "mqtt.clean.session.enabled"
         case username = "mqtt.username"
         case password = "mqtt.password"
         case connectSeconds = "mqtt.connect.timeout.seconds"
@@ -106,18 +106,18 @@ struct MQTTSettings: ConnectorSettings {
 
     func check() -> [(key: String, error: String)] {
         var faults: [(key: String, error: String)] = []
-        func blame(_ key: CodingKeys, _ value: String, _ reason: String) {
+        func addError(_ key: CodingKeys, _ value: String, _ reason: String) {
             let name = key.rawValue
             faults.append((name, "Invalid value \(value) for configuration \(name): \(reason)"))
         }
         if servers.isEmpty || addresses.count < servers.count {
-            blame(
+            addError(
                 .servers, servers.joined(separator: ","),
                 "expected tcp://host:1883, or ssl://host:8883 for TLS")
         }
-        if topics.isEmpty { blame(.topics, "", "specify at least one topic") }
+        if topics.isEmpty { addError(.topics, "", "specify at least one topic") }
         for filter in topics {
-            if let fault = TopicFilter.fault(filter) { blame(.topics, filter, fault) }
+            if let fault = TopicFilter.fault(filter) { addError(.topics, filter, fault) }
         }
         return faults
     }

@@ -45,7 +45,7 @@ struct MQTTSource: SourceConnector {
         // The client id identifies a persistent session. For a clean session, the server generates
         // one.
         let fresh = try await MQTTSession.open(
-            settings, clientID: settings.startsAnew ? "" : "\(task.id)", after: previous)
+            settings, clientID: settings.isCleanSession ? "" : "\(task.id)", after: previous)
         session.current.withLock { $0 = fresh }
         return MQTTMessages(session: fresh, batchLimit: Self.batchLimit) { [settings] in
             Self.record($0, for: settings.topic)
@@ -94,7 +94,8 @@ struct MQTTMessages: AsyncSequence {
 
         func next() async throws -> [SourceRecord]? {
             var batch = [messages.record(try await messages.session.next())]
-            while batch.count < messages.batchLimit, let more = try messages.session.nextAtHand() {
+            while batch.count < messages.batchLimit, let more = try messages.session.nextBuffered()
+            {
                 batch.append(messages.record(more))
             }
             return batch

@@ -32,7 +32,7 @@ struct ColumnType: Sendable {
     // MARK: Mapping by PostgreSQL type
 
     /// Returns nil for a type that records cannot represent; such columns are omitted.
-    init?(_ oid: UInt32, _ modifier: Int32, _ types: PostgresTypes, _ forms: ValueForms) {
+    init?(_ oid: UInt32, _ modifier: Int32, _ types: PostgresTypes, _ forms: HandlingModes) {
         guard let (entry, modifier) = types.resolve(oid, modifier) else { return nil }
         if entry.element != 0 {
             guard let element = ColumnType(entry.element, modifier, types, forms) else {
@@ -54,7 +54,7 @@ struct ColumnType: Sendable {
         }
     }
 
-    private init?(base name: String, _ modifier: Int32, _ forms: ValueForms) {
+    private init?(base name: String, _ modifier: Int32, _ forms: HandlingModes) {
         switch name {
         case "bool":
             self = .init(.boolean, zero: .boolean(false)) { .boolean($0.first == 116) }
@@ -136,7 +136,7 @@ struct ColumnType: Sendable {
     // MARK: Numbers and bytes
 
     private static func decimal(
-        _ name: String, _ modifier: Int32, _ form: ValueForms.Decimals
+        _ name: String, _ modifier: Int32, _ form: HandlingModes.Decimals
     ) -> ColumnType {
         let plain: @Sendable (ArraySlice<UInt8>) -> String = { text in
             String(decoding: text.filter { $0 != 36 && $0 != 44 }, as: UTF8.self)
@@ -197,7 +197,7 @@ struct ColumnType: Sendable {
         return type
     }
 
-    private static func binary(_ form: ValueForms.Binary) -> ColumnType {
+    private static func binary(_ form: HandlingModes.Binary) -> ColumnType {
         var type: ColumnType
         switch form {
         case .bytes:
@@ -259,8 +259,10 @@ extension ConnectValue {
 // MARK: Time
 
 extension ColumnType {
-    private static func time(_ name: String, _ modifier: Int32, _ forms: ValueForms) -> ColumnType {
-        let isFine = modifier < 0 || modifier > 3
+    private static func time(_ name: String, _ modifier: Int32, _ forms: HandlingModes)
+        -> ColumnType
+    {
+        let hasMicroseconds = modifier < 0 || modifier > 3
         let isConnect = forms.times == .connect
         switch name {
         case "date":
@@ -270,7 +272,7 @@ extension ColumnType {
             }
         case "time":
             if isConnect { return logical(.time) { .date(ofDay($0) / 1000) } }
-            guard isFine || forms.times == .adaptiveTime else {
+            guard hasMicroseconds || forms.times == .adaptiveTime else {
                 return ColumnType(.int32, "io.debezium.time.Time", zero: .int32(0)) {
                     .int32(Int32(ofDay($0) / 1000))
                 }
@@ -279,10 +281,11 @@ extension ColumnType {
                 .int64(ofDay($0))
             }
         case "timestamp":
-            if isConnect { return logical(.timestamp) { .date(floor(moment($0), 1000)) } }
-            let unit: Int64 = isFine ? 1 : 1000
-            let name = isFine ? "io.debezium.time.MicroTimestamp" : "io.debezium.time.Timestamp"
-            return ColumnType(.int64, name, zero: .int64(0)) { .int64(floor(moment($0), unit)) }
+            if isConnect { return logical(.timestamp) { .date(floor(instant($0), 1000)) } }
+            let unit: Int64 = hasMicroseconds ? 1 : 1000
+            let name =
+                hasMicroseconds ? "io.debezium.time.MicroTimestamp" : "io.debezium.time.Timestamp"
+            return ColumnType(.int64, name, zero: .int64(0)) { .int64(floor(instant($0), unit)) }
         case "timetz":
             return ColumnType(.string, "io.debezium.time.ZonedTime", zero: .string("00:00:00Z")) {
                 var reader = TimeText($0)
@@ -309,7 +312,7 @@ extension ColumnType {
         return type
     }
 
-    private static func interval(_ form: ValueForms.Intervals) -> ColumnType {
+    private static func interval(_ form: HandlingModes.Intervals) -> ColumnType {
         if form == .string {
             return ColumnType(.string, "io.debezium.time.Interval", zero: .string("P0Y0M0DT0H0M0S"))
             {
@@ -343,7 +346,7 @@ extension ColumnType {
 
     /// Parses a timestamp to µs since 1970. Infinite ones map to the same values as in PostgreSQL's
     /// JDBC driver.
-    static func moment(_ text: ArraySlice<UInt8>) -> Int64 {
+    static func instant(_ text: ArraySlice<UInt8>) -> Int64 {
         if text.elementsEqual("infinity".utf8) { return 9_223_372_036_825_200_000 }
         if text.elementsEqual("-infinity".utf8) { return -9_223_372_036_832_400_000 }
         var reader = TimeText(text)

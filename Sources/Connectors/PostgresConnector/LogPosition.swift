@@ -77,18 +77,18 @@ struct LogPosition: Sendable, Equatable {
 struct VisibleTransactions: Sendable, Equatable, CustomStringConvertible {
     /// The end of the WAL at the time of the snapshot. Everything that commits after it is new.
     let end: LSN
-    private let least: UInt64
+    private let xmin: UInt64
     private let next: UInt64
     private let running: Set<UInt64>
 
     /// - Parameter snapshot: the result of `txid_current_snapshot()`, such as `10:20:10,14`.
     init?(snapshot: String, end: LSN) {
         let parts = snapshot.split(separator: ":", omittingEmptySubsequences: false)
-        guard parts.count == 3, let least = UInt64(parts[0]), let next = UInt64(parts[1]) else {
+        guard parts.count == 3, let xmin = UInt64(parts[0]), let next = UInt64(parts[1]) else {
             return nil
         }
         self.end = end
-        self.least = least
+        self.xmin = xmin
         self.next = next
         running = Set(parts[2].split(separator: ",").compactMap { UInt64($0) })
     }
@@ -102,7 +102,7 @@ struct VisibleTransactions: Sendable, Equatable, CustomStringConvertible {
     }
 
     var description: String {
-        "\(least):\(next):\(running.sorted().map(String.init).joined(separator: ","))@\(end)"
+        "\(xmin):\(next):\(running.sorted().map(String.init).joined(separator: ","))@\(end)"
     }
 
     /// - Parameter transaction: the lower 32 bits of the transaction id, as in the WAL.
@@ -110,6 +110,6 @@ struct VisibleTransactions: Sendable, Equatable, CustomStringConvertible {
         // The upper 32 bits (the epoch) equal the snapshot's or differ by one.
         let distance = Int32(bitPattern: transaction &- UInt32(truncatingIfNeeded: next))
         let number = next &+ UInt64(bitPattern: Int64(distance))
-        return number < least || (number < next && !running.contains(number))
+        return number < xmin || (number < next && !running.contains(number))
     }
 }

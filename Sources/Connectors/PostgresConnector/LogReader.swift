@@ -38,7 +38,7 @@ struct LogReader {
     /// Set within a transaction.
     private var isInTransaction = false
     /// The transaction in which the previous run stopped, and how many of its changes were sent.
-    private var begun: LogPosition?
+    private var resumePosition: LogPosition?
     private var skips = false
     /// Whether the previous run already sent the current change.
     private var isSent = false
@@ -74,7 +74,7 @@ struct LogReader {
         self.position = position
         self.position.isSnapshotDone = nil
         self.position.tableFilterHash = records.settings.tableFilterHash
-        begun = position.isSnapshotDone == nil && position.event > 0 ? position : nil
+        resumePosition = position.isSnapshotDone == nil && position.event > 0 ? position : nil
         // The slot's confirmed position may be further ahead; the server starts at the later of the
         // two.
         let start = position.lastCommit ?? LSN(0)
@@ -112,9 +112,9 @@ struct LogReader {
             case .copyData:
                 switch try ReplicationFrame(message.body) {
                 case .data(let start, let change): try await take(change, at: start, &found)
-                case .keepalive(let end, let wantsAnswer):
+                case .keepalive(let end, let requestsReply):
                     if !isInTransaction { self.end = max(self.end, end) }
-                    if wantsAnswer { isReplyRequested = true }
+                    if requestsReply { isReplyRequested = true }
                 }
             case .errorResponse: throw message.error
             case .copyDone, .readyForQuery:
@@ -122,7 +122,9 @@ struct LogReader {
             default: break
             }
         }
-        if let due = nextHeartbeat, due <= .now, !isInTransaction { try await beat(&found) }
+        if let due = nextHeartbeat, due <= .now, !isInTransaction {
+            try await emitHeartbeat(&found)
+        }
         if nextStatus <= .now || isReplyRequested {
             recordProgress(&found)
             sendStatus(isReply: isReplyRequested)
@@ -130,7 +132,7 @@ struct LogReader {
         return found
     }
 
-    private mutating func beat(_ found: inout [SourceRecord]) async throws {
+    private mutating func emitHeartbeat(_ found: inout [SourceRecord]) async throws {
         nextHeartbeat = .now + .milliseconds(settings.heartbeatMs)
         if let query = settings.heartbeatQuery { try await control.query(query) }
         send([records.heartbeat()], &found)
@@ -185,7 +187,7 @@ struct LogReader {
         switch message {
         case .begin(let transaction, let time): begin(transaction, time, at: place, &found)
         case .commit(let end): commit(end, &found)
-        case .relation(let relation): try await learn(relation)
+        case .relation(let relation): try await registerRelation(relation)
         case .insert(let id, let row):
             guard isNew(place) else { return }
             if id == signals { try await takeSignal(row, isDeleted: false, &found) }
@@ -210,7 +212,7 @@ struct LogReader {
         case .truncate(let ids):
             guard isNew(place) else { return }
             for format in try await truncatedTables(ids) {
-                snapshot?.noteTruncated(format.table)
+                snapshot?.recordTruncation(format.table)
                 guard !settings.skips("t") else { continue }
                 add(&found, format.table) {
                     [$0.change("t", format, before: nil, after: nil, $1)]
@@ -225,7 +227,7 @@ struct LogReader {
                 position.place = place
                 isSent = false
             }
-            guard settings.wants(messagePrefix: prefix) else { return }
+            guard settings.includes(messagePrefix: prefix) else { return }
             add(&found, nil) { [$0.message(prefix, content, $1)] }
         case .other: break
         }
@@ -243,7 +245,7 @@ struct LogReader {
         guard events != nil else { return }
         position.place = place
         events?.begin(transaction)
-        if transaction != begun?.transaction { tell(isEnd: false, &found) }
+        if transaction != resumePosition?.transaction { emitTransactionEvent(isEnd: false, &found) }
     }
 
     private mutating func commit(_ end: LSN, _ found: inout [SourceRecord]) {
@@ -252,8 +254,8 @@ struct LogReader {
         position.place = end
         self.end = max(self.end, end)
         if let visible = position.visible, end >= visible.end { position.visible = nil }
-        begun = nil
-        tell(isEnd: true, &found)
+        resumePosition = nil
+        emitTransactionEvent(isEnd: true, &found)
     }
 
     /// Handles an insert into or a delete from the signal table.
@@ -275,14 +277,16 @@ struct LogReader {
         position.event += 1
         if skips { return false }
         isSent =
-            begun.map { $0.transaction == position.transaction && position.event <= $0.event }
+            resumePosition.map {
+                $0.transaction == position.transaction && position.event <= $0.event
+            }
             ?? false
         // Changes that were already sent still count towards the transaction metadata.
         return !isSent || events != nil
     }
 
     /// Emits the transaction's BEGIN or END metadata record.
-    private mutating func tell(isEnd: Bool, _ found: inout [SourceRecord]) {
+    private mutating func emitTransactionEvent(isEnd: Bool, _ found: inout [SourceRecord]) {
         guard let events, !skips else { return }
         let topic = settings.topic([settings.prefix, settings.transactionTopic])
         send([events.record(isEnd: isEnd, at: position, to: topic)], &found)
@@ -324,7 +328,7 @@ struct LogReader {
         return tables
     }
 
-    private mutating func learn(_ relation: LogicalMessage.Relation) async throws {
+    private mutating func registerRelation(_ relation: LogicalMessage.Relation) async throws {
         let name = TableName(schema: relation.schema, name: relation.name)
         if name == settings.signalTable { signals = relation.id }
         let ancestors = try await control.ancestors(ofRelation: relation.id)

@@ -48,7 +48,7 @@ final class PostgresConnection: Sendable {
     ) async throws -> PostgresConnection {
         let connection = PostgresConnection(
             try await connect(address), reportsErrorDetail: address.reportsErrorDetail)
-        try await connection.logIn(address, isReplication)
+        try await connection.authenticate(address, isReplication)
         if !isReplication { try await connection.prepareSession(address) }
         return connection
     }
@@ -58,12 +58,12 @@ final class PostgresConnection: Sendable {
         do throws(ConnectionFailure) {
             socket = try await ByteConnection.open(
                 ServerAddress(host: address.host, port: address.port), tls: nil,
-                patience: .seconds(address.connectTimeoutSeconds), readAhead: readAhead)
+                timeout: .seconds(address.connectTimeoutSeconds), readAhead: readAhead)
         } catch { throw PostgresError(error) }
         // A statement may run for any length of time.
-        socket.keepAlive(silenceLimit: nil)
+        socket.keepAlive(idleTimeout: nil)
         do {
-            if address.encryption.isAskedFor { try await negotiateTLS(socket, address) }
+            if address.encryption.isRequested { try await negotiateTLS(socket, address) }
             return socket
         } catch {
             socket.close()
@@ -91,14 +91,14 @@ final class PostgresConnection: Sendable {
         }
     }
 
-    private func logIn(_ address: PostgresAddress, _ isReplication: Bool) async throws {
+    private func authenticate(_ address: PostgresAddress, _ isReplication: Bool) async throws {
         var random = SystemRandomNumberGenerator()
         let secret = (0..<24).map { _ in UInt8.random(in: .min ... .max, using: &random) }
         var nonces = Nonces(secret: secret)
         var parameters =
             address.parameters + Self.session + [("application_name", address.applicationName)]
         if isReplication { parameters.append(("replication", "database")) }
-        var login = PostgresLogin(
+        var login = PostgresHandshake(
             user: address.user, password: address.password, database: address.database,
             parameters: parameters, nonce: nonces.next())
         send(login.startup)

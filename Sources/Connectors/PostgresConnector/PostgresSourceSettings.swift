@@ -51,11 +51,11 @@ struct PostgresSourceSettings: ConnectorSettings {
     var messageKeys: String?
     var tombstones: Bool
     var skipped: [String]
-    var decimals: ValueForms.Decimals
-    var times: ValueForms.Times
-    var binary: ValueForms.Binary
-    var intervals: ValueForms.Intervals
-    var hstores: ValueForms.HStores
+    var decimals: HandlingModes.Decimals
+    var times: HandlingModes.Times
+    var binary: HandlingModes.Binary
+    var intervals: HandlingModes.Intervals
+    var hstores: HandlingModes.HStores
     var placeholder: String
     var heartbeatMs: Int
     var heartbeatPrefix: String
@@ -394,23 +394,23 @@ struct PostgresSourceSettings: ConnectorSettings {
 extension PostgresSourceSettings {
     static func check(_ settings: PostgresSourceSettings) -> [(key: String, error: String)] {
         var errors: [(key: String, error: String)] = []
-        func refuse(_ key: CodingKeys, when isWrong: Bool, _ reason: String) {
+        func reject(_ key: CodingKeys, when isWrong: Bool, _ reason: String) {
             if isWrong { errors.append((key.rawValue, reason)) }
         }
-        refuse(
+        reject(
             .signals, when: settings.signalTable.map { $0.schema.isEmpty } ?? false,
             "Expected schema.table, such as public.debezium_signal, got '\(settings.signals ?? "")'"
         )
-        refuse(
+        reject(
             .signalChannels, when: settings.signalChannels != ["source"],
             "Only the source channel (the table in signal.data.collection) is supported")
-        refuse(
+        reject(
             .unknownTypes, when: settings.unknownTypes,
             "Capturing columns of unknown types is not supported; set it to false")
-        refuse(
+        reject(
             .hstores, when: settings.hstores == .map,
             "Only json is supported, which represents hstore values as JSON strings")
-        refuse(
+        reject(
             .dropsSlot, when: settings.dropsSlot,
             "Dropping the slot on stop is not supported, because a restart would lose changes; "
                 + "drop it with pg_drop_replication_slot"
@@ -418,10 +418,10 @@ extension PostgresSourceSettings {
         let isName = settings.slot.utf8.allSatisfy {
             (97...122).contains($0) || (48...57).contains($0) || $0 == 95
         }
-        refuse(
+        reject(
             .slot, when: !isName || settings.slot.isEmpty,
             "A slot name can contain only a-z, 0-9 and _, got '\(settings.slot)'")
-        refuse(
+        reject(
             .mismatchStrategy,
             when: mismatchStrategies[settings.mismatchStrategy.lowercased()] == nil,
             "offset.mismatch.strategy: expected one of "
@@ -477,8 +477,8 @@ extension PostgresSourceSettings {
         return address
     }
 
-    var forms: ValueForms {
-        ValueForms(
+    var forms: HandlingModes {
+        HandlingModes(
             decimals: decimals, times: times, binary: binary, intervals: intervals,
             hstores: hstores)
     }

@@ -69,10 +69,10 @@ enum SQLText {
     }
 
     /// The local time with its offset, which columns without a time zone ignore.
-    private static func time(_ moment: Int64, _ schema: ConnectSchema, _ zones: Zones) -> String {
+    private static func time(_ instant: Int64, _ schema: ConnectSchema, _ zones: Zones) -> String {
         let isUTC = schema.logicalType == .date && !zones.appliesToDates
-        let offset = isUTC ? 0 : zones.zone.local(microseconds: moment &* 1000).offset
-        let milliseconds = moment &+ offset / 1000
+        let offset = isUTC ? 0 : zones.zone.local(microseconds: instant &* 1000).offset
+        let milliseconds = instant &+ offset / 1000
         let offsetText =
             offset == 0
             ? "" : (offset < 0 ? "-" : "+") + ISOTime.text(ofDay: abs(offset), digits: 0)

@@ -42,7 +42,7 @@ struct TableColumns: Sendable {
         /// The expression of its default.
         let defaultValue: String?
         /// The column's position in the primary key, from 0.
-        let keyPlace: Int?
+        let keyIndex: Int?
     }
 
     /// The columns in table order; empty if the table does not exist.
@@ -66,7 +66,7 @@ struct TableColumns: Sendable {
                 name: row[0].string ?? "", type: row[1].string.flatMap { UInt32($0) } ?? 0,
                 modifier: row[2].string.flatMap { Int32($0) } ?? -1,
                 isRequired: row[3].string == "t", defaultValue: row[4].string,
-                keyPlace: row[5].string.flatMap { Int($0) })
+                keyIndex: row[5].string.flatMap { Int($0) })
         }
     }
 }
@@ -77,8 +77,8 @@ extension TableColumns {
 
     /// The columns of the primary key, in its order.
     var key: [String] {
-        columns.filter { $0.keyPlace != nil }
-            .sorted { ($0.keyPlace ?? 0) < ($1.keyPlace ?? 0) }.map(\.name)
+        columns.filter { $0.keyIndex != nil }
+            .sorted { ($0.keyIndex ?? 0) < ($1.keyIndex ?? 0) }.map(\.name)
     }
 }
 

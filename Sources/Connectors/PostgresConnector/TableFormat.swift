@@ -51,7 +51,9 @@ struct TableFormat: Sendable {
         let all = try Self.columns(columns, known, types, settings.forms)
         let key = settings.messageKey(of: table, columns: all.map(\.name)) ?? primaryKey
         keyColumns = key.compactMap { name in all.first { $0.name.hasSameBytes(as: name) } }
-        var found = all.filter { settings.wants(column: $0.name, of: table, ancestors: ancestors) }
+        var found = all.filter {
+            settings.includes(column: $0.name, of: table, ancestors: ancestors)
+        }
         var unmasked: [String] = []
         for (index, column) in found.enumerated() {
             guard let mask = settings.masks.mask(column: column.name, of: [table] + ancestors)
@@ -94,7 +96,7 @@ struct TableFormat: Sendable {
     ) throws(DataError) {
         let columns = known.columns.map {
             LogicalMessage.Relation.Column(
-                isKey: $0.keyPlace != nil, name: $0.name, type: $0.type, modifier: $0.modifier)
+                isKey: $0.keyIndex != nil, name: $0.name, type: $0.type, modifier: $0.modifier)
         }
         try self.init(
             table, settings, types, rows: columns, known: known, ancestors: ancestors,
@@ -104,7 +106,7 @@ struct TableFormat: Sendable {
     /// Returns the columns whose types records can represent.
     private static func columns(
         _ columns: [LogicalMessage.Relation.Column], _ known: TableColumns, _ types: PostgresTypes,
-        _ forms: ValueForms
+        _ forms: HandlingModes
     ) throws(DataError) -> [Column] {
         var found: [(column: Column, index: Int?)] = []
         for (place, column) in columns.enumerated() {

@@ -27,9 +27,9 @@ extension LSN: CustomStringConvertible {
 public enum ReplicationFrame: Sendable {
     /// WAL data that begins at `start`.
     case data(start: LSN, LogicalMessage)
-    /// The position up to which the server has scanned the WAL. `wantsAnswer` requests a reply to
+    /// The position up to which the server has scanned the WAL. `requestsReply` requests a reply to
     /// show that the client is alive.
-    case keepalive(end: LSN, wantsAnswer: Bool)
+    case keepalive(end: LSN, requestsReply: Bool)
 
     public init(_ body: [UInt8]) throws(PostgresError) {
         var reader = MessageReader(body)
@@ -41,7 +41,7 @@ public enum ReplicationFrame: Sendable {
         case UInt8(ascii: "k"):
             let end = LSN(try reader.integer())
             _ = try reader.range(8)
-            self = .keepalive(end: end, wantsAnswer: try reader.integer(UInt8.self) != 0)
+            self = .keepalive(end: end, requestsReply: try reader.integer(UInt8.self) != 0)
         case let kind: throw .malformed("unknown replication message type \(kind)")
         }
     }

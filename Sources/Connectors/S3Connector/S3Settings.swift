@@ -32,8 +32,8 @@ public struct S3Settings: ConnectorSettings, BucketSettings {
     var rotateInterval: Int64
     var rotateSchedule: Int64
     var appendsLateData: Bool
-    var topicsFolder: String
-    var folderDelimiter: String
+    var topicsDirectory: String
+    var directoryDelimiter: String
     var fileDelimiter: String
     var offsetWidth: Int
 
@@ -86,8 +86,8 @@ public struct S3Settings: ConnectorSettings, BucketSettings {
         case rotateInterval = "rotate.interval.ms"
         case rotateSchedule = "rotate.schedule.interval.ms"
         case appendsLateData = "append.late.data"
-        case topicsFolder = "topics.dir"
-        case folderDelimiter = "directory.delim"
+        case topicsDirectory = "topics.dir"
+        case directoryDelimiter = "directory.delim"
         case fileDelimiter = "file.delim"
         case offsetWidth = "filename.offset.zero.pad.width"
         case partitioner = "partitioner.class"

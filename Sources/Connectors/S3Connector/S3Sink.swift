@@ -26,7 +26,7 @@ public actor S3Sink: SinkConnector {
     private let client: S3Client
     private let times: RecordTimes
     private let rules: Rotation.Rules
-    private var folders: Folders
+    private var partitioner: DirectoryPartitioner
     private var format: FileFormat
     private var files: [TopicPartition: OpenFiles] = [:]
     /// The offset at which a retry of the current write resumes in each partition.
@@ -43,7 +43,9 @@ public actor S3Sink: SinkConnector {
         self.settings = settings
         self.task = task
         let plan = try FilePlan(settings)
-        (times, rules, folders, format) = (plan.times, plan.rules, plan.folders, plan.format)
+        (times, rules, partitioner, format) = (
+            plan.times, plan.rules, plan.partitioner, plan.format
+        )
         memoryLimit = 4 * settings.partSize
         client = try S3Client(settings)
         do { try await client.check() } catch {
@@ -110,7 +112,7 @@ public actor S3Sink: SinkConnector {
         let open = files[partition] ?? OpenFiles(rules)
         files[partition] = open
         if settings.appendsLateData, let present = open.rotation.current(for: entry) {
-            entry.folder = present
+            entry.directory = present
         }
         if open.rotation.ends(before: entry, now: now) { try await end(open) }
         let object = try object(for: record, entry, in: open)
@@ -122,7 +124,7 @@ public actor S3Sink: SinkConnector {
         } else if object.size >= settings.partSize {
             try await sendPart(object)
         } else if bytesInMemory > memoryLimit {
-            try makeRoom()
+            try releaseMemory()
         }
     }
 
@@ -139,7 +141,8 @@ public actor S3Sink: SinkConnector {
         }
         let time = try times.time(record.record, now: now)
         let entry = Rotation.Entry(
-            offset: record.offset, folder: try folders.folder(record, time: time), time: time,
+            offset: record.offset, directory: try partitioner.directory(record, time: time),
+            time: time,
             schema: record.value.schema)
         return (entry, try format.content(record.record))
     }
@@ -148,9 +151,9 @@ public actor S3Sink: SinkConnector {
         for record: SinkRecord, _ entry: Rotation.Entry, in open: OpenFiles
     ) throws -> PendingObject {
         // Transforms may have routed records of one partition to different topics.
-        let place = "\(record.topic)\(settings.folderDelimiter)\(entry.folder)"
+        let place = "\(record.topic)\(settings.directoryDelimiter)\(entry.directory)"
         if let object = open.objects[place] { return object }
-        let key = settings.objectKey(record, folder: place, fileExtension: format.fileExtension)
+        let key = settings.objectKey(record, directory: place, fileExtension: format.fileExtension)
         let (body, header) = try format.start(record.record, key: key)
         let object = PendingObject(key: key, body, header: header)
         bytesInMemory += object.bytesInMemory
@@ -200,7 +203,7 @@ public actor S3Sink: SinkConnector {
     }
 
     /// Spills the largest files to disk until memory use is at most half the limit.
-    private func makeRoom() throws {
+    private func releaseMemory() throws {
         let file = try overflow ?? OverflowFile()
         overflow = file
         let objects = files.values.flatMap(\.objects.values)

@@ -13,7 +13,7 @@ import Testing
         _ = try chain.apply(&record)
     }
 
-    @Test func valuesAndMapKeysDiffer() throws {
+    @Test func comparesValuesAndMapKeysByBytes() throws {
         #expect(Set([ConnectValue.string(composed), .string(decomposed)]).count == 2)
         let members = (0..<20).map { #""k\#($0)":0,"# }.joined()
         for padding in ["", members] {
@@ -23,7 +23,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [0, 10]) func fieldNamesDiffer(otherFields: Int) throws {
+    @Test(arguments: [0, 10]) func comparesFieldNamesByBytes(otherFields: Int) throws {
         var builder = SchemaBuilder(.struct)
         builder.field(composed, .int8)
         builder.field(decomposed, .int16)

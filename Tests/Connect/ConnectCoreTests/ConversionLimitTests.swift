@@ -14,7 +14,7 @@ import Testing
         let message: [UInt8] = [0, 0, 0, 0, 1] + (kind == "Protobuf" ? [0] : []) + data
         #expect(throws: DataError.self) { try converter.toConnect(topic: "t", message) }
         let lookup = converter.takeLookup()
-        try converter.learn(try #require(lookup), SchemaAnswer(id: 1, text: schema))
+        try converter.applyLookup(try #require(lookup), SchemaLookupResult(id: 1, text: schema))
         return try converter.toConnect(topic: "t", message).value
     }
 
@@ -40,7 +40,7 @@ import Testing
         }
     }
 
-    @Test func budgetsHoldAtTheirLimits() throws {
+    @Test func enforcesBudgetsAtTheirLimits() throws {
         var schemas = SchemaBudget()
         try schemas.charge(SchemaBudget.maxSize)
         #expect(throws: DataError.self) { try schemas.charge(1) }

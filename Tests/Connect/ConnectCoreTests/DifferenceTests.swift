@@ -24,7 +24,7 @@ import Testing
         }
     }
 
-    @Test func `numbers without a schema are kept whole`() throws {
+    @Test func `numbers without a schema keep all digits`() throws {
         let text = "18446744073709551615"
         let data = try read(text, ["schemas.enable": "false"])
         #expect(data.value == .decimal(try #require(ConnectDecimal(text))))
@@ -38,7 +38,7 @@ import Testing
         }
     }
 
-    @Test func `errors name the field and the place`() {
+    @Test func `errors name the field and the byte offset`() {
         let text = """
             {"schema":{"type":"struct","fields":[{"type":"struct","field":"a","fields":\
             [{"type":"int8","field":"b"}]}]},"payload":{"a":{"b":true}}}
@@ -77,7 +77,7 @@ import Testing
         #expect(throws: DataError.self) { try read(#"{"schema":\#(schema(100)),"payload":[]}"#) }
     }
 
-    @Test func `numbers have a greatest length`() throws {
+    @Test func `numbers have a maximum length`() throws {
         let plain = ["schemas.enable": "false"]
         _ = try read(String(repeating: "9", count: 1000), plain)
         #expect(throws: DataError.self) { try read(String(repeating: "9", count: 1001), plain) }

@@ -34,8 +34,8 @@ import Testing
     ) throws -> Value {
         do { return try body(&converter) } catch {
             guard let lookup = converter.takeLookup() else { throw error }
-            if case .id(let new) = lookup.question { text = new.text }
-            try converter.learn(lookup, SchemaAnswer(id: 1, text: text))
+            if case .id(let new) = lookup.query { text = new.text }
+            try converter.applyLookup(lookup, SchemaLookupResult(id: 1, text: text))
             return try body(&converter)
         }
     }
@@ -127,7 +127,7 @@ import Testing
     }
 
     @Test(arguments: ["transforms.tsv", "debezium.tsv"])
-    func `transforms make the same records as in Java`(file: String) throws {
+    func `transforms produce the same records as in Java`(file: String) throws {
         let lines = try GoldenFile.lines(file, inputs: 5)
         #expect(lines.count > 50)
         for line in lines {

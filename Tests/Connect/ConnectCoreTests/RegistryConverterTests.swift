@@ -27,9 +27,9 @@ import Testing
             while true {
                 do { return try body(&converter) } catch {
                     guard let lookup = converter.takeLookup() else { throw error }
-                    if case .id(let new) = lookup.question { text = new.text }
-                    try converter.learn(
-                        lookup, SchemaAnswer(id: 1, text: text, versions: ["t-value": 1]))
+                    if case .id(let new) = lookup.query { text = new.text }
+                    try converter.applyLookup(
+                        lookup, SchemaLookupResult(id: 1, text: text, versions: ["t-value": 1]))
                 }
             }
         }
@@ -68,7 +68,9 @@ import Testing
     }
 
     @Test(arguments: kinds)
-    func `data of others are read as by Confluent's converter`(file: String, kind: String) throws {
+    func `reads data from other serializers as Confluent's converter does`(
+        file: String, kind: String
+    ) throws {
         for line in try GoldenFile.lines("\(file)-data.tsv", inputs: 3) {
             let outputs = outputs {
                 var registered = try Registered(kind, line[0])

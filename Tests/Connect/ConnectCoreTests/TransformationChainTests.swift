@@ -31,7 +31,7 @@ import Testing
         #expect(try chain.apply(&changed) == .drop)
     }
 
-    @Test func `keys are made of nested fields too`() throws {
+    @Test func `keys can be built from nested fields`() throws {
         let home = ConnectSchema.struct(["city": .string, "a.b": .optionalInt8])
         let schema = ConnectSchema.struct(["home": home])
         let inner = ConnectValue.struct(ConnectStruct(home, ["Bonn", .int8(3)]))

@@ -9,7 +9,7 @@ import Testing
         try APIRoute(method, path.split(separator: "/").map(String.init), .init(query))
     }
 
-    @Test func requestsFindTheirRoute() throws {
+    @Test func matchesRequestsToRoutes() throws {
         #expect(try Self.find("GET", "/") == .worker)
         #expect(try Self.find("HEAD", "/connectors/") == .connectors(expand: []))
         #expect(
@@ -30,7 +30,7 @@ import Testing
         ("POST", "/connectors/c", 405), ("PATCH", "/health", 405),
         ("GET", "/connectors/c/tasks/x/status", 404),
     ])
-    func othersAreRefused(_ method: String, _ path: String, _ status: Int) {
+    func rejectsUnknownPathsAndMethods(_ method: String, _ path: String, _ status: Int) {
         let error = #expect(throws: APIError.self) { try Self.find(method, path) }
         #expect(error?.status == status)
     }

@@ -9,7 +9,7 @@ import Testing
     private let decomposed = "cafe\u{301}"
 
     @Test func connectorsAreSeparate() {
-        var worker = WorkerCore(share: WorkerShare())
+        var worker = WorkerCore(share: WorkSet())
         var cluster = ClusterCore(workerID: "w")
         let records: [ConfigRecord] = [
             .connector(composed, ["n": "1"]), .task(TaskID(composed, 0), [:]),

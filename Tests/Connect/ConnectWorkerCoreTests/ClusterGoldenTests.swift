@@ -33,17 +33,17 @@ import Testing
 
     private static var given: WorkerAssignment {
         var given = assignment
-        given.given = WorkerShare(connectors: ["c"], tasks: [TaskID("c", 0), TaskID("c", 1)])
-        given.revoked = WorkerShare(connectors: ["d"])
+        given.given = WorkSet(connectors: ["c"], tasks: [TaskID("c", 0), TaskID("c", 1)])
+        given.revoked = WorkSet(connectors: ["d"])
         given.delayMs = 300_000
         return given
     }
 
-    @Test func assignments() throws {
+    @Test func encodesAssignmentsAsKafkaDoes() throws {
         var outdated = Self.assignment
         outdated.isOutdated = true
         var eager = Self.assignment
-        eager.given = WorkerShare(connectors: ["c"], tasks: [TaskID("c", 0)])
+        eager.given = WorkSet(connectors: ["c"], tasks: [TaskID("c", 0)])
         let cases: [(String, WorkerAssignment, WorkerProtocol)] = [
             ("assignment-2", Self.given, .sessioned),
             ("assignment-1-mismatch", outdated, .compatible), ("assignment-0", eager, .eager),
@@ -55,7 +55,7 @@ import Testing
         }
     }
 
-    @Test func metadata() throws {
+    @Test func encodesMetadataAsKafkaDoes() throws {
         let old = WorkerMetadata(url: "http://a:8083/", configOffset: 7, allocation: Self.given)
         let new = WorkerMetadata(url: "http://a:8083/", configOffset: 7, allocation: nil)
         let cases: [(String, WorkerMetadata, WorkerProtocol)] = [
@@ -69,7 +69,7 @@ import Testing
         }
     }
 
-    @Test func cutMetadataIsAnError() throws {
+    @Test func rejectsTruncatedMetadata() throws {
         let bytes = try Self.bytes("metadata-2")
         for count in 0..<18 {
             #expect(throws: (any Error).self) { try WorkerMetadata(Array(bytes.prefix(count))) }
@@ -83,16 +83,16 @@ import Testing
         .sessionKey(SessionKey(key: [0, 1, 2], createdMs: 1_700_000_000_000)),
         .restart("c", includesTasks: true, onlyFailed: false), .logger("org.x", level: "DEBUG"),
     ])
-    func configRecords(_ record: ConfigRecord) throws {
+    func encodesConfigRecordsAsKafkaDoes(_ record: ConfigRecord) throws {
         let text = try #require(Self.lines[record.key])
         #expect(record.value.map { String(decoding: $0, as: UTF8.self) } == text)
         #expect(ConfigRecord(key: record.key, value: Array(text.utf8)) == record)
     }
 
-    @Test func statusRecords() throws {
-        let running = PlacedStatus(
+    @Test func encodesStatusRecordsAsKafkaDoes() throws {
+        let running = AssignedStatus(
             RunStatus(.running), workerID: "a:8083", generation: 4, version: "4.3.0")
-        let failed = PlacedStatus(
+        let failed = AssignedStatus(
             RunStatus(.failed, trace: "no\nway"), workerID: "a:8083", generation: 4)
         let records: [StatusRecord] = [
             .connector("c", running), .task(TaskID("c", 0), failed),
@@ -105,7 +105,7 @@ import Testing
         }
     }
 
-    @Test func recordsThatAreNoneAreLeftOut() {
+    @Test func skipsInvalidRecords() {
         #expect(ConfigRecord(key: "connector-c", value: Array("[]".utf8)) == nil)
         #expect(ConfigRecord(key: "task-c", value: Array("{\"properties\":{}}".utf8)) == nil)
         #expect(ConfigRecord(key: "commit-c", value: Array("{\"tasks\":-1}".utf8)) == nil)

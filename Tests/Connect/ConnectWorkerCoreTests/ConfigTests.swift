@@ -28,7 +28,7 @@ private struct SampleSettings: ConnectorSettings {
 }
 
 @Suite struct ConnectorSettingsTests {
-    @Test func keysComeFromTheType() {
+    @Test func derivesKeysFromSettingsType() {
         let keys = SampleSettings.keys
         #expect(
             keys.map(\.definition.name) == [
@@ -43,7 +43,7 @@ private struct SampleSettings: ConnectorSettings {
         #expect(keys[0].definition.documentation == "Where it is.")
     }
 
-    @Test func settingsAreReadWithTheirDefaults() throws {
+    @Test func decodesSettingsWithDefaults() throws {
         let settings = try SampleSettings(config: [
             "address": " here ", "password": "pw", "mood": "wild", "tables": "a, b", "other": "x",
         ])
@@ -58,7 +58,7 @@ private struct SampleSettings: ConnectorSettings {
         (["address": "a", "interval": "soon"], "Not a number of type INT"),
         (["address": "a", "mood": "odd"], "calm, wild"),
     ])
-    func mistakesNameTheKey(_ config: [String: String], _ text: String) {
+    func errorsNameTheKey(_ config: [String: String], _ text: String) {
         let error = #expect(throws: ConfigError.self) { try SampleSettings(config: config) }
         #expect(error?.description.contains(text) == true)
     }
@@ -115,7 +115,7 @@ private struct SampleSettings: ConnectorSettings {
         )
     }
 
-    @Test func aGoodConfigHasNoErrors() throws {
+    @Test func acceptsValidConfig() throws {
         let check = Self.check(Self.good)
         #expect(check.errors.isEmpty && check.unknown.isEmpty)
         let converter = try #require(check.entries.first { $0.name == "value.converter" })
@@ -123,7 +123,7 @@ private struct SampleSettings: ConnectorSettings {
         #expect(check.groups.contains("Common") && check.groups.contains("Error Handling"))
     }
 
-    @Test func eachWrongKeyIsNamed() {
+    @Test func reportsEachInvalidKey() {
         #expect(Self.errors(["tasks.max": "0"])["tasks.max"]?.first?.contains("at least 1") == true)
         #expect(Self.errors(["topics": nil])["topics"]?.isEmpty == false)
         #expect(Self.errors(["topics.regex": "t.*"]).keys.sorted() == ["topics", "topics.regex"])
@@ -134,7 +134,7 @@ private struct SampleSettings: ConnectorSettings {
         #expect(Self.errors(["address": nil]).keys.sorted() == ["address"])
     }
 
-    @Test func transformsBringTheirKeys() {
+    @Test func includesKeysOfTransforms() {
         let transforms = ["transforms": "a", "transforms.a.type": "org.example.Upper$Value"]
         #expect(Self.errors(transforms).keys.sorted() == ["transforms.a.field"])
         let whole = transforms.merging(["transforms.a.field": "f", "transforms.a.negate": "true"]) {
@@ -146,7 +146,7 @@ private struct SampleSettings: ConnectorSettings {
             Self.errors(["value.converter": "Plain", "value.converter.strict": "x"]).count == 1)
     }
 
-    @Test func variablesAreShownAndNotWhatTheyStandFor() throws {
+    @Test func showsVariablesInsteadOfResolvedValues() throws {
         let given = Self.good.merging(["room": "${env:ROOM}", "interval": "${env:N}"]) { $1 }
         let resolved = given.compactMapValues { $0 }
             .merging(["room": "secret", "interval": "secret"]) { $1 }
@@ -156,7 +156,7 @@ private struct SampleSettings: ConnectorSettings {
         #expect(check.entries.first { $0.name == "room" }?.value == "${env:ROOM}")
     }
 
-    @Test func passwordsAreHiddenAndUnknownKeysNamed() {
+    @Test func hidesPasswordsAndReportsUnknownKeys() {
         let check = Self.check(Self.good.merging(["password": "pw", "tpics": "t"]) { $1 })
         #expect(check.entries.first { $0.name == "password" }?.value == "[hidden]")
         #expect(check.unknown == ["tpics"])
@@ -164,7 +164,7 @@ private struct SampleSettings: ConnectorSettings {
 }
 
 @Suite struct SecretsTests {
-    @Test func secretsAreReplacedInTexts() {
+    @Test func redactsSecretsInMessages() {
         let given = ["url": "http://${env:USER}@host", "db.password": "hunter2", "a": "b"]
         let resolved = ["url": "http://mallory@host", "db.password": "hunter2", "a": "b"]
         let secrets = Secrets(given, resolved: resolved)
@@ -172,7 +172,7 @@ private struct SampleSettings: ConnectorSettings {
         #expect(secrets.hide("GET http://mallory@host b") == "GET http://${env:USER}@host b")
     }
 
-    @Test func shownConfigsCanBeSentBack() {
+    @Test func acceptsRedactedConfigAsUpdate() {
         let config = ["db.password": "hunter2", "other.password": "${env:PW}", "topic": "t"]
         let shown = Secrets.shown(config)
         #expect(shown["db.password"] == "[hidden]" && shown["other.password"] == "${env:PW}")
@@ -181,7 +181,7 @@ private struct SampleSettings: ConnectorSettings {
 }
 
 @Suite struct TopicRulesTests {
-    @Test func theFirstGroupThatTakesATopicCounts() throws {
+    @Test func usesFirstMatchingTopicCreationGroup() throws {
         let rules = try #require(
             try TopicRules([
                 "topic.creation.default.replication.factor": "3",
@@ -199,7 +199,7 @@ private struct SampleSettings: ConnectorSettings {
         #expect(rules.rule(for: "a-log") == log)
     }
 
-    @Test func withoutRulesBrokersCreateTopics() throws {
+    @Test func leavesTopicCreationToBrokersWithoutRules() throws {
         #expect(try TopicRules(["topic": "t"]) == nil)
         #expect(throws: ConfigError.self) {
             try TopicRules(["topic.creation.default.partitions": "1"])
@@ -213,7 +213,7 @@ private struct SampleSettings: ConnectorSettings {
         "offset.storage.file.filename": "/tmp/o",
     ]
 
-    @Test func settingsHaveKafkasDefaults() throws {
+    @Test func usesKafkaDefaults() throws {
         let settings = try WorkerSettings(
             Self.needed.merging(["plugin.path": "x", "lisners": "y"]) { $1 })
         #expect(settings.flushInterval == .seconds(60) && settings.tracksTopics)
@@ -223,7 +223,7 @@ private struct SampleSettings: ConnectorSettings {
     }
 
     @Test(arguments: Array(needed.keys))
-    func whatIsMissingIsNamed(_ key: String) {
+    func reportsMissingKeys(_ key: String) {
         var properties = Self.needed
         properties[key] = nil
         let error = #expect(throws: ConfigError.self) { try WorkerSettings(properties) }
@@ -234,13 +234,13 @@ private struct SampleSettings: ConnectorSettings {
         ("http://:8083", "", 8083), ("HTTP://myhost:1", "myhost", 1), ("[::1]:80", "::1", 80),
         ("http://localhost:0", "localhost", 0), ("https://a:1", "a", 1),
     ])
-    func addressesAreRead(_ text: String, _ host: String, _ port: Int) throws {
+    func parsesListenerAddresses(_ text: String, _ host: String, _ port: Int) throws {
         let address = try HTTPListenerAddress(text, of: "listeners")
         #expect(address.host == host && address.port == port)
     }
 
     @Test(arguments: ["ftp://a:1", "http://a", "http://a:70000", "a", "http://a:1/x"])
-    func otherAddressesAreRefused(_ text: String) {
+    func rejectsInvalidListenerAddresses(_ text: String) {
         #expect(throws: ConfigError.self) { try HTTPListenerAddress(text, of: "listeners") }
     }
 }

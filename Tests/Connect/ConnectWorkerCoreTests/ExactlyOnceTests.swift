@@ -8,7 +8,7 @@ import Testing
     /// A worker that has read the given config records and runs all their connectors and tasks.
     private struct Reader {
         var cluster = ClusterCore(workerID: "a:1")
-        var core = WorkerCore(share: WorkerShare())
+        var core = WorkerCore(share: WorkSet())
         private var offset: Int64 = 0
 
         init(_ records: ConfigRecord...) { for record in records { read(record) } }
@@ -27,7 +27,7 @@ import Testing
         var round: [Int]? { cluster.fencing(of: "c").map { [$0.fenced, $0.recorded] } }
     }
 
-    @Test func earlierTasksAreFencedOnceForEachSetOfTasks() {
+    @Test func fencesPreviousTasksOncePerGeneration() {
         var reader = Reader(.connector("c", ["name": "c"]))
         #expect(reader.round == nil)
         reader.setTasks(3)
@@ -42,13 +42,13 @@ import Testing
             reader.round == [3, 2] && reader.cluster.fencing(of: "c")?.generation != generation)
     }
 
-    @Test func oneTaskFencesTheOneBeforeByItself() {
+    @Test func singleTaskFencesItsPredecessor() {
         var reader = Reader(.connector("c", ["name": "c"]), .fencing("c", tasks: 1))
         reader.setTasks(1)
         #expect(reader.round == [0, 1])
     }
 
-    @Test func tasksOfAStoppedOrDeletedConnectorAreFencedToo() {
+    @Test func fencesTasksOfStoppedOrDeletedConnector() {
         var reader = Reader(.connector("c", ["name": "c"]))
         reader.setTasks(2)
         reader.read(.fencing("c", tasks: 2))
@@ -60,9 +60,9 @@ import Testing
         #expect(reader.round == [2, 1])
     }
 
-    @Test func aRunIsWantedUntilItsTaskIsReplacedOrRevoked() throws {
+    @Test func runIsCurrentUntilTaskIsReplacedOrRevoked() throws {
         func run(_ reader: inout Reader) throws -> UInt64 {
-            let share = WorkerShare(connectors: [], tasks: [TaskID("c", 0)])
+            let share = WorkSet(connectors: [], tasks: [TaskID("c", 0)])
             reader.core.own(share)
             let runs = reader.core.takeEffects().compactMap { effect in
                 if case .startTask(_, _, let run, _) = effect { run } else { nil }
@@ -74,7 +74,7 @@ import Testing
         let first = try run(&reader)
         #expect(reader.core.isWanted(run: first) && !reader.core.isWanted(run: first + 1))
         var other = reader
-        other.core.own(WorkerShare())
+        other.core.own(WorkSet())
         #expect(!other.core.isWanted(run: first))
         reader.setTasks(1)
         #expect(!reader.core.isWanted(run: first))
@@ -82,11 +82,11 @@ import Testing
         #expect(reader.core.isWanted(run: try run(&reader)))
     }
 
-    @Test func theFailureOfAWorkerThatWasCutOffIsNobodysState() {
-        var board = StatusBoard()
+    @Test func ignoresFailureFromFencedWorker() {
+        var board = StatusStore()
         let id = TaskID("c", 0)
         func status(_ state: RunState, _ worker: String, _ generation: Int32) -> StatusRecord {
-            .task(id, PlacedStatus(RunStatus(state), workerID: worker, generation: generation))
+            .task(id, AssignedStatus(RunStatus(state), workerID: worker, generation: generation))
         }
         board.read(status(.running, "b", 5))
         board.read(status(.failed, "a", 4))
@@ -99,7 +99,7 @@ import Testing
 @Suite struct SourceTransactionTests {
     private static let start = ClientInstant(nanoseconds: 0)
 
-    @Test func aTransactionHasTheLastPositionOfEachPart() {
+    @Test func transactionCommitsLastOffsetOfEachPartition() {
         var transaction = SourceTransaction<String, Int, String>(.poll)
         #expect(!transaction.isDue(Self.start))
         for (place, record) in [("a", 1), ("b", 5), ("a", 2)].enumerated() {
@@ -114,7 +114,7 @@ import Testing
         #expect(!transaction.isDue(Self.start + .seconds(3600)))
     }
 
-    @Test func anIntervalBeginsWithTheFirstRecord() {
+    @Test func intervalStartsWithFirstRecord() {
         var transaction = SourceTransaction<String, Int, Int>(.interval(.seconds(2)))
         _ = transaction.add(1, of: "a", at: 1, now: Self.start + .seconds(1))
         _ = transaction.add(2, of: "a", at: 2, now: Self.start + .seconds(2))
@@ -137,14 +137,16 @@ import Testing
         ),
         (["transaction.boundary": "interval", "transaction.boundary.interval.ms": "0"], .poll),
     ])
-    func boundaries(_ config: [String: String], _ boundary: TransactionBoundary) throws {
+    func parsesTransactionBoundaries(_ config: [String: String], _ boundary: TransactionBoundary)
+        throws
+    {
         let settings = try WorkerSettings(Self.worker, .distributed)
         #expect(TransactionBoundary(config, worker: settings) == boundary)
     }
 
     // MARK: Settings
 
-    @Test func workersOfAGroupHaveThreeStepsAndStandaloneOnesNone() throws {
+    @Test func onlyDistributedWorkersSupportExactlyOnce() throws {
         let key = "exactly.once.source.support"
         #expect(try WorkerSettings(Self.worker, .distributed).exactlyOnceSources == .disabled)
         for (text, value) in [("preparing", ExactlyOnceSources.preparing), ("ENABLED", .enabled)] {
@@ -170,7 +172,7 @@ import Testing
             (.disabled, true, "requested", "connector", []),
             (.enabled, true, "required", "connector", ["transaction.boundary"]),
         ] as [(ExactlyOnceSources, Bool?, String, String, [String])])
-    func whatAWorkerCannotPromiseIsRefused(
+    func rejectsUnsupportedExactlyOnceRequirements(
         _ worker: ExactlyOnceSources, _ delivers: Bool?, _ support: String, _ boundary: String,
         _ keys: [String]
     ) {

@@ -6,7 +6,7 @@ import Testing
 @Suite struct MirrorTests {
     private static let place = TopicPartition(topic: "t", partition: 0)
 
-    @Test func namesTellWhereTopicsComeFrom() {
+    @Test func remoteTopicNamesIncludeSourceCluster() {
         let policy = ReplicationPolicy(source: "east")
         #expect(policy.remoteTopic("a.b", of: "east") == "east.a.b")
         #expect(policy.source(of: "east.a") == "east" && policy.source(of: "a") == nil)
@@ -20,7 +20,7 @@ import Testing
         for name in ["__a", "a.internal", "connect-internal"] { #expect(policy.isInternal(name)) }
     }
 
-    @Test func theIdentityPolicyKeepsNames() {
+    @Test func identityPolicyKeepsTopicNames() {
         let policy = ReplicationPolicy(.identity, source: "east")
         #expect(policy.remoteTopic("a", of: "east") == "a" && policy.source(of: "a") == "east")
         #expect(policy.remoteTopic("heartbeats", of: "east") == "east.heartbeats")
@@ -29,7 +29,7 @@ import Testing
         #expect(ReplicationPolicy.kind(className: "MyPolicy") == nil)
     }
 
-    @Test func recordsHaveTheBytesOfMirrorMaker() throws {
+    @Test func encodesRecordsAsMirrorMakerDoes() throws {
         let sync = OffsetSync(Self.place, upstream: 258, downstream: 1)
         #expect(try sync.key() == [0, 1, 0x74, 0, 0, 0, 0])
         #expect(sync.value == [0, 0, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 0, 0, 0, 1])
@@ -42,8 +42,8 @@ import Testing
         #expect(beat.value == [0, 0, 0, 0, 0, 0, 0, 0, 0, 3])
     }
 
-    @Test func pairsAreWrittenWhenTheyAreNews() {
-        var writer = OffsetSyncWriter(longestLag: 10)
+    @Test func emitsOffsetSyncsOnlyWhenNeeded() {
+        var writer = OffsetSyncWriter(maxLag: 10)
         func note(_ upstream: Int64, _ downstream: Int64) -> [Int64] {
             writer.note(OffsetSync(Self.place, upstream: upstream, downstream: downstream))
             return writer.take(all: false).map(\.upstream)
@@ -59,7 +59,7 @@ import Testing
 
     /// A translated offset never skips a record, and rewinds a group by roughly its lag at most.
     @Test(arguments: 0..<50)
-    func translationsSkipNothing(_ seed: Int) {
+    func translatedOffsetsNeverSkipRecords(_ seed: Int) {
         var random = SplitMix64(seed: UInt64(seed))
         var translation = OffsetTranslation()
         var records: [(upstream: Int64, downstream: Int64)] = []
@@ -88,7 +88,7 @@ import Testing
                 == nil)
     }
 
-    @Test func aFileHasFlows() throws {
+    @Test func parsesReplicationFlows() throws {
         let flows = try MirrorFlows([
             "clusters": "a, b", "a.bootstrap.servers": "a:1", "b.bootstrap.servers": "b:1",
             "a->b.enabled": "true", "a->b.topics": "x.*", "topics.exclude": "y",
@@ -118,7 +118,7 @@ import Testing
             "a->b.enabled"
         ),
     ])
-    func filesWithoutFlows(_ properties: [String: String], _ key: String) {
+    func handlesConfigsWithoutFlows(_ properties: [String: String], _ key: String) {
         do throws(ConfigError) {
             _ = try MirrorFlows(properties)
             Issue.record("no error")

@@ -4,7 +4,7 @@ import KafkaWire
 import Testing
 
 @Suite struct SubmittedRecordsTests {
-    @Test func onlyWhatComesBeforeTheFirstUnacknowledgedRecordIsStored() {
+    @Test func commitsOnlyUpToFirstUnacknowledgedRecord() {
         var records = SubmittedRecords<String, Int>()
         let first = records.submit("a", 1)
         let second = records.submit("a", 2)
@@ -25,7 +25,7 @@ import Testing
     }
 
     /// Compares with a plain list as the model, acknowledging in random order.
-    @Test func anyOrderOfAcknowledgementsGivesThePrefix() {
+    @Test func commitsAcknowledgedPrefixInAnyOrder() {
         var random = SplitMix(seed: 7)
         for _ in 0..<200 {
             var records = SubmittedRecords<Int, Int>()
@@ -93,7 +93,7 @@ struct SplitMix: RandomNumberGenerator {
         OffsetsFile.Entry(key: Array(#"["other",{"table":"t"}]"#.utf8), value: nil),
     ]
 
-    @Test func filesAreThoseOfJava() throws {
+    @Test func matchesJavaOffsetsFileFormat() throws {
         #expect(try OffsetsFile.read(Self.golden) == Self.entries)
         #expect(OffsetsFile.write(Self.entries) == Self.golden)
         #expect(try OffsetsFile.read(Self.emptyGolden) == [])
@@ -101,14 +101,14 @@ struct SplitMix: RandomNumberGenerator {
         #expect(try OffsetsFile.read([]) == [])
     }
 
-    @Test func manyEntriesComeBack() throws {
+    @Test func roundTripsManyEntries() throws {
         let entries = (0..<1000).map { number in
             OffsetsFile.Entry(key: Array("key \(number)".utf8), value: Array("\(number)".utf8))
         }
         #expect(try OffsetsFile.read(OffsetsFile.write(entries)) == entries)
     }
 
-    @Test func damagedFilesAreRefusedAndNeverTrap() {
+    @Test func rejectsCorruptFilesWithoutTrapping() {
         for length in 1..<Self.golden.count {
             #expect(throws: OffsetsFileError.self) {
                 try OffsetsFile.read(Array(Self.golden.prefix(length)))
@@ -131,7 +131,7 @@ struct SplitMix: RandomNumberGenerator {
         .init(key: Array(key.utf8), value: value.map { Array($0.utf8) })
     }
 
-    @Test func offsetsAreFoundByMeaningAndKeepTheirBytes() {
+    @Test func looksUpOffsetsByValueAndPreservesKeyBytes() {
         let key = #"["c", {"table":"t","protocol":1}]"#
         var offsets = StoredOffsets([Self.entry(key, #"{"lsn":5}"#)])
         #expect(offsets["c", ["protocol": .int32(1), "table": "t"]] == ["lsn": .int64(5)])
@@ -140,7 +140,7 @@ struct SplitMix: RandomNumberGenerator {
         #expect(offsets.entries == [Self.entry(key, #"{"lsn":6}"#)])
     }
 
-    @Test func deletedOffsetsAreGoneAndOthersStay() {
+    @Test func deletesOnlyRequestedOffsets() {
         let strange = Self.entry("not JSON", "1")
         var offsets = StoredOffsets([strange])
         offsets["c", ["filename": "a"]] = ["position": .int64(1)]
@@ -160,7 +160,7 @@ struct SplitMix: RandomNumberGenerator {
     private let a = TopicPartition(topic: "t", partition: 0)
     private let b = TopicPartition(topic: "t", partition: 1)
 
-    @Test func whatWasDeliveredIsCommittedOnce() {
+    @Test func commitsDeliveredOffsetsOnce() {
         var offsets = SinkOffsets()
         offsets.assign([a, b])
         #expect(offsets.uncommitted().isEmpty)
@@ -172,7 +172,7 @@ struct SplitMix: RandomNumberGenerator {
         #expect(offsets.uncommitted().isEmpty)
     }
 
-    @Test func connectorsCommitNoMoreThanTheyGot() {
+    @Test func neverCommitsBeyondDeliveredOffsets() {
         var offsets = SinkOffsets()
         offsets.assign([a])
         offsets.deliver(a, from: 0, to: 9)
@@ -185,7 +185,7 @@ struct SplitMix: RandomNumberGenerator {
         #expect(offsets.uncommitted() == [a: 9])
     }
 
-    @Test func rewindingBeginsAtTheLastCommit() {
+    @Test func rewindsToLastCommit() {
         var offsets = SinkOffsets()
         offsets.assign([a, b])
         offsets.deliver(a, from: 5, to: 9)

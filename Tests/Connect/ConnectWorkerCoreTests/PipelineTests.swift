@@ -71,7 +71,7 @@ private struct IsOdd: Predicate {
             headers: [.init("h", .init(.string, "x"))])
     }
 
-    @Test func connectorsBringTheirOwnConverters() throws {
+    @Test func connectorOverridesConverters() throws {
         var workers = try Self.pipeline()
         let record = try #require(try workers.toKafka(Self.record("t", "v")))
         #expect(record.value == Array("w:v".utf8) && record.key == Array("k".utf8))
@@ -80,7 +80,7 @@ private struct IsOdd: Predicate {
         #expect(try own.toKafka(Self.record("t", "v"))?.value == Array("v".utf8))
     }
 
-    @Test func transformsKeepWhatTheyRememberAndFollowPredicates() throws {
+    @Test func transformsKeepStateAndHonorPredicates() throws {
         var config = ["transforms": "a", "transforms.a.type": "Counter"]
         var all = try Self.pipeline(config)
         #expect(try all.toKafka(Self.record("t", "v"))?.topic == "t-1")
@@ -98,7 +98,7 @@ private struct IsOdd: Predicate {
         #expect(try even.toKafka(Self.record("even", "v"))?.topic == "even-1")
     }
 
-    @Test func sinkRecordsKnowWhereTheyWereRead() throws {
+    @Test func sinkRecordsKeepOriginalCoordinates() throws {
         var pipeline = try Self.pipeline(["transforms": "a", "transforms.a.type": "Counter"])
         let record = KafkaRecord(topic: "t", value: Array("v".utf8), timestamp: 5)
         let found = try #require(
@@ -131,11 +131,11 @@ private struct IsOdd: Predicate {
         ["transforms": "a", "transforms.a.type": "Odd"],
         ["transforms": "a", "transforms.a.type": "Counter", "transforms.a.predicate": "p"],
     ])
-    func classesThatAreNotThereAreNamed(_ config: [String: String]) {
+    func reportsUnknownClasses(_ config: [String: String]) {
         #expect(throws: ConfigError.self) { try Self.pipeline(config) }
     }
 
-    @Test func waitsGrowToTheLongest() {
+    @Test func backoffGrowsToMaximum() {
         var random = SplitMix(seed: 1)
         var delays = RetryDelays(longest: 2000)
         let found = (0..<5).map { _ in delays.delay(using: &random) }

@@ -67,7 +67,7 @@ private let module =
         #expect(error?.description.contains(message) == true)
     }
 
-    @Test func needsAJAASFile() {
+    @Test func requiresJAASFile() {
         let error = #expect(throws: ConfigError.self) { try authenticator("", options: "-Xmx1g") }
         #expect(error?.description.contains("KAFKA_OPTS") == true)
     }
@@ -81,7 +81,7 @@ private let module =
         ("inter.worker.verification.algorithms", "HmacSHA512"),
         ("response.http.headers.config", "setDate Expires: 5"),
     ])
-    func rejectsProtectionThatItLacks(key: String, value: String) {
+    func rejectsUnsupportedSecuritySettings(key: String, value: String) {
         let basic = ["rest.extension.classes": "BasicAuthSecurityRestExtension"]
         let error = #expect(throws: ConfigError.self) {
             try settings(basic.merging([key: value]) { $1 })
@@ -89,7 +89,7 @@ private let module =
         #expect(error?.description.contains(key) == true)
     }
 
-    @Test func readsProtectionKeys() throws {
+    @Test func parsesSecuritySettings() throws {
         let given = try settings([
             "admin.listeners": "", "inter.worker.key.size": "512",
             "response.http.headers.config": #""add Cache-Control: a, b", set X-A:1"#,

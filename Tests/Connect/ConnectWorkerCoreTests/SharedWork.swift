@@ -10,7 +10,7 @@ struct SharedWork {
         var isAlive = true
         var group: WorkerGroup
         var cluster: ClusterCore
-        var core = WorkerCore(share: WorkerShare())
+        var core = WorkerCore(share: WorkSet())
         /// The number of config topic records that the worker has read.
         var position = 0
         var releasing: UInt64?
@@ -20,7 +20,7 @@ struct SharedWork {
         var stopping: [UInt64] = []
         var stopCount = 0
         var wantsJoin = true
-        var sharesAgainAt: ClientInstant?
+        var reassignmentTime: ClientInstant?
     }
 
     var workers: [String: Worker] = [:]
@@ -45,7 +45,7 @@ struct SharedWork {
         let id = "w\(count)"
         let url = url ?? "http://\(id)/"
         workers[id] = Worker(
-            group: WorkerGroup(.init(url: url, longestDelay: delay)),
+            group: WorkerGroup(.init(url: url, maxDelay: delay)),
             cluster: ClusterCore(workerID: url))
         members.append(id)
         return id
@@ -132,12 +132,12 @@ struct SharedWork {
                     workers[other]?.cluster.statuses.read(record)
                 }
                 worker.cluster.statuses.read(record)
-            case .know, .publish, .setLevel: break
+            case .updateCatalog, .publish, .setLevel: break
             }
         }
         for effect in worker.core.takeEffects() { perform(effect, &worker) }
-        if let at = worker.sharesAgainAt, at <= now {
-            worker.sharesAgainAt = nil
+        if let at = worker.reassignmentTime, at <= now {
+            worker.reassignmentTime = nil
             worker.wantsJoin = true
         }
         workers[id] = worker
@@ -200,7 +200,7 @@ struct SharedWork {
         worker.lastNumber += 1
         worker.releasing = worker.lastNumber
         let delay = worker.group.assignment?.delayMs ?? 0
-        worker.sharesAgainAt = delay > 0 ? now + .milliseconds(Int64(delay)) : nil
+        worker.reassignmentTime = delay > 0 ? now + .milliseconds(Int64(delay)) : nil
         worker.cluster.assigned(
             GroupAssignment(
                 number: worker.lastNumber, share: worker.group.share, generation: generation,

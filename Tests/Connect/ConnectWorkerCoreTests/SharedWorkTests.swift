@@ -18,14 +18,14 @@ import Testing
         work.alive.map { work.workers[$0]?.runs.count ?? 0 }
     }
 
-    @Test func tasksAreSharedEvenly() {
+    @Test func assignsTasksEvenly() {
         let work = Self.running()
         #expect(work.runs.count == 18 && work.runs.values.allSatisfy { $0 == 1 })
         #expect(Self.loads(work) == [6, 6, 6])
         #expect(work.alive.map { work.workers[$0]?.group.share.connectors.count } == [3, 3, 3])
     }
 
-    @Test func whatALostWorkerHadWaitsForTheDelayAndOthersNeverPause() {
+    @Test func delaysReassignmentOfLostTasksWithoutStoppingOthers() {
         var work = Self.running()
         let stops = work.workers.mapValues(\.stopCount)
         work.kill("w2")
@@ -43,7 +43,7 @@ import Testing
         for id in work.alive { #expect(work.workers[id]?.stopCount == stops[id]) }
     }
 
-    @Test func aWorkerThatComesBackHasItsTasksAtOnce() {
+    @Test func returningWorkerRegainsTasksImmediately() {
         var work = Self.running()
         let had = work.workers["w2"]?.group.share
         work.kill("w2")
@@ -53,7 +53,7 @@ import Testing
         #expect(work.workers[new]?.group.share == had && work.runs.count == 18)
     }
 
-    @Test func aNewWorkerGetsItsPartInTwoRounds() {
+    @Test func newWorkerReceivesTasksInTwoRebalances() {
         var work = Self.running()
         work.start()
         work.settle()
@@ -77,7 +77,7 @@ import Testing
         #expect(work.runs.count == 16)
     }
 
-    @Test func tasksThatCompactionHasTornAreWrittenAgain() {
+    @Test func rewritesTaskConfigsLeftIncompleteByCompaction() {
         var work = SharedWork()
         work.log = [
             .connector("c", ["tasks": "3"]), .task(TaskID("c", 2), ["n": "old"]),
@@ -91,7 +91,7 @@ import Testing
 
     /// Despite random worker failures, no task ever runs twice and all tasks eventually run.
     @Test(arguments: 0..<100)
-    func nothingRunsTwiceAndAllRunsInTheEnd(_ seed: Int) {
+    func everyTaskEventuallyRunsOnExactlyOneWorker(_ seed: Int) {
         var random = SplitMix64(seed: UInt64(seed))
         var work = SharedWork(delay: seed % 4 == 0 ? .zero : .seconds(60))
         work.start()

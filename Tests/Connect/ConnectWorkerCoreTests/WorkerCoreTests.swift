@@ -83,7 +83,7 @@ private struct Driver {
         #expect(driver.core.taskConfigs(of: "c")?.count == 2 && driver.core.names == ["c"])
     }
 
-    @Test func pausedTasksStayAndStoppedOnesAreForgotten() {
+    @Test func pauseKeepsTasksAndStopRemovesThem() {
         var driver = Self.running()
         let runs = driver.runs
         driver.apply(.target("c", .paused))
@@ -97,7 +97,7 @@ private struct Driver {
         #expect(driver.states("c") == [.running, .running, .running])
     }
 
-    @Test func aConnectorThatBeginsPausedHasItsTasksLater() {
+    @Test func initiallyPausedConnectorStartsTasksOnResume() {
         var driver = Driver()
         driver.apply(.connector("c", config: [:], target: .paused))
         #expect(driver.states("c") == [.paused] && driver.startCount == 0)
@@ -105,7 +105,7 @@ private struct Driver {
         #expect(driver.states("c") == [.running, .running, .running])
     }
 
-    @Test func pauseAndResumeInAHurryEndAsWanted() {
+    @Test func rapidPauseAndResumeReachTargetState() {
         var driver = Self.running()
         driver.core.apply(.target("c", .paused))
         driver.core.apply(.target("c", .started))
@@ -114,7 +114,7 @@ private struct Driver {
         #expect(driver.isPaused.values.allSatisfy { !$0 })
     }
 
-    @Test func anotherConfigReplacesTasksOnceTheyHaveEnded() {
+    @Test func newConfigReplacesTasksAfterTheyStop() {
         var driver = Self.running()
         let old = driver.runs
         driver.holdsStops = true
@@ -129,14 +129,14 @@ private struct Driver {
         #expect(Set(driver.runs.values).isDisjoint(with: old.values))
     }
 
-    @Test func theSameConfigKeepsTasks() {
+    @Test func unchangedConfigKeepsTasks() {
         var driver = Self.running()
         let runs = driver.runs
         driver.apply(.connector("c", config: ["v": "1"]))
         #expect(driver.runs == runs && driver.startCount == 2)
     }
 
-    @Test func failuresStayUntilARestart() throws {
+    @Test func failedStatePersistsUntilRestart() throws {
         var driver = Self.running()
         driver.end(try #require(driver.runs[TaskID("c", 1)]), failure: "disk full")
         driver.settle()
@@ -151,7 +151,7 @@ private struct Driver {
         #expect(driver.states("c") == [.running, .running, .running])
     }
 
-    @Test func aConnectorThatCannotStartTellsWhoWaits() {
+    @Test func startFailureNotifiesWaiters() {
         var driver = Driver()
         driver.startFailure = "no such table"
         driver.core.apply(.connector("c", config: [:]))
@@ -167,9 +167,9 @@ private struct Driver {
         #expect(driver.states("c") == [.running, .running, .running])
     }
 
-    @Test func removedConnectorsLeaveNothing() {
+    @Test func removingConnectorClearsItsState() {
         var driver = Self.running()
-        driver.core.noteTopic("t", of: "c")
+        driver.core.recordTopicUse("t", of: "c")
         #expect(driver.core.topics(of: "c") == ["t"])
         driver.holdsStops = true
         driver.core.apply(.removed("c"))
@@ -186,7 +186,7 @@ private struct Driver {
     }
 
     /// For any order of requests, the last one determines the state and no task runs twice.
-    @Test func anyOrderEndsAsWanted() {
+    @Test func anyEventOrderReachesTargetState() {
         for seed in 0..<300 as Range<UInt64> {
             var random = SplitMix(seed: seed)
             var driver = Driver()

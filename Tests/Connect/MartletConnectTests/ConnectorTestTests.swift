@@ -75,7 +75,7 @@ private actor Buffering: SinkConnector {
 @Suite struct ConnectorTestTests {
     private let numbers = (0..<100).map { ConnectValue.int64($0) }
 
-    @Test(arguments: 1...10) func soundSourcesPass(seed: UInt64) async throws {
+    @Test(arguments: 1...10) func passesCorrectSources(seed: UInt64) async throws {
         let again = try await ConnectorTest(["flaw": "none"], seed: seed)
             .read(Numbers.self, expecting: numbers)
         #expect(again.kills > 0 && again.repeated > 0)
@@ -87,7 +87,7 @@ private actor Buffering: SinkConnector {
     @Test(arguments: [
         ("the batch's offset", "first missing value"), ("claims to be exact", "duplicate values"),
     ])
-    func flawsOfSourcesAreFound(flaw: String, words: String) async {
+    func detectsFaultySources(flaw: String, words: String) async {
         let failure = await #expect(throws: ConnectorTest.Failure.self) {
             var test = ConnectorTest(["flaw": flaw])
             test.kills = 40
@@ -96,7 +96,7 @@ private actor Buffering: SinkConnector {
         #expect(failure?.description.contains(words) == true)
     }
 
-    @Test func aValueThatNeverComesIsNamed() async {
+    @Test func reportsMissingValue() async {
         let failure = await #expect(throws: ConnectorTest.Failure.self) {
             var test = ConnectorTest(["flaw": "never ends"])
             test.timeout = .milliseconds(100)
@@ -112,13 +112,13 @@ private actor Buffering: SinkConnector {
             .write(records, to: Buffering.self) { Buffering.systems.withLock { $0[system] ?? [] } }
     }
 
-    @Test func aSinkHasToKeepWhatItFlushes() async throws {
+    @Test func detectsSinkThatLosesFlushedRecords() async throws {
         let outcome = try await write(flushes: true)
         #expect(outcome.kills > 0 && outcome.uncommitted == 0)
         await #expect(throws: ConnectorTest.Failure.self) { try await write(flushes: false) }
     }
 
-    @Test func theFileSourceGoesOnExactlyWhereItWas() async throws {
+    @Test func fileSourceResumesAtExactOffset() async throws {
         let path = FileManager.default.temporaryDirectory.path + "/lines-\(UUID())"
         defer { try? FileManager.default.removeItem(atPath: path) }
         let lines = (0..<200).map { "line \($0)" }

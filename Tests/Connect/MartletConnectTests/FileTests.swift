@@ -19,14 +19,14 @@ import Testing
         return (lines, length, splitter.takeRest())
     }
 
-    @Test func allEndsOfLinesCount() {
+    @Test func recognizesAllLineEndings() {
         let found = Self.lines(["a\nb\r\nc\rd\n\ne"])
         #expect(found.lines == ["a", "b", "c", "d", ""])
         #expect(found.length == 10 && found.rest == "e")
     }
 
     /// The lines are the same regardless of how the input is split into chunks.
-    @Test func piecesMakeNoDifference() {
+    @Test func splitsLinesRegardlessOfChunking() {
         let text = "ä\r\n\r\rb\n\nc\r\nd"
         let whole = Self.lines([text])
         let bytes = Array(text.utf8)
@@ -45,7 +45,7 @@ import Testing
 }
 
 @Suite struct ManualTests {
-    @Test func theManualHasTheExampleAsItIs() throws {
+    @Test func manualMatchesExample() throws {
         let example = try Repository.text("Examples/MachineLoad/MachineLoad.swift")
         #expect(try Repository.text("docs/guides/connect.md").contains("```swift\n\(example)```"))
         #expect(example.split(separator: "\n").count <= 40)

@@ -13,17 +13,17 @@ private final class Target: Sendable {
     struct State {
         var writes: [[String]] = []
         /// The errors of the next writes, with `nil` for a success.
-        var answers: [(any Error)?] = []
+        var replies: [(any Error)?] = []
         var flushFailures = 0
     }
     let state = Mutex(State())
 
     func write(_ values: [String]) throws {
-        let answer = state.withLock { state in
+        let reply = state.withLock { state in
             state.writes.append(values)
-            return state.answers.isEmpty ? nil : state.answers.removeFirst()
+            return state.replies.isEmpty ? nil : state.replies.removeFirst()
         }
-        if let answer { throw answer }
+        if let reply { throw reply }
     }
 
     /// All targets, by the name used in configs.
@@ -136,13 +136,13 @@ private struct TestSource: SourceConnector {
         try await producer.close()
     }
 
-    @Test(.martlet) func theSameBatchComesAgainAndRejectedRecordsGoTheirWay() async throws {
+    @Test(.martlet) func retriesBatchAndRoutesRejectedRecords() async throws {
         let martlet = try #require(Martlet.current)
         let folder = try Self.folder()
         defer { try? FileManager.default.removeItem(at: folder) }
         let target = Target()
         target.state.withLock {
-            $0.answers = [
+            $0.replies = [
                 RetriableError("busy"), RetriableError("busy"), RejectedRecords([1: "odd"]),
             ]
         }
@@ -172,7 +172,7 @@ private struct TestSource: SourceConnector {
         await worker.stop()
     }
 
-    @Test(.martlet) func whatCannotBeFlushedIsReadAgain() async throws {
+    @Test(.martlet) func redeliversRecordsAfterFailedFlush() async throws {
         let martlet = try #require(Martlet.current)
         let folder = try Self.folder()
         defer { try? FileManager.default.removeItem(at: folder) }
@@ -190,7 +190,7 @@ private struct TestSource: SourceConnector {
         await worker.stop()
     }
 
-    @Test(.martlet) func aSourceThatFailsForAWhileGoesOnWhereItWas() async throws {
+    @Test(.martlet) func sourceResumesAfterRetriableErrors() async throws {
         let martlet = try #require(Martlet.current)
         let folder = try Self.folder()
         defer { try? FileManager.default.removeItem(at: folder) }

@@ -39,7 +39,7 @@ import Testing
     }()
 
     @Test(arguments: [1, 7, 100_000])
-    func framesComeInAnyPieces(size: Int) throws {
+    func parsesFragmentedFrames(size: Int) throws {
         let frames =
             [.heartBeat] + Self.performatives.map { AMQPFrame($0, payload: []) }
             + [AMQPFrame(Self.performatives[4], payload: [1, 2, 3])]
@@ -53,20 +53,20 @@ import Testing
         #expect(found == [.header(.login)] + frames.map { .frame($0) })
     }
 
-    @Test func otherVersionsAreNamed() throws {
+    @Test func reportsOtherProtocolVersions() throws {
         var parser = AMQPParser()
         parser.append(Array("AMQP".utf8) + [0, 0, 9, 1])
         #expect(try parser.next() == .header(.other(version: "0.0.9.1")))
     }
 
     @Test(arguments: ["HTTP/1.1 400 Bad Request\r\n", "ERROR\nmessage:x\n\n", "+OK ready\r\n"])
-    func otherProtocolsAreRefused(greeting: String) {
+    func rejectsOtherProtocols(greeting: String) {
         var parser = AMQPParser()
         parser.append(Array(greeting.utf8))
         #expect(throws: AMQPError("the server does not support AMQP 1.0")) { try parser.next() }
     }
 
-    @Test func framesHaveALimit() throws {
+    @Test func enforcesFrameSizeLimit() throws {
         func head(_ size: Int) -> [UInt8] {
             [UInt8(size >> 24), UInt8(size >> 16 & 255), UInt8(size >> 8 & 255), UInt8(size & 255)]
                 + [2, 0, 0, 0]
@@ -79,7 +79,7 @@ import Testing
         #expect(throws: AMQPError.self) { try parser.next() }
     }
 
-    @Test func messagesAreReadAsTheyWereWritten() throws {
+    @Test func roundTripsMessages() throws {
         var message = AMQPMessage()
         message.isDurable = true
         message.priority = 9

@@ -16,7 +16,7 @@ import Testing
         if case .flow(let flow)? = flow { flow.link?.credit } else { nil }
     }
 
-    @Test func messagesOfSeveralFramesArePutTogether() throws {
+    @Test func reassemblesMultiFrameMessages() throws {
         var link = IncomingLink(
             handle: 0, limit: 10, deliveryCount: 5, nextIncoming: 1, messageLimit: 4)
         #expect(credit(link.moreCredit()) == 10)
@@ -28,7 +28,7 @@ import Testing
         #expect(throws: AMQPError.self) { try link.receive(transfer(5), [1, 2, 3, 4, 5]) }
     }
 
-    @Test func theServerGetsCreditForWhatWasAnswered() throws {
+    @Test func grantsCreditForSettledMessages() throws {
         var link = IncomingLink(handle: 0, limit: 8, deliveryCount: 0, nextIncoming: 0)
         #expect(credit(link.moreCredit()) == 8)
         for id in 0..<8 { _ = try link.receive(transfer(UInt32(id)), []) }
@@ -41,7 +41,7 @@ import Testing
         #expect(credit(link.moreCredit()) == 8)
     }
 
-    @Test func aSenderWaitsForCreditAndForTheWindow() {
+    @Test func senderWaitsForCreditAndWindow() {
         var link = OutgoingLink(
             handle: 0, frameLimit: 512, answering: .init(nextOutgoing: 0, incomingWindow: 2))
         #expect(!link.hasRoom)

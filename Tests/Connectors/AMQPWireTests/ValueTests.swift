@@ -21,7 +21,7 @@ import Testing
         .array([.described(.ulong(1), .int(1)), .described(.ulong(1), .int(2))]),
         .described(.symbol("x:y"), .described(.ulong(2), .null)),
     ])
-    func valuesAreReadAsTheyWereWritten(value: AMQPValue) throws {
+    func roundTripsValues(value: AMQPValue) throws {
         #expect(try read(value.encoded) == value)
     }
 
@@ -36,7 +36,7 @@ import Testing
             ([0xC1, 3, 2, 0x43, 0x42], .map([.init(.uint(0), .boolean(false))])),
             ([0xE0, 6, 2, 0xA3, 1, 97, 1, 98], .array([.symbol("a"), .symbol("b")])),
         ] as [([UInt8], AMQPValue)])
-    func shortFormsAreRead(bytes: [UInt8], value: AMQPValue) throws {
+    func decodesCompactEncodings(bytes: [UInt8], value: AMQPValue) throws {
         #expect(try read(bytes) == value)
     }
 
@@ -47,12 +47,12 @@ import Testing
             ([0xC0, 2, 9, 0x40], "9 elements"), ([0xC0, 3, 1, 0x40, 0x40], "declared size"),
             ([0xC1, 2, 1, 0x40], "without a value"), ([0x99], "type code 153"),
         ] as [([UInt8], String)])
-    func whatIsNoValueIsRefused(bytes: [UInt8], reason: String) {
+    func rejectsMalformedValues(bytes: [UInt8], reason: String) {
         let error = #expect(throws: AMQPError.self) { try read(bytes) }
         #expect(error?.description.contains(reason) == true)
     }
 
-    @Test func valuesHaveALimitOfDepth() throws {
+    @Test func enforcesDepthLimit() throws {
         func nested(_ depth: Int) -> AMQPValue {
             (1..<depth).reduce(.null) { value, _ in .list([value]) }
         }
@@ -61,7 +61,7 @@ import Testing
         #expect(throws: AMQPError.self) { try read(nested(ValueReader.depthLimit + 1).encoded) }
     }
 
-    @Test func valuesHaveALimitOfNumber() throws {
+    @Test func enforcesValueCountLimit() throws {
         func many(_ count: Int) -> [UInt8] {
             AMQPValue.list(Array(repeating: .null, count: count)).encoded
         }

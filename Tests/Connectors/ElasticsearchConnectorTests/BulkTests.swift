@@ -48,7 +48,7 @@ private func lines(
                 """)
     }
 
-    @Test func recordsWithoutAValue() throws {
+    @Test func handlesTombstones() throws {
         #expect(throws: DataError.self) { try lines(settings(), record(.null)) }
         #expect(try lines(settings(["behavior.on.null.values": "ignore"]), record(.null)) == nil)
         let deletes = try settings(["behavior.on.null.values": "delete"])
@@ -60,14 +60,14 @@ private func lines(
         #expect(try lines(deletes, record(.null, key: .null)) == nil)
     }
 
-    @Test func whatIsNoDocumentIsNamed() throws {
+    @Test func rejectsValuesThatAreNotDocuments() throws {
         #expect(throws: DataError.self) { try lines(settings(), record(document, key: .null)) }
         #expect(throws: DataError.self) { try lines(settings(), record(document, key: "")) }
         let text = record(SchemaAndValue(.string, "{}"))
         #expect(throws: DataError.self) { try lines(settings(), text) }
     }
 
-    @Test func valuesFitTheMappingOfTheirSchema() throws {
+    @Test func documentsMatchGeneratedMapping() throws {
         let schema = ConnectSchema.struct([
             "day": .date, "price": .decimal(scale: 2), "tags": .map(.int32, .string),
         ])
@@ -90,7 +90,7 @@ private func lines(
         #expect(plain?.contains(#""day":2,"price":"AJY=""#) == true)
     }
 
-    @Test func dataStreams() throws {
+    @Test func writesToDataStreams() throws {
         let stream = try settings([
             "data.stream.type": "logs", "data.stream.dataset": "shop",
             "data.stream.timestamp.field": "at,n",
@@ -104,7 +104,7 @@ private func lines(
     }
 }
 
-@Suite struct BulkAnswerTests {
+@Suite struct BulkResponseTests {
     private func items(_ more: [String: String], _ keys: [String]) throws -> [BulkItem] {
         let settings = try settings(more)
         let names = try ResourceNames(settings)
@@ -122,7 +122,7 @@ private func lines(
                 : #"{"index":{"status":\#(status),"error":{"type":"t","reason":"r"}}}"#
         }
         let body = #"{"errors":true,"items":[\#(answers.joined(separator: ","))]}"#
-        return try BulkAnswer.outcomes(Array(body.utf8), of: items[...])
+        return try BulkResponse.outcomes(Array(body.utf8), of: items[...])
     }
 
     @Test func eachActionHasItsOwnOutcome() throws {
@@ -202,7 +202,7 @@ private func lines(
             "failed"
         ),
     ])
-    func onlyErrorsOfTheDocumentRejectIt(
+    func rejectsRecordOnlyForDocumentErrors(
         status: Int, type: String, reason: String, expected: String
     ) throws {
         let item = #"{"status":\#(status),"error":{"type":"\#(type)","reason":"\#(reason)"}}"#
@@ -211,7 +211,7 @@ private func lines(
         let outcomes: [String: BulkOutcome] = [
             "refused": .refused(text), "later": .later(text), "failed": .failed(text),
         ]
-        let found = try BulkAnswer.outcomes(Array(body.utf8), of: try items([:], ["a"])[...])
+        let found = try BulkResponse.outcomes(Array(body.utf8), of: try items([:], ["a"])[...])
         #expect(found.first == outcomes[expected])
     }
 
@@ -226,7 +226,7 @@ private func lines(
         }
     }
 
-    @Test func requestsKeepTheirLimits() throws {
+    @Test func bulkRequestsRespectLimits() throws {
         let items = try items([:], ["a", "b", "c", "d", "e"])
         let size = items[0].lines.count
         #expect(BulkRequests.ranges(items, count: 2, size: nil) == [0..<2, 2..<4, 4..<5])
@@ -237,7 +237,7 @@ private func lines(
 }
 
 @Suite struct ResourceNameTests {
-    @Test func topicsBecomeNamesThatIndicesMayHave() throws {
+    @Test func convertsTopicsToValidIndexNames() throws {
         let names = try ResourceNames(settings())
         #expect(names["_Orders"].name == "orders")
         #expect(names[".."].name == "dotdot")
@@ -249,7 +249,7 @@ private func lines(
         #expect(external["c"] == Resource(name: "d", isDataStream: false, isExternal: true))
     }
 
-    @Test func oneSecureNodeMakesAllSecure() throws {
+    @Test func usesTLSIfAnyURLIsHTTPS() throws {
         let urls = "one:9200,https://two:9200/"
         #expect(
             try settings(["connection.url": urls]).nodes == [

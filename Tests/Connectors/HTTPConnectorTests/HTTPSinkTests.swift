@@ -18,7 +18,7 @@ private func record(
 }
 
 @Suite struct HTTPSinkTests {
-    @Test func templates() throws {
+    @Test func expandsTemplates() throws {
         var texts = try RecordTexts()
         func text(_ template: String) throws -> String {
             try RecordTemplate(template).text(record().record, &texts) {
@@ -31,7 +31,7 @@ private func record(
         #expect(RecordTemplate("${key}").hasKey && !RecordTemplate("${topic}").hasKey)
     }
 
-    @Test func statusCodes() throws {
+    @Test func parsesStatusCodeRanges() throws {
         let codes = try StatusCodes("404, 408,500-")
         #expect([404, 408, 500, 599].allSatisfy(codes.contains))
         #expect(![400, 407, 409, 499].contains(where: codes.contains))
@@ -40,7 +40,7 @@ private func record(
         }
     }
 
-    @Test func headers() throws {
+    @Test func parsesHeaders() throws {
         let list = try HeaderList("Content-Type: a/b|X-Key:c:d||", separator: "|")
         #expect(list.headers.map(\.0) == ["Content-Type", "X-Key"])
         #expect(list.headers.map(\.1) == ["a/b", "c:d"] && list.contains("content-type"))
@@ -49,7 +49,7 @@ private func record(
         }
     }
 
-    @Test func bodies() throws {
+    @Test func buildsRequestBodies() throws {
         func body(_ more: [String: String], _ values: ConnectValue...) throws -> String {
             var body = try RequestBody(settings(more))
             let contents = try values.map { try body.content(record($0).record) }
@@ -62,7 +62,7 @@ private func record(
         #expect(try body([:], "a", .bytes([0x62]), .int64(1)) == "a,b,1")
     }
 
-    @Test func recordsThatGoTogether() throws {
+    @Test func groupsRecordsIntoBatches() throws {
         var plan = RequestPlan(try settings(["batch.max.size": "2"]))
         for offset in 0..<3 {
             plan.add(record(offset: Int64(offset)), [], url: "u", key: "")
@@ -79,7 +79,7 @@ private func record(
         ("retry.on.status.codes", "many"), ("regex.patterns", "a"), ("auth.type", "basic"),
         ("auth.type", "oauth2"),
     ])
-    func mistakes(_ key: String, _ value: String) throws {
+    func rejectsInvalidSettings(_ key: String, _ value: String) throws {
         let errors = HTTPSink.check(try settings([key: value]))
         #expect(errors.count == 1 && !errors.contains { $0.error.contains("hunter2") })
     }

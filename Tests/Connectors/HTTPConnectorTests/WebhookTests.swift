@@ -8,7 +8,7 @@ private func settings(_ more: [String: String] = [:]) throws -> WebhookSettings 
 }
 
 @Suite struct WebhookTests {
-    @Test func pathsIntoBodies() throws {
+    @Test func resolvesJSONPaths() throws {
         let body = ConnectValue.map([
             "a": .map(["b c": .array(["x", .map(["d": .int64(4)])])]), "n": .null,
         ])
@@ -22,9 +22,9 @@ private func settings(_ more: [String: String] = [:]) throws -> WebhookSettings 
         }
     }
 
-    @Test func senders() throws {
+    @Test func authenticatesSenders() throws {
         func allows(_ config: [String: String], _ headers: [String: String]) throws -> Bool {
-            SenderCheck(try settings(config)).allows { headers[$0] }
+            WebhookAuthenticator(try settings(config)).allows { headers[$0] }
         }
         #expect(try allows([:], [:]))
         let token = ["auth.token": "abc"]
@@ -40,7 +40,7 @@ private func settings(_ more: [String: String] = [:]) throws -> WebhookSettings 
 
     private let record = ConnectRecord(topic: "t", value: .init(nil, "x"))
 
-    @Test func whoWaitsIsAnsweredWhenKafkaHasTheRecord() async throws {
+    @Test func respondsAfterKafkaAcknowledges() async throws {
         let requests = WaitingRequests(limit: 10)
         async let first = requests.deliver(record, size: 8)
         let records = try await requests.next()
@@ -57,7 +57,7 @@ private func settings(_ more: [String: String] = [:]) throws -> WebhookSettings 
         await #expect(throws: CancellationError.self) { try await requests.next() }
     }
 
-    @Test func waitingEndsWithTheTask() async {
+    @Test func failsWaitingRequestsWhenTaskStops() async {
         let requests = WaitingRequests(limit: 10)
         let reader = Task { try await requests.next() }
         reader.cancel()

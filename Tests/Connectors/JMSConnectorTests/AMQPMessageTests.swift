@@ -29,7 +29,7 @@ import Testing
         return try #require(record.record.value.value.struct)
     }
 
-    @Test func messagesBecomeRecordsWithTheTypesOfJMS() throws {
+    @Test func convertsMessagesUsingJMSTypes() throws {
         var message = AMQPMessage()
         message.id = .string("ID:1")
         message.annotations = [
@@ -65,7 +65,7 @@ import Testing
         (.data([1]), 1, "object"), (.value(.list([.int(1)])), nil, "stream"),
         (.sequence([.int(1)]), 4, "stream"), (.value(.uint(7)), nil, "stream"),
     ])
-    func theBodyOrItsAnnotationSaysTheType(
+    func derivesMessageTypeFromBodyOrAnnotation(
         body: AMQPMessage.Body, annotation: Int8?, type: String
     ) throws {
         var message = AMQPMessage()
@@ -77,7 +77,7 @@ import Testing
         #expect(try value(message)["messageType"]?.string == type)
     }
 
-    @Test func idsBecomeTheTextsThatOtherClientsMake() {
+    @Test func formatsIDsAsOtherJMSClientsDo() {
         #expect(AMQPValue.string("ID:x").messageID == "ID:x")
         #expect(AMQPValue.string("x").messageID == "ID:AMQP_NO_PREFIX:x")
         #expect(AMQPValue.ulong(7).messageID == "ID:AMQP_ULONG:7" && AMQPValue.null.messageID == "")
@@ -89,7 +89,7 @@ import Testing
         #expect(AMQPValue.string("x").correlationID == "x" && AMQPValue.null.correlationID == nil)
     }
 
-    @Test func serversSayHowTheirNamesBegin() {
+    @Test func usesServerDestinationPrefixes() {
         #expect(names().address(of: queue) == "orders")
         let rabbit = names(["product": "RabbitMQ"])
         #expect(rabbit.address(of: queue) == "/amq/queue/orders")

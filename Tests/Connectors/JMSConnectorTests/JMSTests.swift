@@ -10,7 +10,7 @@ import Testing
         "kafka.topic": "t", "activemq.url": "tcp://host:61613", "jms.destination.name": "q",
     ]
 
-    @Test func messagesBecomeRecordsWithAllThatJMSTells() throws {
+    @Test func convertsAllJMSFieldsToRecord() throws {
         let frame = StompFrame(
             "MESSAGE",
             [
@@ -32,14 +32,14 @@ import Testing
         #expect(properties.count == 1 && properties["color"]?.struct?["string"] == "red")
     }
 
-    @Test func aLengthMakesItAMessageOfBytes() {
+    @Test func contentLengthImpliesBytesMessage() {
         let frame = StompFrame("MESSAGE", ["content-length": "2"], body: [0, 255])
         let value = JMSMessage(frame).record(for: "t").record.value.value.struct
         #expect(value?["messageType"] == "bytes" && value?["bytes"] == .bytes([0, 255]))
         #expect(value?["text"]?.isNull == true)
     }
 
-    @Test func publishedConfigsAreTaken() throws {
+    @Test func acceptsPublishedConfigs() throws {
         let settings = try SourceSettings(
             config: config.merging([
                 "jms.destination.type": "TOPIC", "confluent.license": "", "batch.size": "7",
@@ -52,7 +52,7 @@ import Testing
         #expect(JMSSource<ActiveMQKeys>.tasks(queue, atMost: 3).count == 3)
     }
 
-    @Test func mistakesNameTheKeyAndWhatWorks() throws {
+    @Test func errorsNameKeyAndValidValues() throws {
         let url = try SourceSettings(config: config.merging(["activemq.url": "vm://x"]) { $1 })
         #expect(url.check().first?.key == "activemq.url")
         #expect(url.check().first?.error.contains("tcp://host:61613") == true)
@@ -71,7 +71,7 @@ import Testing
         #expect(tibco.check().first?.error.contains("ActiveMQInitialContextFactory") == true)
     }
 
-    @Test func urlsMayNameSeveralServers() {
+    @Test func parsesFailoverURLs() {
         let url = JMSURL(
             "failover:(tcp://one:1,ssl://[::1]?x=y, tcp://three)?randomize=false")
         let found = url?.addresses ?? []
@@ -81,7 +81,7 @@ import Testing
         #expect(JMSURL("tcp://one:0") == nil && JMSURL("one:1") == nil)
     }
 
-    @Test func urlsOfQpidAreForAMQP() {
+    @Test func qpidURLsUseAMQP() {
         let url = JMSURL(
             "failover:(amqp://one?amqp.idleTimeout=9&amqp.vhost=a,amqps://two)?failover.x=1")
         let found = url?.addresses ?? []
@@ -101,7 +101,7 @@ import Testing
         ],
         ["connectionfactory.broker": "amqp://host"],
     ])
-    func theURLMayBeThatOfAFactory(config: [String: String]) throws {
+    func acceptsConnectionFactoryURL(config: [String: String]) throws {
         let settings = try JMSSettings<JNDIKeys, SourceKeys>(
             config: config.merging(["kafka.topic": "t", "jms.destination.name": "q"]) { $1 })
         #expect(settings.check().isEmpty)

@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test(arguments: [1, 2, 7, 1000])
-    func framesComeInAnyPieces(pieces: Int) throws {
+    func parsesFragmentedFrames(pieces: Int) throws {
         let withZeros = StompFrame(
             "MESSAGE", ["content-length": "4"], body: [0, 1, 0, UInt8(ascii: "\n")])
         let beats: [UInt8] = Array("\n\r\n\n".utf8)
@@ -28,17 +28,17 @@ import Testing
         #expect(try frames(bytes, pieces: pieces) == [message, withZeros, message])
     }
 
-    @Test func serversMayEndLinesWithBothCharacters() throws {
+    @Test func acceptsCRLFLineEndings() throws {
         let bytes = Array("MESSAGE\r\na:b\r\n\r\nx\r\ny\0".utf8)
         let expected = StompFrame("MESSAGE", ["a": "b"], body: Array("x\r\ny".utf8))
         #expect(try frames(bytes, pieces: 3) == [expected])
     }
 
-    @Test func onlyFramesAfterTheLoginHaveEscapes() throws {
+    @Test func escapesHeadersOnlyAfterConnect() throws {
         let login = StompFrame("CONNECT", ["passcode": "a\\b"])
         #expect(login.encoded == Array("CONNECT\npasscode:a\\b\n\n\0".utf8))
-        let answer = try frames(Array("CONNECTED\nserver:x\\y:z\n\n\0".utf8), pieces: 100)
-        #expect(answer.first?["server"] == "x\\y:z")
+        let response = try frames(Array("CONNECTED\nserver:x\\y:z\n\n\0".utf8), pieces: 100)
+        #expect(response.first?["server"] == "x\\y:z")
     }
 
     @Test(arguments: [
@@ -46,14 +46,14 @@ import Testing
         ("MESSAGE\ncontent-length:-1\n\n\0", "content-length"),
         ("MESSAGE\ncontent-length:1\n\nabc\0", "longer than its content-length"),
     ])
-    func whatIsNoSTOMPIsRefused(text: String, reason: String) {
+    func rejectsMalformedFrames(text: String, reason: String) {
         let error = #expect(throws: StompError.self) {
             try frames(Array(text.utf8), pieces: 1000)
         }
         #expect(error?.description.contains(reason) == true)
     }
 
-    @Test func bodiesHaveALimit() throws {
+    @Test func enforcesBodySizeLimit() throws {
         for head in ["MESSAGE\n\n", "MESSAGE\ncontent-length:8\n\n"] {
             var parser = StompParser(bodyLimit: 8)
             parser.append(Array((head + "12345678\0").utf8))

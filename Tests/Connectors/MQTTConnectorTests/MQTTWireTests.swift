@@ -16,7 +16,7 @@ import Testing
     }
 
     @Test(arguments: [1, 3, 1000])
-    func packetsComeInAnyPieces(pieces: Int) throws {
+    func parsesFragmentedPackets(pieces: Int) throws {
         let payload = [UInt8](repeating: 7, count: 200)
         // 205 bytes take two bytes of length: 0xCD 0x01.
         let publish: [UInt8] = [0x3D, 0xCD, 0x01, 0, 1, 0x61, 1, 2] + payload
@@ -30,7 +30,7 @@ import Testing
             ])
     }
 
-    @Test func whatIsNoMQTTIsRefused() {
+    @Test func rejectsMalformedPackets() {
         // An HTTP status line, an unterminated length, and a topic that is longer than its packet.
         for bytes in [Array("HTTP/1.1".utf8), [0x30, 255, 255, 255, 255], [0x30, 2, 0, 9]] {
             #expect(throws: MQTTError.self) { try packets(bytes, pieces: 100) }
@@ -42,11 +42,11 @@ import Testing
         #expect(throws: MQTTError.self) { try parser.next() }
     }
 
-    @Test func loginsHaveTheFlagsOfTheirFields() {
+    @Test func connectFlagsMatchFields() {
         func login(_ username: String, _ password: String) -> [UInt8] {
             ClientPacket.connect(
                 .init(
-                    clientID: "c", startsAnew: false, keepAlive: 60, username: username,
+                    clientID: "c", isCleanSession: false, keepAlive: 60, username: username,
                     password: password)
             ).encoded
         }
@@ -62,7 +62,7 @@ import Testing
         ("a/#", true), ("+/b", true), ("$share/g/a/+", true), ("#", true), ("a#", false),
         ("#/a", false), ("a+/b", false), ("$share/g", false), ("$share//a", false), ("", false),
     ])
-    func filtersAreChecked(filter: String, isValid: Bool) {
+    func validatesTopicFilters(filter: String, isValid: Bool) {
         #expect((TopicFilter.fault(filter) == nil) == isValid)
     }
 }

@@ -53,7 +53,7 @@ func sourceSettings(_ more: [String: String] = [:]) throws -> PostgresSourceSett
     func escapedCommaBelongsToThePattern(key: String) throws {
         let settings = try sourceSettings([key: #"public.t{1\,2}, a\\,b"#])
         #expect(settings.tables == ["public.t{1,2}", #"a\\"#, "b"])
-        #expect(settings.wants(Self.table("tt")))
+        #expect(settings.includes(Self.table("tt")))
     }
 
     @Test func acceptsDefaultsAndTheLongestMask() throws {
@@ -164,7 +164,7 @@ func sourceSettings(_ more: [String: String] = [:]) throws -> PostgresSourceSett
         let (composed, decomposed) = (Self.table("caf\u{e9}"), Self.table("cafe\u{301}"))
         #expect(composed != decomposed && Set([composed, decomposed]).count == 2)
         let settings = try sourceSettings(["table.include.list": composed.description])
-        #expect(settings.wants(composed) && !settings.wants(decomposed))
+        #expect(settings.includes(composed) && !settings.includes(decomposed))
         #expect(settings.recordName(of: composed) == "shop.public.caf_")
         #expect(settings.recordName(of: decomposed) == "shop.public.cafe_")
     }

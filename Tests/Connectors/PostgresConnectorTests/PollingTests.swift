@@ -82,7 +82,7 @@ import Testing
         #expect(poll.statement(before: 2_000_000) == statement)
     }
 
-    @Test func queriesAreExtendedInTheirOwnSpelling() throws {
+    @Test func extendsCustomQueriesWithTheirColumnSpelling() throws {
         let settings = try settings([
             "mode": "timestamp+incrementing", "query": "SELECT * FROM a JOIN b USING (id); ",
             "incrementing.column.name": "id", "timestamp.column.name": "at",
@@ -104,7 +104,7 @@ import Testing
     // MARK: Offsets
 
     /// A timestamp counts as read only after all rows that share it have been emitted.
-    @Test func rowsOfOneTimeShareAnOffset() throws {
+    @Test func rowsWithSameTimestampShareOffset() throws {
         var poll = try poll(
             ["mode": "timestamp", "timestamp.column.name": "at"],
             [column("at", 1184), column("name", 25)])
@@ -124,7 +124,7 @@ import Testing
         #expect(records[0].record.topic == "shop-goods")
     }
 
-    @Test func numbersAndTimesAreStoredWithEachRow() throws {
+    @Test func storesIncrementingAndTimestampOffsetPerRow() throws {
         var poll = try poll(
             [
                 "mode": "timestamp+incrementing", "incrementing.column.name": "ID",
@@ -150,7 +150,7 @@ import Testing
             ("precision_only", "12.50", 2, .decimal(ConnectDecimal(1250, scale: 2))),
             ("best_fit", "12.50", 2, .float64(12.5)), ("best_fit_eager_double", "3", 0, .int32(3)),
         ] as [(String, String, Int32, ConnectValue)])
-    func numericColumnsHaveSeveralForms(
+    func appliesNumericMapping(
         mapping: String, text: String, scale: Int32, value: ConnectValue
     ) throws {
         var poll = try poll(
@@ -162,7 +162,7 @@ import Testing
         #expect(record.sourceOffset.isEmpty && record.sourcePartition == ["table": "goods"])
     }
 
-    @Test func valuesWithoutAPlaceAreNamed() throws {
+    @Test func reportsValuesThatDoNotFit() throws {
         var poll = try poll([:], [column("price", 1700), column("from", 869)])
         #expect(try poll.records([row(["7.00", "::1"])], isEnd: true).count == 1)
         let error = #expect(throws: (any Error).self) {
@@ -171,7 +171,7 @@ import Testing
         #expect("\(try #require(error))".contains("the value 7.25 of column price does not fit"))
     }
 
-    @Test func otherTypesAreThoseOfTheDriver() throws {
+    @Test func mapsOtherTypesAsJDBCDriverDoes() throws {
         var poll = try poll(
             ["timestamp.granularity": "micros_iso_datetime_string", "db.timezone": "Asia/Tokyo"],
             [
@@ -199,7 +199,7 @@ import Testing
         #expect(TableName.list(tables.map(\.quoted).joined(separator: ",")) == tables)
     }
 
-    @Test func listsNameTablesInThreeWays() throws {
+    @Test func matchesQualifiedAndUnqualifiedTableNames() throws {
         let all = [("a", "x"), ("a", "y"), ("b", "y"), ("b", "z")].map {
             TableName(schema: $0, name: $1)
         }
@@ -222,7 +222,7 @@ import Testing
         (["table.include.list": "a.*"], "table.include.list"),
         (["connection.url": "jdbc:mysql://db/x"], "connection.url"),
     ])
-    func mistakesAreNamed(config: [String: String], key: String) throws {
+    func reportsInvalidSettings(config: [String: String], key: String) throws {
         #expect(PollingSettings.check(try settings(config)).map(\.key) == [key])
     }
 }

@@ -8,7 +8,7 @@ import Testing
 @Suite struct SignalTests {
     // MARK: Signals
 
-    @Test func signalsAreThoseOfDebezium() throws {
+    @Test func parsesDebeziumSignals() throws {
         let data = #"""
             {"data-collections": ["public.birds"], "type": "incremental",
              "additional-conditions": [{"data-collection": "public.birds", "filter": "id > 5"}]}
@@ -37,7 +37,7 @@ import Testing
         ),
         ("log", "{}", "message"), ("dance", "{}", "unknown signal type 'dance'"),
     ])
-    func mistakesInSignalsAreNamed(type: String, data: String, words: String) throws {
+    func reportsInvalidSignals(type: String, data: String, words: String) throws {
         let error = #expect(throws: DataError.self) { try Signal(type: type, data: data) }
         #expect(try #require(error).description.contains(words))
     }
@@ -71,7 +71,7 @@ import Testing
         }
     }
 
-    @Test func snapshotsGoOnAfterTheirStorage() throws {
+    @Test func snapshotResumesFromStoredProgress() throws {
         var progress = SnapshotProgress()
         #expect(progress.entries.isEmpty)
         let birds = TableName(schema: "public", name: "birds")
@@ -110,7 +110,7 @@ import Testing
     }
 
     /// A commit may be in the log before other sessions see it.
-    @Test func transactionsThatAChunkDoesNotShowAreNoticed() throws {
+    @Test func detectsTransactionsInvisibleToChunk() throws {
         var recent = RecentTransactions()
         for number: UInt32 in 1...3000 { recent.add(number) }
         func visible(_ snapshot: String) throws -> VisibleTransactions {

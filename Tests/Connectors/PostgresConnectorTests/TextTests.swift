@@ -9,7 +9,7 @@ import Testing
 @Suite struct TextTests {
     private func bytes(_ text: String) -> ArraySlice<UInt8> { Array(text.utf8)[...] }
 
-    @Test func daysAreCountedBothWays() {
+    @Test func convertsBetweenDatesAndEpochDays() {
         for days: Int64 in [-800_000, -719_469, -719_468, -1, 0, 11_016, 18_321, 3_670_687] {
             let date = CalendarDate(epochDay: Int(days))
             #expect(CalendarDate.days(date.year, date.month, date.day) == Int(days))
@@ -30,7 +30,7 @@ import Testing
 
     /// Changes that the table snapshot included must not be emitted again, and no others may be
     /// skipped.
-    @Test func visibleTransactionsAreKnownAgain() throws {
+    @Test func roundTripsTransactionVisibility() throws {
         let end = LSN(500)
         let high: UInt64 = 3 << 32
         let visible = try #require(
@@ -50,14 +50,14 @@ import Testing
         ("jdbc:postgresql://db/", "db:5432/you by you"),
         ("jdbc:postgresql://db/shop?=&=sslmode&", "db:5432/shop by you"),
     ])
-    func addressesAreThoseOfTheDriver(text: String, meaning: String) throws {
+    func parsesJDBCURLsAsDriverDoes(text: String, meaning: String) throws {
         let address = try PostgresAddress(
             jdbc: text, user: text.contains("user=") ? nil : "you", password: nil)
         #expect(
             "\(address.host):\(address.port)/\(address.database) by \(address.user)" == meaning)
     }
 
-    @Test func positionsOutliveTheirStorage() {
+    @Test func roundTripsLogPositions() {
         var position = LogPosition(
             lastCommit: LSN(7), place: LSN(.max - 3), transaction: .max, time: 12)
         position.event = 4

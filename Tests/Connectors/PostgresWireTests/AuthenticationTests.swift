@@ -19,8 +19,8 @@ import Testing
     ]
     private static let ready = ServerMessage(.readyForQuery, [73])
 
-    private func login(afterSteps count: Int) throws -> PostgresLogin {
-        var login = PostgresLogin(
+    private func login(afterSteps count: Int) throws -> PostgresHandshake {
+        var login = PostgresHandshake(
             user: "user", password: Secret("pencil"), database: "shop", parameters: [],
             nonce: "rOprNGfwEbeRWgbNEkqO")
         for message in Self.exchange.prefix(count) { _ = try login.take(message) }

@@ -6,7 +6,7 @@ import Testing
     private let ready: [UInt8] = [90, 0, 0, 0, 5, 73]
     private let row: [UInt8] = [68, 0, 0, 0, 15, 0, 2, 0, 0, 0, 1, 55, 255, 255, 255, 255]
 
-    @Test func messagesComeInAnyPieces() throws {
+    @Test func parsesFragmentedMessages() throws {
         let bytes = row + ready
         for size in 1...bytes.count {
             var splitter = MessageSplitter()
@@ -20,12 +20,12 @@ import Testing
         }
     }
 
-    @Test func anotherProtocolIsRecognised() {
+    @Test func rejectsOtherProtocols() {
         var splitter = MessageSplitter()
         #expect(throws: PostgresError.self) { try splitter.take(Array("HTTP/1.1 400".utf8)) }
     }
 
-    @Test func aRowThatEndsEarlyIsMalformed() {
+    @Test func rejectsTruncatedRow() {
         for count in 0..<11 {
             #expect(throws: PostgresError.self) {
                 try RowText(dataRow: Array(row[5..<5 + min(count, 6)]))
@@ -33,13 +33,13 @@ import Testing
         }
     }
 
-    @Test func placesInTheLogHaveTwoForms() {
+    @Test func parsesAndFormatsLSN() {
         let place = LSN("16/B374D848")
         #expect(place?.rawValue == 0x16_B374_D848 && place?.description == "16/B374D848")
         #expect(LSN("16") == nil && LSN("x/1") == nil)
     }
 
-    @Test func aServerThatTeachesIsHeard() {
+    @Test func includesServerHintInError() {
         let fields = ["SERROR", "C42P01", "Mno table", "Hmake it"]
         let body: [UInt8] = fields.reduce(into: []) { $0 += Array($1.utf8) + [0] } + [0]
         let error = ServerMessage(.errorResponse, body).error

@@ -47,7 +47,7 @@ import Testing
         return values
     }
 
-    @Test(arguments: ParquetCodec.allCases) func whatWasWrittenIsRead(_ codec: ParquetCodec)
+    @Test(arguments: ParquetCodec.allCases) func roundTripsRecords(_ codec: ParquetCodec)
         async throws
     {
         let found = try await read(try file(500, codec))
@@ -56,14 +56,14 @@ import Testing
 
     /// Corrupts each byte in turn and truncates at each length. The result is values or an error,
     /// never a crash.
-    @Test func damagedFilesEndNothing() async throws {
+    @Test func corruptFilesNeverCrash() async throws {
         let bytes = try file(8, .snappy)
         var refused = 0
         for place in bytes.indices {
             for change: UInt8 in [0x01, 0x80, 0xff] {
-                var damaged = bytes
-                damaged[place] ^= change
-                do { _ = try await read(damaged) } catch is DataError { refused += 1 }
+                var corrupt = bytes
+                corrupt[place] ^= change
+                do { _ = try await read(corrupt) } catch is DataError { refused += 1 }
             }
             let shorter = Array(bytes[..<place])
             await #expect(throws: DataError.self) { _ = try await read(shorter) }
@@ -71,7 +71,7 @@ import Testing
         #expect(refused > bytes.count / 2)
     }
 
-    @Test func errorsNameThePlace() async throws {
+    @Test func errorsIncludeByteOffset() async throws {
         var bytes = try file(8)
         bytes[bytes.count - 1] = 0
         let size = bytes.count

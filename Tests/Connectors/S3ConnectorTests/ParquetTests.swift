@@ -12,7 +12,7 @@ import Testing
         "sizes": .map(.int32, .int32),
     ])
 
-    @Test func columnsOfNestedSchemas() throws {
+    @Test func laysOutColumnsOfNestedSchemas() throws {
         let layout = try ParquetLayout(Self.order)
         let columns = layout.columns.map { column in
             let path = column.path.joined(separator: ".")
@@ -26,7 +26,7 @@ import Testing
             ])
     }
 
-    @Test func whatParquetDoesNotHave() throws {
+    @Test func rejectsDataThatParquetCannotRepresent() throws {
         let empty = ConnectSchema.struct(["a": .struct([:])])
         for schema in [ConnectSchema.string, empty, .struct(["a": .decimal(scale: -1)])] {
             #expect(throws: DataError.self) { try ParquetLayout(schema) }

@@ -23,31 +23,31 @@ private func record(
 /// 2024-02-29 23:30 UTC.
 private let leapNight: Int64 = 1_709_249_400_000
 
-@Suite struct FolderTests {
-    private func folder(
+@Suite struct PartitionerTests {
+    private func directory(
         _ more: [String: String], _ record: SinkRecord = record(), time: Int64 = leapNight
     ) throws -> String {
-        var folders = try Folders(settings(more))
-        return try folders.folder(record, time: time)
+        var partitioner = try DirectoryPartitioner(settings(more))
+        return try partitioner.directory(record, time: time)
     }
 
-    @Test func partitionsFieldsAndTimes() throws {
+    @Test func partitionsByPartitionFieldOrTime() throws {
         let package = "io.confluent.connect.storage.partitioner."
-        #expect(try folder([:]) == "partition=2")
+        #expect(try directory([:]) == "partition=2")
         let fields = ["partitioner.class": "\(package)FieldPartitioner"]
         let nested = record(["a": .map(["b": "x"]), "n": .int64(7)])
         #expect(
-            try folder(fields.merging(["partition.field.name": "n,a.b"]) { $1 }, nested)
+            try directory(fields.merging(["partition.field.name": "n,a.b"]) { $1 }, nested)
                 == "n=7/a.b=x")
         #expect(
-            try folder(["partitioner.class": "\(package)HourlyPartitioner"])
+            try directory(["partitioner.class": "\(package)HourlyPartitioner"])
                 == "year=2024/month=02/day=29/hour=23")
         #expect(
-            try folder([
+            try directory([
                 "partitioner.class": "DailyPartitioner", "timezone": "Europe/Paris",
             ]) == "year=2024/month=03/day=01")
         #expect(
-            try folder([
+            try directory([
                 "partitioner.class": "TimeBasedPartitioner", "timezone": "-01:30",
                 "partition.duration.ms": "900000", "path.format": "'at'=YYYY-MM-dd/HH'h'mm/",
             ]) == "at=2024-02-29/22h00")
@@ -61,11 +61,11 @@ private let leapNight: Int64 = 1_709_249_400_000
             "path.format": "year=YYYY",
         ],
     ])
-    func mistakes(_ config: [String: String]) throws {
-        #expect(throws: SettingError.self) { try Folders(settings(config)) }
+    func rejectsInvalidSettings(_ config: [String: String]) throws {
+        #expect(throws: SettingError.self) { try DirectoryPartitioner(settings(config)) }
     }
 
-    @Test func timesOfRecords() throws {
+    @Test func extractsRecordTimestamps() throws {
         #expect(RecordTimes.time("2024-02-29T23:30:00Z") == leapNight)
         #expect(RecordTimes.time("2024-03-01T00:30+01:00") == leapNight)
         #expect(RecordTimes.time("2024-02-29T23:30:00.25") == leapNight + 250)
@@ -75,9 +75,9 @@ private let leapNight: Int64 = 1_709_249_400_000
         #expect(throws: DataError.self) { try times.time(record().record, now: 9) }
     }
 
-    @Test func namesFollowFromTheFirstRecord() throws {
+    @Test func derivesFileNameFromFirstRecord() throws {
         let key = try settings().objectKey(
-            record(), folder: "orders/partition=2", fileExtension: ".json")
+            record(), directory: "orders/partition=2", fileExtension: ".json")
         #expect(key == "topics/orders/partition=2/orders+2+0000000042.json")
     }
 }
@@ -88,18 +88,18 @@ private let leapNight: Int64 = 1_709_249_400_000
     }
 
     private func entry(
-        _ offset: Int64, _ time: Int64 = 0, folder: String = "f", schema: ConnectSchema? = nil
+        _ offset: Int64, _ time: Int64 = 0, directory: String = "f", schema: ConnectSchema? = nil
     ) -> Rotation.Entry {
-        Rotation.Entry(offset: offset, folder: folder, time: time, schema: schema)
+        Rotation.Entry(offset: offset, directory: directory, time: time, schema: schema)
     }
 
-    @Test func countsAndSchemas() throws {
+    @Test func rotatesOnRecordCountAndSchemaChange() throws {
         var rotation = try rotation([:])
         rotation.add(entry(5, schema: .string), now: 0)
         #expect(rotation.first == 5 && !rotation.isFull)
         #expect(!rotation.ends(before: entry(6, schema: .string), now: 0))
         #expect(rotation.ends(before: entry(6, schema: .int64), now: 0))
-        #expect(!rotation.ends(before: entry(6, folder: "g", schema: .int64), now: 0))
+        #expect(!rotation.ends(before: entry(6, directory: "g", schema: .int64), now: 0))
         rotation.add(entry(6), now: 0)
         rotation.add(entry(7), now: 0)
         #expect(rotation.isFull)
@@ -109,22 +109,22 @@ private let leapNight: Int64 = 1_709_249_400_000
 
     /// Late records open their own files but cause no rotation, which would create thousands of
     /// files.
-    @Test func timesOfRecords() throws {
+    @Test func rotatesOnRecordTime() throws {
         var rotation = try rotation([
             "rotate.interval.ms": "100", "timestamp.extractor": "Record",
             "partitioner.class": "HourlyPartitioner",
         ])
-        rotation.add(entry(0, 1000, folder: "10"), now: 0)
-        #expect(!rotation.ends(before: entry(1, 1099, folder: "10"), now: 9999))
-        #expect(rotation.ends(before: entry(1, 1100, folder: "10"), now: 0))
-        #expect(rotation.ends(before: entry(1, 1001, folder: "11"), now: 0))
-        #expect(!rotation.ends(before: entry(1, 999, folder: "9"), now: 0))
-        rotation.add(entry(1, 999, folder: "9"), now: 0)
-        #expect(!rotation.ends(before: entry(2, 1001, folder: "10"), now: 0))
+        rotation.add(entry(0, 1000, directory: "10"), now: 0)
+        #expect(!rotation.ends(before: entry(1, 1099, directory: "10"), now: 9999))
+        #expect(rotation.ends(before: entry(1, 1100, directory: "10"), now: 0))
+        #expect(rotation.ends(before: entry(1, 1001, directory: "11"), now: 0))
+        #expect(!rotation.ends(before: entry(1, 999, directory: "9"), now: 0))
+        rotation.add(entry(1, 999, directory: "9"), now: 0)
+        #expect(!rotation.ends(before: entry(2, 1001, directory: "10"), now: 0))
         #expect(!rotation.isDue(9999))
     }
 
-    @Test func theClockFollowsMidnightOfTheZone() throws {
+    @Test func scheduledRotationAlignsToLocalMidnight() throws {
         let hours = 3_600_000
         var rotation = try rotation([
             "rotate.schedule.interval.ms": "\(5 * hours)", "timezone": "+01:00",
@@ -141,7 +141,7 @@ private let leapNight: Int64 = 1_709_249_400_000
 private struct Lines: FileBody {
     var pendingSize: Int { 0 }
     mutating func append(_ record: RecordContent) -> [UInt8] { record.bytes ?? [] }
-    mutating func makeRoom() -> [UInt8] { [] }
+    mutating func releaseMemory() -> [UInt8] { [] }
     mutating func end() -> [UInt8] { [3] }
 }
 
@@ -150,7 +150,7 @@ extension RecordContent {
 }
 
 @Suite struct ContentTests {
-    @Test func formats() throws {
+    @Test func serializesEachFormat() throws {
         var json = try FileFormat(settings())
         #expect(try json.content(record().record).bytes == Array("{\"n\":1}\n".utf8))
         #expect(json.fileExtension == ".json")
@@ -168,7 +168,7 @@ extension RecordContent {
         }
     }
 
-    @Test func contentSurvivesTheWayThroughTheOverflowFile() throws {
+    @Test func preservesContentSpilledToDisk() throws {
         let file = try OverflowFile()
         let (one, other) = (
             PendingObject(key: "a", Lines()), PendingObject(key: "b", Lines())
@@ -191,16 +191,17 @@ extension RecordContent {
         #expect(try other.ready(file) == [2, 0, 2, 1, 2, 2])
     }
 
-    @Test func errorsInAnswers() {
+    @Test func classifiesErrorResponses() {
         let text = """
             <?xml version="1.0"?>
 
             <Error><Code>InternalError</Code><Message>a &lt; b</Message></Error>
             """
-        let answer = S3Answer(Array(text.utf8))
-        #expect(answer.errorCode == "InternalError" && answer.element("Message") == "a < b")
-        #expect(S3Answer(Array("<UploadId>x</UploadId>".utf8)).errorCode == nil)
-        let escaped = S3Answer(Array("<K>&#34;a&quot;&#x9;&apos;&#39;&amp;lt;&#xD800;&x;</K>".utf8))
+        let response = S3Response(Array(text.utf8))
+        #expect(response.errorCode == "InternalError" && response.element("Message") == "a < b")
+        #expect(S3Response(Array("<UploadId>x</UploadId>".utf8)).errorCode == nil)
+        let escaped = S3Response(
+            Array("<K>&#34;a&quot;&#x9;&apos;&#39;&amp;lt;&#xD800;&x;</K>".utf8))
         #expect(escaped.element("K") == "\"a\"\t''&lt;&#xD800;&x;")
     }
 }

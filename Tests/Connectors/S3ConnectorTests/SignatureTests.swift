@@ -18,7 +18,7 @@ import Testing
         return text?.split(separator: "=").last.map { String($0) }
     }
 
-    @Test func objectsAndQueries() {
+    @Test func signsObjectAndQueryRequests() {
         var get = S3Request(
             method: "GET", host: "examplebucket.s3.amazonaws.com", path: "/test.txt")
         get.headers = [("range", "bytes=0-9")]
@@ -44,7 +44,7 @@ import Testing
         #expect(request.target == "/b/day%3D1/a%2B0%20%C3%A4.json")
     }
 
-    @Test func credentialsOfAProfile() {
+    @Test func readsCredentialsFromProfile() {
         let file = """
             # keys
             [default]

@@ -17,7 +17,7 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
         try SourceFiles(settings(more), fileExtension: ".json").files(keys.map(object))
     }
 
-    @Test func topicsAndPartitionsComeFromTheNames() throws {
+    @Test func derivesTopicAndPartitionFromFileName() throws {
         let files = try files([
             "topics/a/partition=3/a+3+0000000007.json",
             "topics/b+c/year=2024/b+c+12+0000000000.json.gz",
@@ -30,7 +30,7 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
                 == ["folder": "topics/b+c/year=2024/", "partition": .int64(12)])
     }
 
-    @Test func genericFilesGoByPatterns() throws {
+    @Test func genericModeMatchesFilesByPattern() throws {
         let generic = ["mode": "generic", "topic.regex.list": "x:in/.*\\.json,y:.*"]
         let found = try files(["in/1.json", "in/2.txt"], generic)
         #expect(found.map(\.topic) == ["x", "y"] && found.allSatisfy { $0.partition == nil })
@@ -41,13 +41,13 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
         }
     }
 
-    @Test func eachFileIsOfOneTask() throws {
+    @Test func assignsEachFileToOneTask() throws {
         let keys = (0..<50).map { "topics/a/partition=\($0)/a+\($0)+0.json" }
         let shares = try S3SourceSettings.shares(3).map { try files(keys, $0).map(\.object.key) }
         #expect(shares.allSatisfy { !$0.isEmpty } && shares.joined().sorted() == keys.sorted())
     }
 
-    @Test func positions() throws {
+    @Test func tracksFilePositions() throws {
         // As Confluent's connector stores them.
         let offset: ConnectMap = ["lastFileRead": "f/b", "fileOffset": "3", "eof": "false"]
         let position = try #require(FilePosition(offset))
@@ -74,7 +74,7 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
         return records
     }
 
-    @Test(arguments: [1, 3, 1000]) func lines(_ partSize: Int) throws {
+    @Test(arguments: [1, 3, 1000]) func parsesLines(_ partSize: Int) throws {
         let parser = try SourceFormat(settings()).parser(for: "a.json")
         let records = try read(Array("{\"n\":1}\n\n[2]\r\n3".utf8), parser, partSize: partSize)
         #expect(records.map(\.value) == [.map(["n": .int64(1)]), .array([.int64(2)]), .int64(3)])
@@ -92,7 +92,7 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
         ])
 
     /// The sink's output is read back with its schema.
-    @Test(arguments: ["null", "deflate"]) func avro(_ codec: String) throws {
+    @Test(arguments: ["null", "deflate"]) func readsAvroWrittenBySink(_ codec: String) throws {
         let sink = try S3Settings(config: [
             "s3.bucket.name": "b", "flush.size": "3", "format.class": "AvroFormat",
             "avro.codec": codec,
@@ -127,7 +127,7 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
         #expect(throws: (any Error).self) { try read(file.dropLast(3), AvroParser(), partSize: 50) }
     }
 
-    @Test func damagedAvro() {
+    @Test func rejectsCorruptAvro() {
         for text in ["", "{}", "Obj"] {
             var parser = AvroParser()
             #expect(throws: DataError.self) {
@@ -136,15 +136,15 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
         }
     }
 
-    @Test func listsOfObjects() {
-        let answer = S3Answer(
+    @Test func parsesObjectListing() {
+        let response = S3Response(
             Array(
                 """
                 <ListBucketResult><Contents><Key>a &amp; b</Key><ETag>&quot;x&quot;</ETag>\
                 <Size>7</Size></Contents><Contents><Key>folder/</Key><ETag>y</ETag><Size>0</Size>\
                 </Contents><NextContinuationToken>n</NextContinuationToken></ListBucketResult>
                 """.utf8))
-        let objects = answer.elements("Contents").compactMap { StoredObject($0) }
+        let objects = response.elements("Contents").compactMap { StoredObject($0) }
         #expect(objects.count == 1 && objects.first?.key == "a & b")
         #expect(objects.first?.size == 7 && objects.first?.tag == "\"x\"")
     }

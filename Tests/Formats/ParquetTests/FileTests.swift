@@ -24,7 +24,7 @@ import Testing
     }
 
     /// With small row groups, the footer is larger than the first range that the reader requests.
-    @Test(arguments: [1, 1 << 20]) func readsWhatItWrites(groupSize: Int) throws {
+    @Test(arguments: [1, 1 << 20]) func roundTripsRecords(groupSize: Int) throws {
         let layout = try ParquetLayout(name: "Order", fields: Self.fields)
         var writer = writer(layout, groupSize: groupSize)
         var file = ParquetWriter.magic

@@ -5,9 +5,9 @@ import SchemaLanguages
 /// The equivalent of Confluent's Avro converter. Each message starts with the registry id of its
 /// schema.
 struct AvroConverter: Converter {
-    private var link: RegistryLink
-    private var texts: RecentItems<AvroSchemaKey, String>
-    private var readers = RecentItems<Int32, AvroReader>(limit: RegistryLink.limit)
+    private var link: RegistryCache
+    private var texts: BoundedCache<AvroSchemaKey, String>
+    private var readers = BoundedCache<Int32, AvroReader>(limit: RegistryCache.limit)
 
     static let keys: [PluginKey] =
         RegistryKeys.all + [
@@ -26,8 +26,8 @@ struct AvroConverter: Converter {
                     + "false"
             )
         }
-        link = try RegistryLink(properties, config, .avro)
-        texts = RecentItems(limit: RegistryLink.limit)
+        link = try RegistryCache(properties, config, .avro)
+        texts = BoundedCache(limit: RegistryCache.limit)
     }
 
     // MARK: Serialization
@@ -38,12 +38,12 @@ struct AvroConverter: Converter {
         // A null value stays a tombstone, even if it has a schema.
         if data.value.isNull { return nil }
         let text = try texts.value(AvroSchemaKey(schema: data.schema)) { key throws(DataError) in
-            try AvroForm.text(key.schema)
+            try AvroSchemaGenerator.text(key.schema)
         }
         // Only records have a name that a subject naming strategy can use.
         let subject =
             data.schema?.type == .struct
-            ? try link.subject(topic, record: data.schema?.name ?? AvroForm.unnamed)
+            ? try link.subject(topic, record: data.schema?.name ?? AvroSchemaGenerator.unnamed)
             : link.subject(ofTopic: topic)
         var bytes = MessagePrefix(schemaID: try link.target(of: text, under: subject).id).bytes
         // Top-level bytes have no length prefix; they fill the rest of the message.
@@ -69,7 +69,7 @@ struct AvroConverter: Converter {
             )
         }
         guard let reader = readers[prefix.schemaID] else {
-            throw link.ask(.schema(id: prefix.schemaID, withVersions: false))
+            throw link.requestLookup(.schema(id: prefix.schemaID, withVersions: false))
         }
         return try reader.read(bytes, from: start)
     }
@@ -78,8 +78,10 @@ struct AvroConverter: Converter {
 
     mutating func takeLookup() -> SchemaLookup? { link.takeLookup() }
 
-    mutating func learn(_ lookup: SchemaLookup, _ answer: SchemaAnswer) throws(DataError) {
-        guard let (id, source) = try link.learn(lookup, answer),
+    mutating func applyLookup(_ lookup: SchemaLookup, _ answer: SchemaLookupResult)
+        throws(DataError)
+    {
+        guard let (id, source) = try link.applyLookup(lookup, answer),
             case .avro(let schema) = source.schema
         else { return }
         readers[id] = try AvroReader(schema)

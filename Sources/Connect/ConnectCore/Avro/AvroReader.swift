@@ -106,7 +106,8 @@ package struct AvroReader: Sendable {
                 return .primitive(
                     primitive, try finish(Self.builder(primitive, properties), properties))
             case .array(let items, let properties):
-                if case .named(let name) = items, name == AvroForm.namespace + ".MapEntry",
+                if case .named(let name) = items,
+                    name == AvroSchemaGenerator.namespace + ".MapEntry",
                     case .record(let fields, _)? = schema.definitions[name]?.kind,
                     fields.count == 2
                 {
@@ -140,7 +141,7 @@ package struct AvroReader: Sendable {
                 return .optional(node, nullIndex: nullIndex)
             }
             var builder = SchemaBuilder(.struct)
-            builder.name = AvroForm.union
+            builder.name = AvroSchemaGenerator.union
             builder.isOptional = nullIndex != nil
             var nodes: [Node?] = []
             for (index, branch) in branches.enumerated() {
@@ -159,7 +160,7 @@ package struct AvroReader: Sendable {
         private mutating func named(
             _ name: String, isOptional: Bool, defaultValue: JSONValue?
         ) throws(DataError) -> Node {
-            if name == AvroForm.namespace + ".Anything" { return .anything }
+            if name == AvroSchemaGenerator.namespace + ".Anything" { return .anything }
             guard let definition = schema.definitions[name] else {
                 throw DataError("the Avro schema does not define the type \(name)")
             }
@@ -168,9 +169,9 @@ package struct AvroReader: Sendable {
             case .enumeration(let symbols, _):
                 var builder = SchemaBuilder(SchemaType.string)
                 builder.name = name
-                builder.parameters = [.init(AvroForm.namespace + ".Enum", name)]
+                builder.parameters = [.init(AvroSchemaGenerator.namespace + ".Enum", name)]
                 builder.parameters += symbols.map {
-                    .init("\(AvroForm.namespace).Enum.\($0)", $0)
+                    .init("\(AvroSchemaGenerator.namespace).Enum.\($0)", $0)
                 }
                 return .enumeration(
                     symbols, try Self.finish(builder, properties, isOptional, defaultValue))
@@ -189,7 +190,9 @@ package struct AvroReader: Sendable {
                 var builder = SchemaBuilder(.struct)
                 builder.name = name
                 // Drop only the names that the converter generated itself.
-                if name.hasPrefix(AvroForm.namespace + ".ConnectDefault") { builder.name = nil }
+                if name.hasPrefix(AvroSchemaGenerator.namespace + ".ConnectDefault") {
+                    builder.name = nil
+                }
                 var nodes: [Node] = []
                 for field in fields {
                     let node = try node(

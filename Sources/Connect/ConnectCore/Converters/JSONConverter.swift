@@ -13,8 +13,8 @@ struct JSONConverter: Converter, HeaderConverter {
     private let fillsDefaults: Bool
     /// The schema of all consumed messages. If set, they have no envelope.
     private let fixedSchema: ConnectSchema?
-    private var written: RecentItems<ConnectSchema, [UInt8]>
-    private var read: RecentItems<[UInt8], ConnectSchema>
+    private var written: BoundedCache<ConnectSchema, [UInt8]>
+    private var read: BoundedCache<[UInt8], ConnectSchema>
     /// The size of the last message, used to reserve capacity for the next.
     private var lastCount = 0
 
@@ -56,8 +56,8 @@ struct JSONConverter: Converter, HeaderConverter {
             config.text("decimal.format")?.uppercased() == "NUMERIC" ? .numeric : .base64
         fillsDefaults = config.flag("replace.null.with.default")
         let cacheSize = Int(config.number("schemas.cache.size"))
-        written = RecentItems(limit: cacheSize)
-        read = RecentItems(limit: cacheSize)
+        written = BoundedCache(limit: cacheSize)
+        read = BoundedCache(limit: cacheSize)
         guard let text = config.text("schema.content"), !text.isEmpty else {
             fixedSchema = nil
             return

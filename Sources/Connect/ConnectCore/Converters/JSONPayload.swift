@@ -138,8 +138,8 @@ extension JSONReader {
     /// Reads base64-encoded bytes.
     private mutating func binary() throws(DataError) -> [UInt8] {
         let text = try string()
-        let hasBlanks = text.utf8.contains { $0 <= 0x20 }
-        let digits = hasBlanks ? text.filter { !$0.isWhitespace } : text
+        let hasWhitespace = text.utf8.contains { $0 <= 0x20 }
+        let digits = hasWhitespace ? text.filter { !$0.isWhitespace } : text
         guard let bytes = Base64.decode(digits) else {
             throw failure("expected bytes, but the string is not valid Base64")
         }

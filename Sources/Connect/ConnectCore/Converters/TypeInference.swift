@@ -9,7 +9,7 @@ import KafkaText
 /// value stays a string, and so does a nonexistent date.
 struct TypeInference {
     /// The input is not a valid array or map.
-    private struct NoCollection: Error {}
+    private struct NotACollection: Error {}
 
     /// Maximum nesting depth. Deeper input is treated as a string.
     static let maxDepth = 100
@@ -20,7 +20,7 @@ struct TypeInference {
     static func value(_ text: String) -> SchemaAndValue {
         guard !text.isEmpty else { return SchemaAndValue(.string, .string(text)) }
         var inference = TypeInference(tokens: ValueTokens(text))
-        do throws(NoCollection) {
+        do throws(NotACollection) {
             let found = try inference.value(depth: 0) ?? .null
             if inference.tokens.isAtEnd { return found }
         } catch {
@@ -30,8 +30,8 @@ struct TypeInference {
     }
 
     /// Parses the next value. Returns nil for null.
-    private mutating func value(depth: Int) throws(NoCollection) -> SchemaAndValue? {
-        guard depth <= Self.maxDepth else { throw NoCollection() }
+    private mutating func value(depth: Int) throws(NotACollection) -> SchemaAndValue? {
+        guard depth <= Self.maxDepth else { throw NotACollection() }
         if depth > 0, tokens.take("\"") { return quoted() }
         if tokens.take("null") { return nil }
         if tokens.take("true") { return SchemaAndValue(.boolean, .boolean(true)) }
@@ -39,7 +39,7 @@ struct TypeInference {
         if tokens.take("[") { return try array(depth) }
         if tokens.take("{") { return try map(depth) }
         let token = tokens.next().javaTrimmed
-        guard let first = token.utf8.first else { throw NoCollection() }
+        guard let first = token.utf8.first else { throw NotACollection() }
         let isDigit = (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(first)
         if isDigit, let date = temporal(from: token) { return date }
         if isDigit || first == UInt8(ascii: "+") || first == UInt8(ascii: "-"),
@@ -47,7 +47,7 @@ struct TypeInference {
         {
             return Self.number(decimal)
         }
-        throw NoCollection()
+        throw NotACollection()
     }
 
     /// Parses a string up to the closing quote. Returns a date if the string contains one.
@@ -107,16 +107,16 @@ struct TypeInference {
 // MARK: Collections
 
 extension TypeInference {
-    private mutating func array(_ depth: Int) throws(NoCollection) -> SchemaAndValue {
+    private mutating func array(_ depth: Int) throws(NotACollection) -> SchemaAndValue {
         var elements: [ConnectValue] = []
         var common = CommonSchema()
         while !tokens.take("]") {
-            if tokens.isAtEnd { throw NoCollection() }
+            if tokens.isAtEnd { throw NotACollection() }
             let element = try value(depth: depth + 1)
             common.merge(element?.schema)
             elements.append(element?.value ?? .null)
             if tokens.take("]") { break }
-            if !tokens.take(",") { throw NoCollection() }
+            if !tokens.take(",") { throw NotACollection() }
         }
         var builder = SchemaBuilder(.array)
         builder.valueSchema = common.schema
@@ -128,20 +128,20 @@ extension TypeInference {
         return SchemaAndValue(builder.unchecked, .array(elements))
     }
 
-    private mutating func map(_ depth: Int) throws(NoCollection) -> SchemaAndValue {
+    private mutating func map(_ depth: Int) throws(NotACollection) -> SchemaAndValue {
         var entries: [ConnectMap.Entry] = []
         var (keys, values) = (CommonSchema(), CommonSchema())
         while !tokens.take("}") {
             guard let key = try value(depth: depth + 1), tokens.take(":") else {
-                throw NoCollection()
+                throw NotACollection()
             }
-            if tokens.isAtEnd { throw NoCollection() }
+            if tokens.isAtEnd { throw NotACollection() }
             let value = try value(depth: depth + 1)
             keys.merge(key.schema)
             values.merge(value?.schema)
             entries.append(ConnectMap.Entry(key.value, value?.value ?? .null))
             _ = tokens.take(",")
-            if tokens.isAtEnd { throw NoCollection() }
+            if tokens.isAtEnd { throw NotACollection() }
         }
         var builder = SchemaBuilder(.map)
         builder.keySchema = keys.schema
@@ -159,13 +159,13 @@ extension TypeInference {
     /// Widens a number to the type that all elements have in common.
     private func convert(
         _ value: ConnectValue, to schema: ConnectSchema
-    ) throws(NoCollection) -> ConnectValue {
-        if value.isNull { throw NoCollection() }
+    ) throws(NotACollection) -> ConnectValue {
+        if value.isNull { throw NotACollection() }
         guard let number = value.integer else {
             switch (schema.type, value) {
             case (.float64, .float32(let value)): return .float64(Double(value))
             case (.int32, .date), (.int64, .date):
-                if schema.logicalType == nil { throw NoCollection() }
+                if schema.logicalType == nil { throw NotACollection() }
                 return value
             default: return value
             }
@@ -174,7 +174,7 @@ extension TypeInference {
         case (.date, _): return .date(days: Int32(truncatingIfNeeded: number))
         case (.time, _):
             guard (0...LogicalType.millisecondsPerDay).contains(number) else {
-                throw NoCollection()
+                throw NotACollection()
             }
             return .date(number)
         case (.timestamp, _): return .date(number)

@@ -25,7 +25,7 @@ struct EventRouter: Transformation {
     private let config: PluginConfig
     private let placements: [Placement]
     private let pattern: JavaPattern
-    private var topics = RecentItems<UTF8Key, String>(limit: 1000)
+    private var topics = BoundedCache<UTF8Key, String>(limit: 1000)
 
     static let keys: [PluginKey] = [
         column("id", "id", "the event id, which is added as a header"),

@@ -22,7 +22,7 @@ struct ExtractNewRecordState: Transformation {
     private let fields: [EventField]
     private let headers: [EventField]
     private let fillsDefaults: Bool
-    private var schemas = RecentItems<RowKind, ConnectSchema>(limit: 64)
+    private var schemas = BoundedCache<RowKind, ConnectSchema>(limit: 64)
 
     static let keys: [PluginKey] = [
         PluginKey(

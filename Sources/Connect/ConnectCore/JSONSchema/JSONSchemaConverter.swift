@@ -6,19 +6,19 @@ import SchemaLanguages
 /// a registry.
 struct JSONSchemaConverter: Converter {
     private let settings: JSONSchemaSettings
-    private var link: RegistryLink
-    private var texts: RecentItems<ConnectSchema, String>
-    private var sources = RecentItems<Int32, RegistryLink.Source>(limit: RegistryLink.limit)
+    private var link: RegistryCache
+    private var texts: BoundedCache<ConnectSchema, String>
+    private var sources = BoundedCache<Int32, RegistryCache.Source>(limit: RegistryCache.limit)
     /// The converted schemas, by schema id and subject.
-    private var schemas = RecentItems<UTF8Key, ConnectSchema>(limit: RegistryLink.limit)
+    private var schemas = BoundedCache<UTF8Key, ConnectSchema>(limit: RegistryCache.limit)
 
     static let keys = RegistryKeys.all + RegistryKeys.latest + JSONSchemaSettings.keys
 
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
         settings = JSONSchemaSettings(config)
-        link = try RegistryLink(properties, config, .json)
-        texts = RecentItems(limit: RegistryLink.limit)
+        link = try RegistryCache(properties, config, .json)
+        texts = BoundedCache(limit: RegistryCache.limit)
     }
 
     // MARK: Serialization
@@ -34,7 +34,7 @@ struct JSONSchemaConverter: Converter {
         guard try writer.append(data.value, schema) else { return nil }
         let settings = settings
         let text = try texts.value(schema) { schema throws(DataError) in
-            try JSONSchemaForm.text(schema, settings)
+            try JSONSchemaGenerator.text(schema, settings)
         }
         // Optionals and unions become a `oneOf`, which has no title.
         let hasTitle = !schema.isOptional && !JSONSchemaNames.isUnion(schema)
@@ -54,31 +54,33 @@ struct JSONSchemaConverter: Converter {
             )
         }
         guard let source = sources[prefix.schemaID], case .json(var schema) = source.schema else {
-            throw link.ask(.schema(id: prefix.schemaID, withVersions: true))
+            throw link.requestLookup(.schema(id: prefix.schemaID, withVersions: true))
         }
         let json = try JSONValue(parsing: Array(bytes[start...]))
         let subject = try link.subject(topic, record: schema.json["title"]?.string)
         let key = UTF8Key("\(prefix.schemaID) \(subject)")
-        if let made = schemas[key] {
+        if let generated = schemas[key] {
             return SchemaAndValue(
-                made, try JSONSchemaDataReader.read(json, made, byteCount: bytes.count))
+                generated, try JSONSchemaDataReader.read(json, generated, byteCount: bytes.count))
         }
         if link.readsLatest, case .json(let latest) = try link.latest(under: subject) {
             schema = latest
         }
-        let made = try JSONSchemaStructs.make(
+        let generated = try JSONSchemaStructs.make(
             schema, settings, version: source.versions[subject])
-        schemas[key] = made
+        schemas[key] = generated
         return SchemaAndValue(
-            made, try JSONSchemaDataReader.read(json, made, byteCount: bytes.count))
+            generated, try JSONSchemaDataReader.read(json, generated, byteCount: bytes.count))
     }
 
     // MARK: Schema Registry
 
     mutating func takeLookup() -> SchemaLookup? { link.takeLookup() }
 
-    mutating func learn(_ lookup: SchemaLookup, _ answer: SchemaAnswer) throws(DataError) {
-        guard let (id, source) = try link.learn(lookup, answer) else { return }
+    mutating func applyLookup(_ lookup: SchemaLookup, _ answer: SchemaLookupResult)
+        throws(DataError)
+    {
+        guard let (id, source) = try link.applyLookup(lookup, answer) else { return }
         sources[id] = source
     }
 }

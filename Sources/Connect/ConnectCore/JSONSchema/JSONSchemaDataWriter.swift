@@ -1,6 +1,6 @@
 import KafkaText
 
-/// Writes data as the JSON that `JSONSchemaForm` describes.
+/// Writes data as the JSON that `JSONSchemaGenerator` describes.
 struct JSONSchemaDataWriter {
     private var writer: JSONWriter
     private let ignoresDefaults: Bool

@@ -17,15 +17,16 @@ public protocol Converter: Sendable {
     mutating func toConnect(topic: String, _ bytes: [UInt8]?) throws(DataError) -> SchemaAndValue
 
     /// Returns the schema lookup that the last failed conversion needs, or nil if it failed for
-    /// another reason. Retry the conversion after passing the result to `learn`.
+    /// another reason. Retry the conversion after passing the result to `applyLookup`.
     mutating func takeLookup() -> SchemaLookup?
-    mutating func learn(_ lookup: SchemaLookup, _ answer: SchemaAnswer) throws(DataError)
+    mutating func applyLookup(_ lookup: SchemaLookup, _ answer: SchemaLookupResult)
+        throws(DataError)
 }
 
 extension Converter {
     public mutating func takeLookup() -> SchemaLookup? { nil }
-    public mutating func learn(
-        _ lookup: SchemaLookup, _ answer: SchemaAnswer
+    public mutating func applyLookup(
+        _ lookup: SchemaLookup, _ answer: SchemaLookupResult
     ) throws(DataError) {}
 }
 

@@ -12,18 +12,18 @@ struct ProtobufConverter: Converter {
     }
 
     private let settings: ProtobufSettings
-    private var link: RegistryLink
-    private var forms: RecentItems<ConnectSchema, ProtobufForm.Made>
-    private var sources = RecentItems<Int32, RegistryLink.Source>(limit: RegistryLink.limit)
-    private var readers = RecentItems<Message, ProtobufDataReader>(limit: RegistryLink.limit)
+    private var link: RegistryCache
+    private var forms: BoundedCache<ConnectSchema, ProtobufSchemaGenerator.GeneratedSchema>
+    private var sources = BoundedCache<Int32, RegistryCache.Source>(limit: RegistryCache.limit)
+    private var readers = BoundedCache<Message, ProtobufDataReader>(limit: RegistryCache.limit)
 
     static let keys = RegistryKeys.all + RegistryKeys.latest + ProtobufSettings.keys
 
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
         settings = ProtobufSettings(config)
-        link = try RegistryLink(properties, config, .protobuf)
-        forms = RecentItems(limit: RegistryLink.limit)
+        link = try RegistryCache(properties, config, .protobuf)
+        forms = BoundedCache(limit: RegistryCache.limit)
     }
 
     // MARK: Serialization
@@ -37,7 +37,7 @@ struct ProtobufConverter: Converter {
         }
         let settings = settings
         let form = try forms.value(schema) { schema throws(DataError) in
-            try ProtobufForm.make(schema, settings)
+            try ProtobufSchemaGenerator.make(schema, settings)
         }
         let target = try link.target(
             of: form.text, under: try link.subject(topic, record: form.name))
@@ -66,7 +66,7 @@ struct ProtobufConverter: Converter {
         }
         guard let source = sources[prefix.schemaID], case .protobuf(var schema) = source.schema
         else {
-            throw link.ask(.schema(id: prefix.schemaID, withVersions: true))
+            throw link.requestLookup(.schema(id: prefix.schemaID, withVersions: true))
         }
         guard let name = schema.message(at: prefix.messageIndexes) else {
             throw DataError(
@@ -81,10 +81,10 @@ struct ProtobufConverter: Converter {
         if link.readsLatest, case .protobuf(let latest) = try link.latest(under: subject) {
             schema = latest
         }
-        var maker = ProtobufStructMaker(schema, settings)
-        let (node, made) = try maker.root(name, version: source.versions[subject])
+        var builder = ProtobufStructBuilder(schema, settings)
+        let (node, generated) = try builder.root(name, version: source.versions[subject])
         let reader = ProtobufDataReader(
-            node: node, schema: made, fillsMessages: settings.fillsMessages)
+            node: node, schema: generated, fillsMessages: settings.fillsMessages)
         readers[key] = reader
         return try reader.read(bytes, from: start)
     }
@@ -93,8 +93,10 @@ struct ProtobufConverter: Converter {
 
     mutating func takeLookup() -> SchemaLookup? { link.takeLookup() }
 
-    mutating func learn(_ lookup: SchemaLookup, _ answer: SchemaAnswer) throws(DataError) {
-        guard let (id, source) = try link.learn(lookup, answer) else { return }
+    mutating func applyLookup(_ lookup: SchemaLookup, _ answer: SchemaLookupResult)
+        throws(DataError)
+    {
+        guard let (id, source) = try link.applyLookup(lookup, answer) else { return }
         sources[id] = source
     }
 }

@@ -2,7 +2,7 @@ import KafkaText
 import KafkaWire
 import SchemaLanguages
 
-/// Decodes Protobuf messages, using the mapping that `ProtobufStructMaker` builds for their type.
+/// Decodes Protobuf messages, using the mapping that `ProtobufStructBuilder` builds for their type.
 struct ProtobufDataReader: Sendable {
     let node: ProtobufStructs.Node
     let schema: ConnectSchema
@@ -104,7 +104,7 @@ private struct MessageDecoder {
                     }
                 }
                 if case .map(let entry) = field.node {
-                    guard case .range(let range) = value else { throw Self.damage }
+                    guard case .range(let range) = value else { throw Self.wireTypeMismatch }
                     let sides = try self.values(
                         ProtobufReader(reader.bytes, range), entry, depth + 1)
                     let (key, side) = (entry.fields[0], entry.fields[1])
@@ -132,7 +132,8 @@ private struct MessageDecoder {
         return values
     }
 
-    private static let damage = DataError("the Protobuf wire type does not match the field's type")
+    private static let wireTypeMismatch = DataError(
+        "the Protobuf wire type does not match the field's type")
 
     private mutating func append(
         _ value: ProtobufReader.Value, _ bytes: [UInt8], _ field: Field,
@@ -207,11 +208,11 @@ private struct MessageDecoder {
                     throw DataError("a Protobuf string is not valid UTF-8")
                 }
                 return .string(text)
-            default: throw Self.damage
+            default: throw Self.wireTypeMismatch
             }
         }
         guard let number = ProtobufNumber(value), let kind = node.packedKind, number.fits(kind)
-        else { throw Self.damage }
+        else { throw Self.wireTypeMismatch }
         return try self.value(number, node, schema)
     }
 
@@ -228,7 +229,7 @@ private struct MessageDecoder {
             let number = Int32(truncatingIfNeeded: number.bits)
             guard let names else { return .int32(number) }
             return .string(names[Int(number)] ?? "UNKNOWN_ENUM_VALUE_\(type)_\(number)")
-        default: throw Self.damage
+        default: throw Self.wireTypeMismatch
         }
     }
 
@@ -244,7 +245,7 @@ private struct MessageDecoder {
             switch value {
             case .range(let range) where number == 1: data = Array(reader.bytes[range])
             case .varint(let bits): numbers[number] = Int64(bitPattern: bits)
-            default: throw damage
+            default: throw wireTypeMismatch
             }
         }
         return (numbers, data)

@@ -2,8 +2,8 @@ import KafkaText
 import KafkaWire
 import SchemaLanguages
 
-/// Encodes Connect data as Protobuf messages, using the plan that `ProtobufForm` builds for its
-/// schema.
+/// Encodes Connect data as Protobuf messages, using the plan that `ProtobufSchemaGenerator`
+/// builds for its schema.
 struct ProtobufDataWriter {
     let ignoresDefaults: Bool
 
@@ -43,12 +43,12 @@ struct ProtobufDataWriter {
             Self.write(
                 [Int(seconds) - (isBefore ? 1 : 0), Int(rest + (isBefore ? 1000 : 0)) * 1_000_000],
                 to: &writer)
-        default: throw Self.misfit(value, schema)
+        default: throw Self.mismatch(value, schema)
         }
         return writer
     }
 
-    private static func misfit(_ value: ConnectValue, _ schema: ConnectSchema) -> DataError {
+    private static func mismatch(_ value: ConnectValue, _ schema: ConnectSchema) -> DataError {
         DataError("expected a value of schema \(schema), got a value of type \(value.typeName)")
     }
 
@@ -130,11 +130,11 @@ struct ProtobufDataWriter {
                 writer.message(part.number, message)
             }
         case (.scalar, _), (.enumeration, _):
-            guard value.type == schema.type else { throw Self.misfit(value, schema) }
+            guard value.type == schema.type else { throw Self.mismatch(value, schema) }
             if part.hasPresence || !Self.isDefault(value, part.plan) {
                 try write(value, part.plan, part.number, to: &writer)
             }
-        case (.list, _), (.map, _): throw Self.misfit(value, schema)
+        case (.list, _), (.map, _): throw Self.mismatch(value, schema)
         default: writer.message(part.number, try message(value, schema, part.plan))
         }
     }
@@ -150,7 +150,7 @@ struct ProtobufDataWriter {
             }
             switch plan {
             case .scalar, .enumeration:
-                guard element.type == schema.type else { throw Self.misfit(element, schema) }
+                guard element.type == schema.type else { throw Self.mismatch(element, schema) }
                 if plan.isPacked {
                     try Self.number(element, plan).append(to: &packed)
                 } else {

@@ -44,7 +44,7 @@ enum ProtobufNames {
     /// characters become their UTF-8 bytes in hexadecimal.
     static func scrubbed(_ name: String) -> String {
         guard let first = name.utf8.first else { return name }
-        if AvroForm.isName(name), first != UInt8(ascii: "_") { return name }
+        if AvroSchemaGenerator.isName(name), first != UInt8(ascii: "_") { return name }
         var text = ""
         for byte in name.utf8 {
             let scalar = Unicode.Scalar(byte)

@@ -88,7 +88,7 @@ enum RegistryKeys {
     ]
 
     /// - Throws: `ConfigError` for the first unsupported key that is not set to its no-op value.
-    static func refuseMissing(_ properties: [String: String]) throws(ConfigError) {
+    static func rejectUnsupported(_ properties: [String: String]) throws(ConfigError) {
         for (key, idle) in missing.sorted(by: { $0.key < $1.key }) {
             guard let value = properties[key], value.lowercased() != idle else { continue }
             throw .notAllowed(name: key, reason: "\(key) is not supported; remove it")

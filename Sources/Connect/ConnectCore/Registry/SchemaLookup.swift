@@ -1,9 +1,9 @@
 import KafkaText
 
 /// A schema registry request that a converter needs in order to continue. The caller performs it
-/// and passes the result to `learn`.
+/// and passes the result to `applyLookup`.
 public struct SchemaLookup: Sendable, Hashable {
-    public enum Question: Sendable, Hashable {
+    public enum Query: Sendable, Hashable {
         /// The schema with an id, and its subjects and versions if `withVersions` is set.
         case schema(id: Int32, withVersions: Bool)
         /// The id of a schema under a subject.
@@ -39,11 +39,11 @@ public struct SchemaLookup: Sendable, Hashable {
     /// The registry's connection properties: the converter's `schema.registry.*` and
     /// `basic.auth.*`.
     public let registry: [String: String]
-    public let question: Question
+    public let query: Query
 }
 
 /// The registry's response to a lookup.
-public struct SchemaAnswer: Sendable {
+public struct SchemaLookupResult: Sendable {
     public let id: Int32
     /// The schema text. Empty if only the id was requested.
     public let text: String

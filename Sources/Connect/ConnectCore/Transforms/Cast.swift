@@ -9,7 +9,7 @@ struct Cast: PartTransformation {
     /// The target type of the whole key or value, used instead of `fields`.
     private let whole: SchemaType?
     private let fillsDefaults: Bool
-    private var schemas = RecentItems<ConnectSchema, ConnectSchema>(limit: 16)
+    private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
     static let keys: [PluginKey] = [
         PluginKey(

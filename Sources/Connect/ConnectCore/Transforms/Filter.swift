@@ -37,7 +37,7 @@ struct RecordIsTombstone: Predicate {
 /// Matches records whose entire topic name matches a regular expression.
 struct TopicNameMatches: Predicate {
     private let pattern: JavaPattern
-    private var topics = RecentItems<UTF8Key, Bool>(limit: 1000)
+    private var topics = BoundedCache<UTF8Key, Bool>(limit: 1000)
 
     static let keys: [PluginKey] = [
         PluginKey(

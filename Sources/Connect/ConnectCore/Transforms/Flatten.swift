@@ -4,7 +4,7 @@ import KafkaConfig
 struct Flatten: PartTransformation {
     private let part: RecordPart
     private let delimiter: String
-    private var schemas = RecentItems<ConnectSchema, ConnectSchema>(limit: 16)
+    private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
     static let keys: [PluginKey] = [
         PluginKey(

@@ -8,7 +8,7 @@ struct HeaderFrom: PartTransformation {
     private let headers: [String]
     private let moves: Bool
     private let fillsDefaults: Bool
-    private var schemas = RecentItems<ConnectSchema, ConnectSchema>(limit: 16)
+    private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
     static let keys: [PluginKey] = [
         PluginKey(

@@ -20,7 +20,7 @@ struct InsertField: PartTransformation {
     private let insertions: [Insertion]
     private let literal: String
     private let fillsDefaults: Bool
-    private var schemas = RecentItems<ConnectSchema, ConnectSchema>(limit: 16)
+    private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
     static let keys: [PluginKey] = [
         key(.topic, "the topic"), key(.partition, "the partition"),
@@ -47,9 +47,9 @@ struct InsertField: PartTransformation {
         fillsDefaults = config.flag("replace.null.with.default")
         insertions = Source.allCases.compactMap { source in
             guard let text = config.text(source.rawValue) else { return nil }
-            let hasMark = text.hasSuffix("!") || text.hasSuffix("?")
+            let hasSuffixMarker = text.hasSuffix("!") || text.hasSuffix("?")
             return Insertion(
-                source: source, name: hasMark ? String(text.dropLast()) : text,
+                source: source, name: hasSuffixMarker ? String(text.dropLast()) : text,
                 isOptional: !text.hasSuffix("!"))
         }
         if insertions.isEmpty {

@@ -14,7 +14,7 @@ struct ReplaceField: PartTransformation {
     private let included: UTF8Set
     private let renames: UTF8Dictionary<String>
     private let fillsDefaults: Bool
-    private var plans = RecentItems<ConnectSchema, Plan>(limit: 16)
+    private var plans = BoundedCache<ConnectSchema, Plan>(limit: 16)
 
     static let keys: [PluginKey] = [
         PluginKey(

@@ -6,7 +6,7 @@ struct SetSchemaMetadata: PartTransformation {
     private let name: String?
     private let version: Int32?
     private let fillsDefaults: Bool
-    private var schemas = RecentItems<ConnectSchema, ConnectSchema>(limit: 16)
+    private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
     static let keys: [PluginKey] = [
         PluginKey(

@@ -3,7 +3,7 @@ import KafkaConfig
 
 /// Converts timestamps between strings, Unix time and Connect's logical types.
 struct TimestampConverter: PartTransformation {
-    private enum Form: String, CaseIterable {
+    private enum Representation: String, CaseIterable {
         case string, unix
         case date = "Date"
         case time = "Time"
@@ -18,11 +18,11 @@ struct TimestampConverter: PartTransformation {
     private let part: RecordPart
     /// The field to convert, or empty for the whole key or value.
     private let field: String
-    private let target: Form
+    private let target: Representation
     private let format: DatePattern?
     private let unitsPerSecond: Int64
     private let fillsDefaults: Bool
-    private var schemas = RecentItems<ConnectSchema, ConnectSchema>(limit: 16)
+    private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
     static let keys: [PluginKey] = [
         PluginKey(
@@ -31,7 +31,8 @@ struct TimestampConverter: PartTransformation {
                 + "timestamp."
         ),
         PluginKey(
-            required: "target.type", .string, allowed: .oneOf(Form.allCases.map(\.rawValue)),
+            required: "target.type", .string,
+            allowed: .oneOf(Representation.allCases.map(\.rawValue)),
             "The timestamp representation to convert to."),
         PluginKey(
             "format", .string, default: "", check: DatePattern.check,
@@ -46,7 +47,7 @@ struct TimestampConverter: PartTransformation {
     init(_ part: RecordPart, _ config: PluginConfig) throws(ConfigError) {
         self.part = part
         field = config.text("field") ?? ""
-        target = config.text("target.type").flatMap { Form(rawValue: $0) } ?? .timestamp
+        target = config.text("target.type").flatMap { Representation(rawValue: $0) } ?? .timestamp
         let unit = config.text("unix.precision")
         unitsPerSecond = Self.units.first { $0.key == unit }?.value ?? 1000
         fillsDefaults = config.flag("replace.null.with.default")
@@ -129,7 +130,7 @@ struct TimestampConverter: PartTransformation {
         return isOptional ? .optional(schema) : schema
     }
 
-    private func form(_ schema: ConnectSchema) throws(DataError) -> Form {
+    private func form(_ schema: ConnectSchema) throws(DataError) -> Representation {
         switch (schema.logicalType, schema.type) {
         case (.timestamp, _): return .timestamp
         case (.date, _): return .date
@@ -144,37 +145,39 @@ struct TimestampConverter: PartTransformation {
 
     // MARK: Values
 
-    private func convert(_ value: ConnectValue, _ form: Form?) throws(DataError) -> ConnectValue {
+    private func convert(_ value: ConnectValue, _ form: Representation?) throws(DataError)
+        -> ConnectValue
+    {
         if value.isNull { return .null }
-        let moment = try read(value, form)
+        let instant = try read(value, form)
         let day = LogicalType.millisecondsPerDay
-        let ofDay = (moment % day + day) % day
+        let ofDay = (instant % day + day) % day
         switch target {
-        case .string: return .string(format?.string(moment) ?? "")
-        case .unix: return .int64(toUnix(moment))
+        case .string: return .string(format?.string(instant) ?? "")
+        case .unix: return .int64(toUnix(instant))
         // The start of the earliest representable day underflows, so wrap instead of trapping.
-        case .date: return .date(moment &- ofDay)
+        case .date: return .date(instant &- ofDay)
         case .time: return .date(ofDay)
-        case .timestamp: return .date(moment)
+        case .timestamp: return .date(instant)
         }
     }
 
     /// Returns the value in milliseconds since 1970-01-01 UTC.
-    private func read(_ value: ConnectValue, _ form: Form?) throws(DataError) -> Int64 {
+    private func read(_ value: ConnectValue, _ form: Representation?) throws(DataError) -> Int64 {
         switch (value, form) {
-        case (.date(let moment), nil), (.date(let moment), .date), (.date(let moment), .time),
-            (.date(let moment), .timestamp):
-            return moment
+        case (.date(let instant), nil), (.date(let instant), .date), (.date(let instant), .time),
+            (.date(let instant), .timestamp):
+            return instant
         case (.int64(let time), nil), (.int64(let time), .unix): return fromUnix(time)
         case (.string(let text), nil), (.string(let text), .string):
             guard let format else {
                 throw DataError("TimestampConverter: set `format` to parse the string \"\(text)\"")
             }
-            guard let moment = format.milliseconds(text) else {
+            guard let instant = format.milliseconds(text) else {
                 throw DataError(
                     "TimestampConverter: \"\(text)\" does not match the pattern in `format`")
             }
-            return moment
+            return instant
         default:
             throw DataError(
                 "TimestampConverter: cannot convert a value of type \(value.typeName) to a "
@@ -188,9 +191,9 @@ struct TimestampConverter: PartTransformation {
         unitsPerSecond >= 1000 ? time / (unitsPerSecond / 1000) : time.multipliedOrLimit(1000)
     }
 
-    private func toUnix(_ moment: Int64) -> Int64 {
+    private func toUnix(_ instant: Int64) -> Int64 {
         unitsPerSecond >= 1000
-            ? moment.multipliedOrLimit(unitsPerSecond / 1000) : moment / 1000
+            ? instant.multipliedOrLimit(unitsPerSecond / 1000) : instant / 1000
     }
 }
 

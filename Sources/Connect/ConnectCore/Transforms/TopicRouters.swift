@@ -5,7 +5,7 @@ import KafkaConfig
 struct RegexRouter: Transformation {
     private let pattern: JavaPattern
     private let replacement: String
-    private var topics = RecentItems<UTF8Key, String>(limit: 1000)
+    private var topics = BoundedCache<UTF8Key, String>(limit: 1000)
 
     static let keys: [PluginKey] = [
         PluginKey(

@@ -4,7 +4,7 @@ import KafkaConfig
 struct ValueToKey: Transformation {
     private let paths: [FieldPath]
     private let fillsDefaults: Bool
-    private var schemas = RecentItems<ConnectSchema, ConnectSchema>(limit: 16)
+    private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
     static let keys: [PluginKey] = [
         PluginKey(

@@ -15,7 +15,7 @@ public struct ClusterCore: Sendable {
         /// Report to the group that everything revoked by the assignment has stopped.
         case released(UInt64)
         /// Pass the current connectors, tasks and config topic offset to the group member.
-        case know(ClusterCatalog)
+        case updateCatalog(ClusterCatalog)
         /// Publish a connector's task configs through the leader, retrying while start `number`
         /// still awaits them.
         case publish(String, [[String: String]], number: UInt64)
@@ -28,7 +28,7 @@ public struct ClusterCore: Sendable {
     public private(set) var catalog = ClusterCatalog()
     public private(set) var sessionKey: SessionKey?
     /// The statuses of all connectors and tasks in the group.
-    public var statuses = StatusBoard()
+    public var statuses = StatusStore()
     package private(set) var assignment: GroupAssignment?
     /// The last generation in which the worker was a member.
     private var lastGeneration: Int32 = 0
@@ -43,7 +43,7 @@ public struct ClusterCore: Sendable {
     private var targets = UTF8Dictionary<TargetState>()
     private var isLive = false
     /// The catalog last passed to the group member.
-    private var told: ClusterCatalog?
+    private var lastCatalog: ClusterCatalog?
     private var writtenConnectors = UTF8Dictionary<RunStatus>()
     private var writtenTasks: [TaskID: RunStatus] = [:]
     private var effects: [Effect] = []
@@ -155,7 +155,7 @@ public struct ClusterCore: Sendable {
     /// Stops everything permanently. A `released` effect with `number` follows.
     public mutating func stop(number: UInt64) {
         isStopping = true
-        next = GroupAssignment(number: number, share: WorkerShare(), generation: -1)
+        next = GroupAssignment(number: number, share: WorkSet(), generation: -1)
     }
 
     // MARK: Status reporting
@@ -170,7 +170,7 @@ public struct ClusterCore: Sendable {
     /// Records that a task uses a topic, unless the topic is already known for its connector.
     ///
     /// - Parameter atMs: the current time in milliseconds since the epoch.
-    public mutating func noteTopic(_ topic: String, of task: TaskID, atMs: Int64) {
+    public mutating func recordTopicUse(_ topic: String, of task: TaskID, atMs: Int64) {
         guard !statuses.topics(of: task.connector).contains(topic) else { return }
         tell(.topic(topic, connector: task.connector, found: (task.number, atMs)))
     }
@@ -187,12 +187,12 @@ public struct ClusterCore: Sendable {
             worker.own(new.share)
             if let leadership = new.leadership { lead(leadership, new) }
         }
-        if isLive, told != catalog {
-            told = catalog
-            effects.append(.know(catalog))
+        if isLive, lastCatalog != catalog {
+            lastCatalog = catalog
+            effects.append(.updateCatalog(catalog))
         }
-        tellStatuses(worker)
-        if let number = releasing, worker.hasReleasedTheRest {
+        publishStatuses(worker)
+        if let number = releasing, worker.hasReleasedUnassigned {
             releasing = nil
             effects.append(.released(number))
         }
@@ -206,8 +206,8 @@ public struct ClusterCore: Sendable {
         let trace =
             "The assigned worker has left the group. The work is reassigned in \(new.delayMs) ms "
             + "unless that worker rejoins first (scheduled.rebalance.max.delay.ms)"
-        func status(_ old: PlacedStatus?) -> PlacedStatus {
-            PlacedStatus(
+        func status(_ old: AssignedStatus?) -> AssignedStatus {
+            AssignedStatus(
                 RunStatus(.unassigned, trace: trace), workerID: old?.workerID ?? workerID,
                 generation: new.generation, version: old?.version)
         }
@@ -219,8 +219,8 @@ public struct ClusterCore: Sendable {
         }
     }
 
-    private mutating func tellStatuses(_ worker: WorkerCore) {
-        let share = assignment?.share ?? WorkerShare()
+    private mutating func publishStatuses(_ worker: WorkerCore) {
+        let share = assignment?.share ?? WorkSet()
         for name in UTF8Set(Array(share.connectors) + writtenConnectors.keys).sortedByBytes() {
             let status = worker.status(of: name)?.connector
             guard let status, share.connectors.contains(name) else {
@@ -246,8 +246,8 @@ public struct ClusterCore: Sendable {
         }
     }
 
-    private func placed(_ status: RunStatus) -> PlacedStatus {
-        PlacedStatus(status, workerID: workerID, generation: lastGeneration)
+    private func placed(_ status: RunStatus) -> AssignedStatus {
+        AssignedStatus(status, workerID: workerID, generation: lastGeneration)
     }
 
     private mutating func tell(_ record: StatusRecord) {

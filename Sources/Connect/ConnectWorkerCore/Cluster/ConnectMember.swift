@@ -51,12 +51,12 @@ package struct ConnectMember: MemberMachine {
     /// The number of the assignment whose revoked work has not stopped yet.
     private var releasing: UInt64?
     /// The time of the scheduled rebalance that reassigns a lost worker's work.
-    private var sharesAgainAt: ClientInstant?
+    private var reassignmentTime: ClientInstant?
     /// When the leader started waiting to catch up with the config topic.
     private var waitsSince: ClientInstant?
     /// The send time of the last request that the coordinator responded to.
     private var lastContact: ClientInstant?
-    private var askedAt: ClientInstant?
+    private var requestedAt: ClientInstant?
     private var isReady = false
     private var isLeaving = false
     private var hasEnded = false
@@ -77,7 +77,7 @@ package struct ConnectMember: MemberMachine {
     // MARK: Owner operations
 
     /// Updates the config topic's contents and read offset. The first call lets the member join.
-    package mutating func know(_ catalog: ClusterCatalog) {
+    package mutating func updateCatalog(_ catalog: ClusterCatalog) {
         group.catalog = catalog
         isReady = true
     }
@@ -99,7 +99,7 @@ package struct ConnectMember: MemberMachine {
             do throws(ClientError) { try act(now) } catch { fail(error) }
         } while !network.completions.isEmpty
         nextWake = [
-            network.nextWake(now: now), member.nextWake(after: now), sharesAgainAt, lostAt,
+            network.nextWake(now: now), member.nextWake(after: now), reassignmentTime, lostAt,
             waitsSince.map { $0 + settings.syncTimeout },
         ].compactMap { $0 }.filter { $0 > now }.min()
     }
@@ -112,22 +112,22 @@ package struct ConnectMember: MemberMachine {
         }
         guard !isLeaving else { return member.leave(&network, now) }
         if let lostAt, lostAt <= now {
-            giveUp()
+            releaseAll()
             member.mustRejoin = true
         }
         if !member.isHeartbeatInFlight {
             try member.sendHeartbeat(&network, now)
-            if member.isHeartbeatInFlight { askedAt = now }
+            if member.isHeartbeatInFlight { requestedAt = now }
         }
         guard isReady, releasing == nil, member.isDue(now) else { return }
         switch member.state {
         case .out: try join(now)
         case .assigning(let generation): try assign(generation, now)
         case .stable:
-            if let sharesAgainAt, sharesAgainAt <= now { member.mustRejoin = true }
+            if let reassignmentTime, reassignmentTime <= now { member.mustRejoin = true }
             guard member.mustRejoin || group.isOutdated else { break }
-            if group.kind == .eager, !group.share.isEmpty { return giveUp() }
-            sharesAgainAt = nil
+            if group.kind == .eager, !group.share.isEmpty { return releaseAll() }
+            reassignmentTime = nil
             member.rejoin()
         case .joining, .syncing, .leaving, .left, .failed: break
         }
@@ -151,7 +151,7 @@ package struct ConnectMember: MemberMachine {
         do throws(WireError) {
             offers = try group.offers().map { .init(name: $0.name, metadata: $0.metadata) }
         } catch { throw .invalidState("cannot encode the worker's group metadata: \(error)") }
-        askedAt = now
+        requestedAt = now
         try member.join(offers, at: node, &network, now)
     }
 
@@ -179,7 +179,7 @@ package struct ConnectMember: MemberMachine {
         }
         guard let node = member.readyCoordinator(&network, now) else { return }
         waitsSince = nil
-        askedAt = now
+        requestedAt = now
         try member.assign(shares, at: node, &network, now)
     }
 
@@ -188,14 +188,14 @@ package struct ConnectMember: MemberMachine {
     private mutating func take(_ completion: Completion<GroupCall>, _ now: ClientInstant) {
         do throws(Member.Failure) {
             let event = try member.take(completion.tag, completion, &network, now)
-            if [.heartbeat, .join, .sync].contains(completion.tag) { lastContact = askedAt }
+            if [.heartbeat, .join, .sync].contains(completion.tag) { lastContact = requestedAt }
             if case .assigned(let bytes)? = event { take(bytes, now) }
         } catch {
             switch error {
             case .retrying: break
             case .evicted:
                 member.step()
-                if !group.share.isEmpty { giveUp() }
+                if !group.share.isEmpty { releaseAll() }
             case .fatal(let error): fail(error)
             }
         }
@@ -207,16 +207,16 @@ package struct ConnectMember: MemberMachine {
                 .malformedResponse("invalid assignment from the Connect group leader: \(error)"))
         }
         let delay = group.assignment?.delayMs ?? 0
-        sharesAgainAt = delay > 0 ? now + .milliseconds(Int64(delay)) : nil
-        if group.assignment?.isOutdated != true { tellShare() }
+        reassignmentTime = delay > 0 ? now + .milliseconds(Int64(delay)) : nil
+        if group.assignment?.isOutdated != true { reportAssignment() }
     }
 
-    private mutating func giveUp() {
-        group.giveUp()
-        tellShare()
+    private mutating func releaseAll() {
+        group.releaseAll()
+        reportAssignment()
     }
 
-    private mutating func tellShare() {
+    private mutating func reportAssignment() {
         lastNumber += 1
         releasing = lastNumber
         outputs.append(
@@ -231,7 +231,7 @@ package struct ConnectMember: MemberMachine {
     private mutating func fail(_ error: ClientError) {
         guard !member.hasEnded else { return }
         member.step(out: .failed)
-        giveUp()
+        releaseAll()
         outputs.append(.failed(error))
     }
 }
@@ -239,7 +239,7 @@ package struct ConnectMember: MemberMachine {
 /// A worker's assignment in its group.
 package struct GroupAssignment: Sendable, Equatable {
     package var number: UInt64
-    package var share: WorkerShare
+    package var share: WorkSet
     /// The generation, or -1 if the worker is not a member.
     package var generation: Int32
     package var leaderURL: String
@@ -251,7 +251,7 @@ package struct GroupAssignment: Sendable, Equatable {
     package var delayMs: Int32
 
     package init(
-        number: UInt64, share: WorkerShare, generation: Int32 = 1, leaderURL: String = "",
+        number: UInt64, share: WorkSet, generation: Int32 = 1, leaderURL: String = "",
         configOffset: Int64 = -1, leadership: WorkerGroup.Leadership? = nil, delayMs: Int32 = 0
     ) {
         self.number = number

@@ -11,14 +11,14 @@ package struct WorkerGroup: Sendable {
         /// `connect.protocol`
         package var kind: WorkerProtocol
         /// `scheduled.rebalance.max.delay.ms`
-        package var longestDelay: Duration
+        package var maxDelay: Duration
 
         package init(
-            url: String, kind: WorkerProtocol = .sessioned, longestDelay: Duration = .seconds(300)
+            url: String, kind: WorkerProtocol = .sessioned, maxDelay: Duration = .seconds(300)
         ) {
             self.url = url
             self.kind = kind
-            self.longestDelay = longestDelay
+            self.maxDelay = maxDelay
         }
     }
 
@@ -28,24 +28,24 @@ package struct WorkerGroup: Sendable {
         package var connectors = UTF8Dictionary<String>()
         package var tasks: [TaskID: String] = [:]
         /// The work that is waiting for a lost worker to return.
-        package var waiting = WorkerShare()
+        package var waiting = WorkSet()
     }
 
     package let settings: Settings
     package var catalog = ClusterCatalog()
     /// The work that the group has assigned to this worker.
-    package private(set) var share = WorkerShare()
+    package private(set) var share = WorkSet()
     package private(set) var assignment: WorkerAssignment?
     /// Nil unless this worker is the leader.
     package private(set) var leadership: Leadership?
-    private var assignor: ShareAssignor
+    private var assignor: ConnectAssignor
     /// The protocol of the last generation.
     package private(set) var kind: WorkerProtocol
 
     package init(_ settings: Settings) {
         self.settings = settings
         kind = settings.kind
-        assignor = ShareAssignor(longestDelay: settings.longestDelay)
+        assignor = ConnectAssignor(maxDelay: settings.maxDelay)
     }
 
     /// Returns the supported protocols, each with the worker's JoinGroup metadata.
@@ -53,7 +53,7 @@ package struct WorkerGroup: Sendable {
         var allocation = assignment
         allocation?.isOutdated = false
         allocation?.given = share
-        allocation?.revoked = WorkerShare()
+        allocation?.revoked = WorkSet()
         allocation?.delayMs = 0
         let metadata = WorkerMetadata(
             url: settings.url, configOffset: catalog.offset, allocation: allocation)
@@ -63,7 +63,7 @@ package struct WorkerGroup: Sendable {
     }
 
     /// Clears the worker's share, because all of its work has stopped or is about to.
-    package mutating func giveUp() { share = WorkerShare() }
+    package mutating func releaseAll() { share = WorkSet() }
 
     /// Records that another worker is the leader.
     package mutating func follow(_ kind: WorkerProtocol) {
@@ -84,10 +84,10 @@ package struct WorkerGroup: Sendable {
         mayWait: Bool, now: ClientInstant
     ) throws(WireError) -> [(memberID: String, assignment: [UInt8])]? {
         self.kind = kind
-        let told = try members.map { member throws(WireError) in
+        let decoded = try members.map { member throws(WireError) in
             (id: member.id, metadata: try WorkerMetadata(member.metadata))
         }
-        let newest = told.map(\.metadata.configOffset).max() ?? -1
+        let newest = decoded.map(\.metadata.configOffset).max() ?? -1
         var common = WorkerAssignment()
         common.leaderID = leaderID
         common.leaderURL = settings.url
@@ -96,12 +96,12 @@ package struct WorkerGroup: Sendable {
             guard !mayWait else { return nil }
             common.isOutdated = true
             leadership = Leadership()
-            return try told.map { one throws(WireError) in
+            return try decoded.map { one throws(WireError) in
                 (one.id, try common.encoded(for: kind))
             }
         }
-        let workers = told.map { one in
-            ShareAssignor.Worker(
+        let workers = decoded.map { one in
+            ConnectAssignor.Worker(
                 id: one.id, url: one.metadata.url,
                 share: kind == .eager ? .init() : one.metadata.allocation?.given ?? .init())
         }
@@ -117,7 +117,7 @@ package struct WorkerGroup: Sendable {
         }
     }
 
-    private mutating func lead(waiting: WorkerShare) {
+    private mutating func lead(waiting: WorkSet) {
         var leadership = Leadership()
         leadership.waiting = waiting
         for worker in assignor.workers {

@@ -39,8 +39,8 @@ package struct WorkerAssignment: Sendable, Equatable {
     /// The leader's offset in the config topic.
     package var configOffset: Int64 = -1
     /// The newly assigned work, or the complete assignment with `eager`.
-    package var given = WorkerShare()
-    package var revoked = WorkerShare()
+    package var given = WorkSet()
+    package var revoked = WorkSet()
     /// Milliseconds until the scheduled rebalance, or 0 for none.
     package var delayMs: Int32 = 0
 
@@ -122,7 +122,7 @@ package struct WorkerMetadata: Sendable, Equatable {
 private let connectorNumber: Int32 = -1
 
 extension WireWriter {
-    fileprivate mutating func write(_ share: WorkerShare) throws(WireError) {
+    fileprivate mutating func write(_ share: WorkSet) throws(WireError) {
         let tasks = Dictionary(grouping: share.tasks, by: { UTF8Key($0.connector) })
         let names = UTF8Set(Array(share.connectors) + tasks.keys.map(\.string)).sortedByBytes()
         writeArrayCount(names.count, compact: false)
@@ -137,8 +137,8 @@ extension WireWriter {
 }
 
 extension WireReader {
-    fileprivate mutating func readShare() throws(WireError) -> WorkerShare {
-        var share = WorkerShare()
+    fileprivate mutating func readShare() throws(WireError) -> WorkSet {
+        var share = WorkSet()
         let count = try readArrayCount(compact: false, minimumElementSize: 6) ?? 0
         for _ in 0..<count {
             let name = try readString(compact: false)

@@ -119,13 +119,13 @@ public struct StorageTopic: Sendable, Equatable {
     /// The topic configs to create it with.
     public let configs: [String: String]
     /// The config key that sets the replication factor.
-    public let copiesKey: String
+    public let replicationFactorKey: String
 
     public init(
         name: String, partitions: Int32?, replicationFactor: Int16?, configs: [String: String],
-        copiesKey: String
+        replicationFactorKey: String
     ) {
-        self.copiesKey = copiesKey
+        self.replicationFactorKey = replicationFactorKey
         self.name = name
         self.partitions = partitions
         self.replicationFactor = replicationFactor
@@ -140,7 +140,7 @@ extension WorkerSettings {
         .milliseconds(values.number("heartbeat.interval.ms"))
     }
     public var rebalanceTimeout: Duration { .milliseconds(values.number("rebalance.timeout.ms")) }
-    public var longestDelay: Duration {
+    public var maxDelay: Duration {
         .milliseconds(values.number("scheduled.rebalance.max.delay.ms"))
     }
     public var syncTimeout: Duration { .milliseconds(values.number("worker.sync.timeout.ms")) }
@@ -163,11 +163,12 @@ extension WorkerSettings {
         }
         configs["cleanup.policy"] = "compact"
         let partitions = kind == "config" ? 1 : values.number("\(prefix)partitions")
-        let copies = values.number("\(prefix)replication.factor")
+        let replicationFactor = values.number("\(prefix)replication.factor")
         return StorageTopic(
             name: values.text("\(prefix)topic") ?? "",
             partitions: partitions == -1 ? nil : Int32(clamping: partitions),
-            replicationFactor: copies == -1 ? nil : Int16(clamping: copies), configs: configs,
-            copiesKey: "\(prefix)replication.factor")
+            replicationFactor: replicationFactor == -1 ? nil : Int16(clamping: replicationFactor),
+            configs: configs,
+            replicationFactorKey: "\(prefix)replication.factor")
     }
 }

@@ -6,7 +6,7 @@ public struct ConfigCheck: Sendable {
     /// The validation result for one key.
     public struct Entry: Sendable {
         /// The key's definition, or nil if it appears only in the config.
-        public let key: ShownKey?
+        public let key: ConfigKeyInfo?
         public let name: String
         /// The effective value, which is the default if none is set. Secrets are hidden.
         public var value: String?
@@ -30,7 +30,7 @@ public struct ConfigCheck: Sendable {
 
     /// A connector's validation of individually valid values. Returns each offending key with its
     /// error.
-    public typealias Together = ([String: String]) -> [(key: String, error: String)]
+    public typealias ConnectorValidation = ([String: String]) -> [(key: String, error: String)]
 
     /// Validates a config.
     ///
@@ -41,42 +41,44 @@ public struct ConfigCheck: Sendable {
     ///   - together: called only if every value is individually valid.
     public init(
         _ config: [String: String?], resolved: [String: String], _ kind: ConnectorKind,
-        own: [PluginKey], catalog: PluginCatalog, worker: [String: String], together: Together
+        own: [PluginKey], catalog: PluginCatalog, worker: [String: String],
+        together: ConnectorValidation
     ) {
         let plugins = PluginKeys(config: resolved, catalog: catalog)
         let keys =
             ConnectorKeys(catalog: catalog, worker: worker).keys(kind) + plugins.transforms
-            + plugins.predicates + own.map { ShownKey($0) } + plugins.converters
+            + plugins.predicates + own.map { ConfigKeyInfo($0) } + plugins.converters
         let nulls = config.filter { $0.value == nil }.keys.sorted()
         for key in keys where !entries.contains(where: { $0.name == key.name }) {
             entries.append(Self.entry(key, resolved, catalog))
         }
-        for (name, error) in plugins.errors { blame(name, error) }
+        for (name, error) in plugins.errors { addError(name, error) }
         if kind == .sink { checkTopics(resolved) }
         for name in nulls {
-            blame(name, "Null value can not be supplied as the configuration value.")
+            addError(name, "Null value can not be supplied as the configuration value.")
         }
         if errors.isEmpty {
-            for (name, error) in together(resolved) { blame(name, error) }
+            for (name, error) in together(resolved) { addError(name, error) }
         }
         hideResolved(config, resolved)
         let known = Set(keys.flatMap { [$0.name] + $0.key.olderNames })
-        unknown = config.keys.filter { !known.contains($0) && !Self.isOthers($0) }.sorted()
+        unknown = config.keys.filter { !known.contains($0) && !Self.isDelegatedKey($0) }.sorted()
     }
 
     /// Returns the keys common to all connectors of a kind.
-    public static func commonKeys(_ kind: ConnectorKind, catalog: PluginCatalog) -> [ShownKey] {
+    public static func commonKeys(_ kind: ConnectorKind, catalog: PluginCatalog) -> [ConfigKeyInfo]
+    {
         ConnectorKeys(catalog: catalog, worker: [:]).keys(kind)
     }
 
     /// Returns whether a key's prefix assigns it to a client or to topic creation.
-    private static func isOthers(_ name: String) -> Bool {
+    private static func isDelegatedKey(_ name: String) -> Bool {
         ["producer.override.", "consumer.override.", "admin.override.", "topic.creation."]
             .contains { name.hasPrefix($0) }
     }
 
     private static func entry(
-        _ key: ShownKey, _ config: [String: String], _ catalog: PluginCatalog
+        _ key: ConfigKeyInfo, _ config: [String: String], _ catalog: PluginCatalog
     ) -> Entry {
         var entry = Entry(key: key, name: key.name)
         do throws(ConfigError) {
@@ -91,7 +93,7 @@ public struct ConfigCheck: Sendable {
         return entry
     }
 
-    private mutating func blame(_ name: String, _ error: String) {
+    private mutating func addError(_ name: String, _ error: String) {
         if let index = entries.firstIndex(where: { $0.name == name }) {
             entries[index].errors.append(error)
         } else {
@@ -107,23 +109,23 @@ public struct ConfigCheck: Sendable {
                 topics.isEmpty
                 ? "Must configure one of topics or topics.regex"
                 : "topics and topics.regex are mutually exclusive options, but both are set."
-            blame("topics", error)
-            blame("topics.regex", error)
+            addError("topics", error)
+            addError("topics.regex", error)
         }
-        let letters = config["errors.deadletterqueue.topic.name"] ?? ""
-        guard !letters.isEmpty else { return }
-        if topics.contains(letters) {
-            blame(
+        let deadLetters = config["errors.deadletterqueue.topic.name"] ?? ""
+        guard !deadLetters.isEmpty else { return }
+        if topics.contains(deadLetters) {
+            addError(
                 "topics",
-                "The dead letter queue \(letters) must not be one of the topics that the connector "
-                    + "consumes"
+                "The dead letter queue \(deadLetters) must not be one of the topics that the "
+                    + "connector consumes"
             )
         }
-        if !pattern.isEmpty, letters.isMatched(by: pattern) {
-            blame(
+        if !pattern.isEmpty, deadLetters.isMatched(by: pattern) {
+            addError(
                 "topics.regex",
-                "The dead letter queue \(letters) must not be one of the topics that the connector "
-                    + "consumes"
+                "The dead letter queue \(deadLetters) must not be one of the topics that the "
+                    + "connector consumes"
             )
         }
     }

@@ -11,19 +11,19 @@ struct ConnectorKeys {
     /// The worker's properties, which provide the default converters.
     let worker: [String: String]
 
-    func keys(_ kind: ConnectorKind) -> [ShownKey] {
+    func keys(_ kind: ConnectorKind) -> [ConfigKeyInfo] {
         Self.connector + converters + Self.shared + (kind == .source ? Self.source : Self.sink)
     }
 
-    private static let connector: [ShownKey] = [
-        ShownKey(
+    private static let connector: [ConfigKeyInfo] = [
+        ConfigKeyInfo(
             .init(
                 required: "name", .string, group: common, displayName: "Connector name",
                 check: checkName,
                 "The name of the connector, which must be unique in "
                     + "the cluster."),
             order: 1, width: .medium),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 required: "connector.class", .string, group: common,
                 displayName: "Connector class",
@@ -31,19 +31,19 @@ struct ConnectorKeys {
                     + "simple name without the suffix Connector."
             ),
             order: 2, width: .long),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "connector.plugin.version", .string, default: nil, group: common,
                 displayName: "Connector version",
                 "Has no effect, because only one version of each plugin is available."),
             order: 3, width: .medium),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "tasks.max", .int, default: "1", allowed: .atLeast(1), importance: .high,
                 group: common,
                 displayName: "Tasks max", "The maximum number of tasks for this connector."),
             order: 4, width: .short),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "tasks.max.enforce", .boolean, default: "true", importance: .low, group: common,
                 displayName: "Enforce tasks max",
@@ -51,7 +51,7 @@ struct ConnectorKeys {
             order: 5, width: .short),
     ]
 
-    private var converters: [ShownKey] {
+    private var converters: [ConfigKeyInfo] {
         let classes = catalog.converters.plugins.map(\.className)
         let headers = catalog.headerConverters.plugins.map(\.className)
         return converter("key", "Key", 6, classes) { catalog.converters[$0]?.className }
@@ -64,12 +64,12 @@ struct ConnectorKeys {
     private func converter(
         _ kind: String, _ title: String, _ order: Int, _ classes: [String],
         _ find: @escaping @Sendable (String) -> String?
-    ) -> [ShownKey] {
+    ) -> [ConfigKeyInfo] {
         let name = "\(kind).converter"
         let ours = kind == "header" ? "SimpleHeaderConverter" : nil
         let all = classes.map { $0.split(separator: ".").last ?? "" }.joined(separator: ", ")
         return [
-            ShownKey(
+            ConfigKeyInfo(
                 .init(
                     name, .class, default: (worker[name] ?? ours).flatMap { find($0) },
                     importance: .low,
@@ -82,7 +82,7 @@ struct ConnectorKeys {
                         + "the worker's converter."
                 ),
                 order: order, width: .short, recommended: classes),
-            ShownKey(
+            ConfigKeyInfo(
                 .init(
                     "\(name).plugin.version", .string, default: nil, importance: .low,
                     group: Self.common, displayName: "\(title) converter version",
@@ -91,20 +91,20 @@ struct ConnectorKeys {
         ]
     }
 
-    private static let shared: [ShownKey] = [
-        ShownKey(
+    private static let shared: [ConfigKeyInfo] = [
+        ConfigKeyInfo(
             .init(
                 "transforms", .list, default: "", importance: .low, group: "Transforms",
                 displayName: "Transforms", check: checkAliases,
                 "The aliases of the transforms to apply to each record, in order."),
             order: 12, width: .long),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "predicates", .list, default: "", importance: .low, group: "Predicates",
                 displayName: "Predicates", check: checkAliases,
                 "The aliases of the predicates that transforms refer to."),
             order: 13, width: .long),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "config.action.reload", .string, default: "restart",
                 allowed: .oneOf(["none", "restart"]), importance: .low, group: common,
@@ -113,7 +113,7 @@ struct ConnectorKeys {
                     + "connector starts."
             ),
             order: 14, width: .medium),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "errors.retry.timeout", .long, default: "0", group: errors,
                 displayName: "Retry Timeout for Errors",
@@ -122,13 +122,13 @@ struct ConnectorKeys {
                     + "transforms have no retriable errors."
             ),
             order: 1, width: .medium),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "errors.retry.delay.max.ms", .long, default: "60000", group: errors,
                 displayName: "Maximum Delay Between Retries for Errors",
                 "The maximum delay in milliseconds between retries."),
             order: 2, width: .medium),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "errors.tolerance", .string, default: "none", allowed: .oneOf(["none", "all"]),
                 group: errors, displayName: "Error Tolerance",
@@ -136,13 +136,13 @@ struct ConnectorKeys {
                     + "the record."
             ),
             order: 3, width: .short),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "errors.log.enable", .boolean, default: "false", group: errors,
                 displayName: "Log Errors",
                 "Whether to log each error that causes a record to be skipped."),
             order: 4, width: .short),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "errors.log.include.messages", .boolean, default: "false", group: errors,
                 displayName: "Log Error Details",
@@ -151,15 +151,15 @@ struct ConnectorKeys {
             order: 5, width: .short),
     ]
 
-    private static let source: [ShownKey] = [
-        ShownKey(
+    private static let source: [ConfigKeyInfo] = [
+        ConfigKeyInfo(
             .init(
                 "topic.creation.groups", .list, default: "", importance: .low,
                 group: "Topic Creation",
                 displayName: "Topic Creation Groups", check: checkAliases,
                 "The aliases of the groups of settings for topics that the connector creates."),
             order: 1, width: .long),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "exactly.once.support", .string, default: "requested",
                 allowed: .oneOfIgnoringCase(["REQUESTED", "REQUIRED"]),
@@ -169,7 +169,7 @@ struct ConnectorKeys {
                     + "delivery and the worker has exactly.once.source.support=enabled."
             ),
             order: 2, width: .short),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "transaction.boundary", .string, default: "poll",
                 allowed: .oneOfIgnoringCase(["INTERVAL", "POLL", "CONNECTOR"]),
@@ -178,7 +178,7 @@ struct ConnectorKeys {
                     + "periodically (interval)."
             ),
             order: 3, width: .short),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "transaction.boundary.interval.ms", .long, default: nil, allowed: .atLeast(0),
                 importance: .low,
@@ -186,7 +186,7 @@ struct ConnectorKeys {
                 "The interval in milliseconds between commits with transaction.boundary=interval. "
                     + "Defaults to the worker's offset.flush.interval.ms."
             ), order: 4, width: .short),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "offsets.storage.topic", .string, default: nil, allowed: .nonEmptyString,
                 importance: .low,
@@ -195,14 +195,14 @@ struct ConnectorKeys {
             order: 1, width: .long),
     ]
 
-    private static let sink: [ShownKey] = [
-        ShownKey(
+    private static let sink: [ConfigKeyInfo] = [
+        ConfigKeyInfo(
             .init(
                 "topics", .list, default: "", allowed: .list(of: [], allowsEmpty: true),
                 importance: .high,
                 group: common, displayName: "Topics", "The topics to consume."),
             order: 4, width: .long),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "topics.regex", .string, default: "", importance: .high, group: common,
                 displayName: "Topics regex", check: checkPattern,
@@ -210,7 +210,7 @@ struct ConnectorKeys {
                     + "alternative to `topics`."
             ),
             order: 4, width: .long),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "errors.deadletterqueue.topic.name", .string, default: "", group: errors,
                 displayName: "Dead Letter Queue Topic Name",
@@ -218,13 +218,13 @@ struct ConnectorKeys {
                     + "the dead letter queue."
             ),
             order: 6, width: .medium),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "errors.deadletterqueue.topic.replication.factor", .short, default: "3",
                 group: errors, displayName: "Dead Letter Queue Topic Replication Factor",
                 "The replication factor used to create the dead letter queue topic."),
             order: 7, width: .medium),
-        ShownKey(
+        ConfigKeyInfo(
             .init(
                 "errors.deadletterqueue.context.headers.enable", .boolean, default: "false",
                 group: errors, displayName: "Enable Error Context Headers",

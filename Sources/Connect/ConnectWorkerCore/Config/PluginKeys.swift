@@ -6,7 +6,7 @@ struct PluginKeys {
     let config: [String: String]
     let catalog: PluginCatalog
 
-    var transforms: [ShownKey] {
+    var transforms: [ConfigKeyInfo] {
         let extra: [PluginKey] = [
             .init(
                 "predicate", .string, default: nil,
@@ -22,14 +22,14 @@ struct PluginKeys {
         }
     }
 
-    var predicates: [ShownKey] {
+    var predicates: [ConfigKeyInfo] {
         aliases("predicates").flatMap {
             keys("predicates", "Predicates", $0, catalog.predicates, [])
         }
     }
 
     /// The keys of the converters that the connector's own config selects.
-    var converters: [ShownKey] {
+    var converters: [ConfigKeyInfo] {
         let kinds: [(key: String, keys: [PluginKey]?)] = [
             (
                 "header.converter",
@@ -39,7 +39,7 @@ struct PluginKeys {
             ("value.converter", config["value.converter"].flatMap { catalog.converters[$0]?.keys }),
         ]
         return kinds.flatMap { kind in
-            (kind.keys ?? []).map { ShownKey($0, prefix: "\(kind.key).") }
+            (kind.keys ?? []).map { ConfigKeyInfo($0, prefix: "\(kind.key).") }
         }
     }
 
@@ -70,7 +70,7 @@ struct PluginKeys {
     private func keys<Instance>(
         _ key: String, _ title: String, _ alias: String, _ table: PluginTable<Instance>,
         _ extra: [PluginKey]
-    ) -> [ShownKey] {
+    ) -> [ConfigKeyInfo] {
         let prefix = "\(key).\(alias)."
         let group = "\(title): \(alias)"
         let type = PluginKey(
@@ -83,12 +83,12 @@ struct PluginKeys {
         let names = Set(extra.map(\.definition.name))
         let rest = (extra + own.filter { !names.contains($0.definition.name) }).inOrder
         return [
-            ShownKey(
+            ConfigKeyInfo(
                 type, prefix: prefix, group: group, order: 0, width: .long,
                 recommended: table.plugins.map(\.className))
         ]
             + rest.enumerated().map { index, key in
-                ShownKey(key, prefix: prefix, group: group, order: index + 1)
+                ConfigKeyInfo(key, prefix: prefix, group: group, order: index + 1)
             }
     }
 }

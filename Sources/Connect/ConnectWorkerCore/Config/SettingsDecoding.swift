@@ -27,10 +27,10 @@ struct ShapeDecoder: Decoder {
         KeyedDecodingContainer(Container<Key>(shape: shape))
     }
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
-        throw unsuited("a list at the top level")
+        throw unsupportedType("a list at the top level")
     }
     func singleValueContainer() throws -> any SingleValueDecodingContainer {
-        throw unsuited("a single value at the top level")
+        throw unsupportedType("a single value at the top level")
     }
 
     private struct Container<Key: CodingKey>: KeyedValues {
@@ -59,7 +59,9 @@ struct ShapeDecoder: Decoder {
             if let words = type as? any (CaseIterable & RawRepresentable<String>).Type {
                 _ = value(key, .string)
                 shape.note(key.stringValue) { $0.words = Self.words(of: words) }
-                guard let first = Self.first(of: words) as? T else { throw unsuited("\(type)") }
+                guard let first = Self.first(of: words) as? T else {
+                    throw unsupportedType("\(type)")
+                }
                 return first
             }
             return try decodeOther(type, key)
@@ -84,10 +86,10 @@ struct ValuesDecoder<Values: ConfigValues>: Decoder {
         KeyedDecodingContainer(Container<Key>(values: values))
     }
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
-        throw unsuited("a list at the top level")
+        throw unsupportedType("a list at the top level")
     }
     func singleValueContainer() throws -> any SingleValueDecodingContainer {
-        throw unsuited("a single value at the top level")
+        throw unsupportedType("a single value at the top level")
     }
 
     private struct Container<Key: CodingKey>: KeyedValues {
@@ -109,7 +111,7 @@ struct ValuesDecoder<Values: ConfigValues>: Decoder {
     }
 }
 
-private func unsuited(_ what: String) -> ConfigError {
+private func unsupportedType(_ what: String) -> ConfigError {
     .conflict(
         "connector settings cannot contain \(what); see ConnectorSettings for the supported types")
 }
@@ -123,14 +125,18 @@ extension KeyedValues {
     var codingPath: [any CodingKey] { [] }
 
     func decode(_: Bool.Type, forKey key: Key) throws -> Bool {
-        guard case .boolean(let flag) = try value(key, .boolean) else { throw unsuited("that") }
+        guard case .boolean(let flag) = try value(key, .boolean) else {
+            throw unsupportedType("that")
+        }
         return flag
     }
     func decode(_: String.Type, forKey key: Key) throws -> String {
         try value(key, .string).text ?? ""
     }
     func decode(_: Double.Type, forKey key: Key) throws -> Double {
-        guard case .real(let number) = try value(key, .double) else { throw unsuited("that") }
+        guard case .real(let number) = try value(key, .double) else {
+            throw unsupportedType("that")
+        }
         return number
     }
     func decode(_: Float.Type, forKey key: Key) throws -> Float {
@@ -140,18 +146,24 @@ extension KeyedValues {
     func decode(_: Int64.Type, forKey key: Key) throws -> Int64 { try whole(key, .long) }
     func decode(_: Int32.Type, forKey key: Key) throws -> Int32 { try whole(key, .int) }
     func decode(_: Int16.Type, forKey key: Key) throws -> Int16 { try whole(key, .short) }
-    func decode(_: Int8.Type, forKey key: Key) throws -> Int8 { throw unsuited("Int8") }
-    func decode(_: UInt.Type, forKey key: Key) throws -> UInt { throw unsuited("UInt") }
-    func decode(_: UInt64.Type, forKey key: Key) throws -> UInt64 { throw unsuited("UInt64") }
-    func decode(_: UInt32.Type, forKey key: Key) throws -> UInt32 { throw unsuited("UInt32") }
-    func decode(_: UInt16.Type, forKey key: Key) throws -> UInt16 { throw unsuited("UInt16") }
-    func decode(_: UInt8.Type, forKey key: Key) throws -> UInt8 { throw unsuited("UInt8") }
+    func decode(_: Int8.Type, forKey key: Key) throws -> Int8 { throw unsupportedType("Int8") }
+    func decode(_: UInt.Type, forKey key: Key) throws -> UInt { throw unsupportedType("UInt") }
+    func decode(_: UInt64.Type, forKey key: Key) throws -> UInt64 {
+        throw unsupportedType("UInt64")
+    }
+    func decode(_: UInt32.Type, forKey key: Key) throws -> UInt32 {
+        throw unsupportedType("UInt32")
+    }
+    func decode(_: UInt16.Type, forKey key: Key) throws -> UInt16 {
+        throw unsupportedType("UInt16")
+    }
+    func decode(_: UInt8.Type, forKey key: Key) throws -> UInt8 { throw unsupportedType("UInt8") }
 
     private func whole<Number: FixedWidthInteger>(
         _ key: Key, _ type: ConfigType
     ) throws -> Number {
         guard let number = try value(key, type).number, let fitting = Number(exactly: number) else {
-            throw unsuited("a number out of range for \(key.stringValue)")
+            throw unsupportedType("a number out of range for \(key.stringValue)")
         }
         return fitting
     }
@@ -166,12 +178,14 @@ extension KeyedValues {
 
     func nestedContainer<NestedKey: CodingKey>(
         keyedBy type: NestedKey.Type, forKey key: Key
-    ) throws -> KeyedDecodingContainer<NestedKey> { throw unsuited("nested settings") }
+    ) throws -> KeyedDecodingContainer<NestedKey> { throw unsupportedType("nested settings") }
     func nestedUnkeyedContainer(forKey key: Key) throws -> any UnkeyedDecodingContainer {
-        throw unsuited("a list of anything other than strings")
+        throw unsupportedType("a list of anything other than strings")
     }
-    func superDecoder() throws -> any Decoder { throw unsuited("a superclass") }
-    func superDecoder(forKey key: Key) throws -> any Decoder { throw unsuited("a superclass") }
+    func superDecoder() throws -> any Decoder { throw unsupportedType("a superclass") }
+    func superDecoder(forKey key: Key) throws -> any Decoder {
+        throw unsupportedType("a superclass")
+    }
 }
 
 /// A decoder for a type that is represented by a single string.
@@ -182,9 +196,9 @@ private struct TextDecoder: Decoder, SingleValueDecodingContainer {
 
     func container<Key: CodingKey>(
         keyedBy type: Key.Type
-    ) throws -> KeyedDecodingContainer<Key> { throw unsuited("nested settings") }
+    ) throws -> KeyedDecodingContainer<Key> { throw unsupportedType("nested settings") }
     func unkeyedContainer() throws -> any UnkeyedDecodingContainer {
-        throw unsuited("a list of anything other than strings")
+        throw unsupportedType("a list of anything other than strings")
     }
     func singleValueContainer() -> any SingleValueDecodingContainer { self }
 
@@ -192,6 +206,6 @@ private struct TextDecoder: Decoder, SingleValueDecodingContainer {
     func decode(_: String.Type) -> String { text }
     func decode<T: Decodable>(_ type: T.Type) throws -> T {
         if let text = text as? T { return text }
-        throw unsuited("\(type)")
+        throw unsupportedType("\(type)")
     }
 }

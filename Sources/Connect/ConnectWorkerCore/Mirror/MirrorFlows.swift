@@ -90,13 +90,13 @@ public struct MirrorFlows: Sendable {
             "status.storage.topic": "mm2-status.\(source).internal",
         ]
         worker.merge(cluster(target)) { $1 }
-        for (name, value) in properties where Self.isWorkers(name) { worker[name] = value }
+        for (name, value) in properties where Self.isWorkerKey(name) { worker[name] = value }
         return worker
     }
 
     /// Returns whether a key without a cluster prefix configures the workers rather than the
     /// connectors.
-    private static func isWorkers(_ name: String) -> Bool {
+    private static func isWorkerKey(_ name: String) -> Bool {
         [
             "offset.storage.", "offset.flush.", "config.storage.", "config.providers",
             "status.storage.", "key.converter", "value.converter", "header.converter", "task.",
@@ -111,7 +111,7 @@ public struct MirrorFlows: Sendable {
         var config = properties.filter { key, _ in
             key != "clusters" && !key.contains("->")
                 && !names.contains { key.hasPrefix("\($0).") }
-                && !Self.isWorkers(key)
+                && !Self.isWorkerKey(key)
         }
         for (side, alias) in [("source", source), ("target", target)] {
             for (key, value) in cluster(alias) {

@@ -9,13 +9,13 @@ public struct OffsetSyncWriter: Sendable {
         var written: Int64
     }
 
-    private let longestLag: Int64
+    private let maxLag: Int64
     private var partitions: [TopicPartition: Partition] = [:]
     private var due: [OffsetSync] = []
     private var delayed: [TopicPartition: OffsetSync] = [:]
 
-    /// - Parameter longestLag: `offset.lag.max`, in records.
-    public init(longestLag: Int64) { self.longestLag = longestLag }
+    /// - Parameter maxLag: `offset.lag.max`, in records.
+    public init(maxLag: Int64) { self.maxLag = maxLag }
 
     /// Records that a record was written to the target cluster.
     public mutating func note(_ sync: OffsetSync) {
@@ -23,7 +23,7 @@ public struct OffsetSyncWriter: Sendable {
         var isDue = true
         if let known {
             isDue =
-                sync.downstream - (known.written + 1) >= longestLag
+                sync.downstream - (known.written + 1) >= maxLag
                 || sync.upstream - known.last.upstream != 1
                 || sync.downstream < known.last.downstream
         }
@@ -95,8 +95,8 @@ public struct OffsetTranslation: Sendable {
         var last = newest
         for (index, run) in old.enumerated().dropFirst() {
             let isOldest = index == old.count - 1
-            let way = newest.first.upstream - last.first.upstream
-            if isOldest || last.first.upstream - old[index + 1].upstreamEnd > way {
+            let distance = newest.first.upstream - last.first.upstream
+            if isOldest || last.first.upstream - old[index + 1].upstreamEnd > distance {
                 kept.append(run)
                 last = run
             }

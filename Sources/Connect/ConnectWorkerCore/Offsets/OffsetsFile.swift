@@ -45,7 +45,7 @@ public struct OffsetsFileError: Error, Sendable, Equatable, CustomStringConverti
 }
 
 /// The type codes of Java's serialization format.
-private enum Mark {
+private enum TypeCode {
     static let null: UInt8 = 0x70
     static let reference: UInt8 = 0x71
     static let classDescription: UInt8 = 0x72
@@ -61,41 +61,41 @@ private struct JavaWriter {
     private var hasBytesClass = false
 
     mutating func map(_ entries: [OffsetsFile.Entry]) {
-        bytes.append(Mark.object)
+        bytes.append(TypeCode.object)
         // The flags mean serializable, with custom data after the fields.
         beginClass(OffsetsFile.mapClass, OffsetsFile.mapVersion, flags: 3, fields: 2)
         for (type, name) in [("F", "loadFactor"), ("I", "threshold")] {
             bytes += type.utf8
             text(name)
         }
-        bytes += [Mark.endOfBlock, Mark.null]
+        bytes += [TypeCode.endOfBlock, TypeCode.null]
         var buckets = 16
         while entries.count > buckets * 3 / 4 { buckets *= 2 }
         number(Float(0.75).bitPattern)
         number(UInt32(entries.isEmpty ? 0 : buckets * 3 / 4))
-        bytes += [Mark.block, 8]
+        bytes += [TypeCode.block, 8]
         number(UInt32(buckets))
         number(UInt32(entries.count))
         for entry in entries {
             array(entry.key)
             array(entry.value)
         }
-        bytes.append(Mark.endOfBlock)
+        bytes.append(TypeCode.endOfBlock)
     }
 
     private mutating func array(_ content: [UInt8]?) {
         guard let content else {
-            bytes.append(Mark.null)
+            bytes.append(TypeCode.null)
             return
         }
-        bytes.append(Mark.array)
+        bytes.append(TypeCode.array)
         if hasBytesClass {
-            bytes.append(Mark.reference)
+            bytes.append(TypeCode.reference)
             // The first two handles are the map's class and the map.
             number(OffsetsFile.firstHandle + 2)
         } else {
             beginClass(OffsetsFile.bytesClass, OffsetsFile.bytesVersion, flags: 2, fields: 0)
-            bytes += [Mark.endOfBlock, Mark.null]
+            bytes += [TypeCode.endOfBlock, TypeCode.null]
             hasBytesClass = true
         }
         number(UInt32(content.count))
@@ -105,7 +105,7 @@ private struct JavaWriter {
     private mutating func beginClass(
         _ name: String, _ version: UInt64, flags: UInt8, fields: UInt16
     ) {
-        bytes.append(Mark.classDescription)
+        bytes.append(TypeCode.classDescription)
         text(name)
         number(version)
         bytes.append(flags)
@@ -126,76 +126,78 @@ private struct JavaWriter {
 
 private struct JavaReader {
     /// An object that a back-reference can point to.
-    private enum Known {
+    private enum Referent {
         case mapClass, bytesClass, map
         case array([UInt8])
     }
 
     private let bytes: [UInt8]
-    private var place = 0
-    private var known: [Known] = []
+    private var offset = 0
+    private var known: [Referent] = []
 
     init(_ bytes: [UInt8]) { self.bytes = bytes }
 
     mutating func map() throws(OffsetsFileError) -> [OffsetsFile.Entry] {
-        guard try take(4)[...] == OffsetsFile.magic[...], try byte() == Mark.object,
+        guard try take(4)[...] == OffsetsFile.magic[...], try byte() == TypeCode.object,
             case .mapClass = try classDescription()
-        else { throw wrong("expected a serialized Java \(OffsetsFile.mapClass)") }
+        else { throw malformed("expected a serialized Java \(OffsetsFile.mapClass)") }
         known.append(.map)
         _ = try take(8)
-        guard try byte() == Mark.block, try byte() == 8 else {
-            throw wrong("expected the size of the map")
+        guard try byte() == TypeCode.block, try byte() == 8 else {
+            throw malformed("expected the size of the map")
         }
         _ = try take(4)
         let count = try number(UInt32.self)
         var entries: [OffsetsFile.Entry] = []
         for _ in 0..<count { entries.append(.init(key: try array(), value: try array())) }
-        guard try byte() == Mark.endOfBlock else { throw wrong("expected the end of the map") }
+        guard try byte() == TypeCode.endOfBlock else {
+            throw malformed("expected the end of the map")
+        }
         return entries
     }
 
     private mutating func array() throws(OffsetsFileError) -> [UInt8]? {
         switch try byte() {
-        case Mark.null: return nil
-        case Mark.reference:
+        case TypeCode.null: return nil
+        case TypeCode.reference:
             guard case .array(let content) = try reference() else {
-                throw wrong("a reference does not point to a byte array")
+                throw malformed("a reference does not point to a byte array")
             }
             return content
-        case Mark.array:
+        case TypeCode.array:
             guard case .bytesClass = try classDescription() else {
-                throw wrong("expected an array of bytes, found another array type")
+                throw malformed("expected an array of bytes, found another array type")
             }
-            let place = known.count
+            let offset = known.count
             known.append(.array([]))
             let content = try take(Int(try number(UInt32.self)))
-            known[place] = .array(content)
+            known[offset] = .array(content)
             return content
-        default: throw wrong("expected a byte array")
+        default: throw malformed("expected a byte array")
         }
     }
 
-    private mutating func reference() throws(OffsetsFileError) -> Known {
+    private mutating func reference() throws(OffsetsFileError) -> Referent {
         let handle = try number(UInt32.self)
         guard handle >= OffsetsFile.firstHandle,
             handle - OffsetsFile.firstHandle < UInt32(known.count)
-        else { throw wrong("a reference points to an unknown object") }
+        else { throw malformed("a reference points to an unknown object") }
         return known[Int(handle - OffsetsFile.firstHandle)]
     }
 
-    private mutating func classDescription() throws(OffsetsFileError) -> Known {
+    private mutating func classDescription() throws(OffsetsFileError) -> Referent {
         switch try byte() {
-        case Mark.reference: return try reference()
-        case Mark.classDescription: break
-        default: throw wrong("expected a class descriptor")
+        case TypeCode.reference: return try reference()
+        case TypeCode.classDescription: break
+        default: throw malformed("expected a class descriptor")
         }
         let name = try text()
         _ = try take(9)
-        let kind: Known
+        let kind: Referent
         switch name {
         case OffsetsFile.mapClass: kind = .mapClass
         case OffsetsFile.bytesClass: kind = .bytesClass
-        default: throw wrong("unexpected object of class \(name)")
+        default: throw malformed("unexpected object of class \(name)")
         }
         known.append(kind)
         let fields = try number(UInt16.self)
@@ -203,8 +205,8 @@ private struct JavaReader {
             _ = try byte()
             _ = try text()
         }
-        guard try byte() == Mark.endOfBlock, try byte() == Mark.null else {
-            throw wrong("unexpected data in the descriptor of class \(name)")
+        guard try byte() == TypeCode.endOfBlock, try byte() == TypeCode.null else {
+            throw malformed("unexpected data in the descriptor of class \(name)")
         }
         return kind
     }
@@ -222,12 +224,12 @@ private struct JavaReader {
     }
 
     private mutating func take(_ count: Int) throws(OffsetsFileError) -> [UInt8] {
-        guard count <= bytes.count - place else { throw wrong("unexpected end of file") }
-        defer { place += count }
-        return Array(bytes[place..<place + count])
+        guard count <= bytes.count - offset else { throw malformed("unexpected end of file") }
+        defer { offset += count }
+        return Array(bytes[offset..<offset + count])
     }
 
-    private func wrong(_ what: String) -> OffsetsFileError {
-        OffsetsFileError(description: "\(what) (at byte \(place) of \(bytes.count))")
+    private func malformed(_ what: String) -> OffsetsFileError {
+        OffsetsFileError(description: "\(what) (at byte \(offset) of \(bytes.count))")
     }
 }

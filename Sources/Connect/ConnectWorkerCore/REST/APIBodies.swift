@@ -58,7 +58,7 @@ public enum APIBody {
         _ name: String, _ status: ConnectorStatus, _ kind: ConnectorKind?,
         restarting: (connector: Bool, tasks: [Int]) = (false, [])
     ) -> ConnectValue {
-        let shown = { (placed: PlacedStatus, isRestarting: Bool) -> ConnectMap in
+        let shown = { (placed: AssignedStatus, isRestarting: Bool) -> ConnectMap in
             var placed = placed
             if isRestarting { placed.status = RunStatus(.restarting) }
             return state(placed)
@@ -76,7 +76,7 @@ public enum APIBody {
     }
 
     /// Returns the status of a task.
-    public static func taskStatus(_ number: Int, _ status: PlacedStatus) -> ConnectValue {
+    public static func taskStatus(_ number: Int, _ status: AssignedStatus) -> ConnectValue {
         taskStatus(number, state(status))
     }
 
@@ -86,7 +86,7 @@ public enum APIBody {
         return .map(map)
     }
 
-    private static func state(_ placed: PlacedStatus) -> ConnectMap {
+    private static func state(_ placed: AssignedStatus) -> ConnectMap {
         var map: ConnectMap = [
             "state": .string(placed.status.state.rawValue), "worker_id": .string(placed.workerID),
         ]
@@ -127,7 +127,7 @@ public enum APIBody {
     }
 
     /// Returns the definition of a config key.
-    public static func definition(_ shown: ShownKey) -> ConnectValue {
+    public static func definition(_ shown: ConfigKeyInfo) -> ConnectValue {
         let key = shown.key.definition
         return .map([
             "name": .string(shown.name), "type": .string(key.type.name),

@@ -36,7 +36,7 @@ public struct ErrorSettings: Sendable, Equatable {
     /// the task.
     public var toleratesErrors = false
     /// The maximum backoff between attempts, in milliseconds.
-    public var longestDelay: Int64 = 60_000
+    public var maxDelay: Int64 = 60_000
     /// Whether tolerated failures are logged.
     public var logsFailures = false
     /// Whether those log entries include the record's coordinates.

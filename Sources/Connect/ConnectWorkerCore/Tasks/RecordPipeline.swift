@@ -73,21 +73,22 @@ public struct RecordPipeline: Sendable {
 
     // MARK: Schemas
 
-    /// Returns the schema lookup that the last conversion needs. Retry the record after `learn`.
+    /// Returns the schema lookup that the last conversion needs. Retry the record after
+    /// `applyLookup`.
     public mutating func takeLookup() -> SchemaLookup? {
         let lookups = [keys.instance.takeLookup(), values.instance.takeLookup()]
         return lookups.compactMap { $0 }.first
     }
 
     /// - Throws: `RecordFailure` for a schema that the converter cannot use.
-    public mutating func learn(
-        _ lookup: SchemaLookup, _ answer: SchemaAnswer
+    public mutating func applyLookup(
+        _ lookup: SchemaLookup, _ answer: SchemaLookupResult
     ) throws(RecordFailure) {
         try attempt(.keyConverter, keys.className) { () throws(DataError) in
-            try keys.instance.learn(lookup, answer)
+            try keys.instance.applyLookup(lookup, answer)
         }
         try attempt(.valueConverter, values.className) { () throws(DataError) in
-            try values.instance.learn(lookup, answer)
+            try values.instance.applyLookup(lookup, answer)
         }
     }
 

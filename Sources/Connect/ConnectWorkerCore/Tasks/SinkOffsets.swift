@@ -4,32 +4,34 @@ public import KafkaWire
 ///
 /// Each offset is that of the next record to read. Skipped records count as delivered.
 public struct SinkOffsets: Sendable {
-    private struct Place {
+    private struct PartitionState {
         /// The offset after the last record of a completed write, or nil before the first.
         var delivered: Int64?
         /// The offset to resume from after a restart, or nil before the first record.
         var committed: Int64?
     }
 
-    private var places: [TopicPartition: Place] = [:]
+    private var partitionStates: [TopicPartition: PartitionState] = [:]
 
     /// Creates a tracker with no assigned partitions.
     public init() {}
 
     /// The assigned partitions, sorted.
-    public var partitions: [TopicPartition] { places.keys.sorted() }
+    public var partitions: [TopicPartition] { partitionStates.keys.sorted() }
 
     /// Returns whether a partition is assigned to the task.
-    public func contains(_ partition: TopicPartition) -> Bool { places[partition] != nil }
+    public func contains(_ partition: TopicPartition) -> Bool { partitionStates[partition] != nil }
 
     /// Adds partitions to the assignment.
     public mutating func assign(_ partitions: [TopicPartition]) {
-        for partition in partitions where places[partition] == nil { places[partition] = Place() }
+        for partition in partitions where partitionStates[partition] == nil {
+            partitionStates[partition] = PartitionState()
+        }
     }
 
     /// Removes partitions from the assignment.
     public mutating func revoke(_ partitions: [TopicPartition]) {
-        for partition in partitions { places.removeValue(forKey: partition) }
+        for partition in partitions { partitionStates.removeValue(forKey: partition) }
     }
 
     /// Records a completed write of a partition's records.
@@ -38,15 +40,16 @@ public struct SinkOffsets: Sendable {
     ///   - first: the offset of the first record.
     ///   - next: the offset after the last record.
     public mutating func deliver(_ partition: TopicPartition, from first: Int64, to next: Int64) {
-        guard let place = places[partition] else { return }
-        places[partition] = Place(delivered: next, committed: place.committed ?? first)
+        guard let place = partitionStates[partition] else { return }
+        partitionStates[partition] = PartitionState(
+            delivered: next, committed: place.committed ?? first)
     }
 
     /// Returns the offsets that are delivered but not committed.
     ///
     /// - Parameter partitions: the partitions to include, or nil for all.
     public func uncommitted(of partitions: [TopicPartition]? = nil) -> [TopicPartition: Int64] {
-        places.filter { partitions?.contains($0.key) ?? true }.compactMapValues {
+        partitionStates.filter { partitions?.contains($0.key) ?? true }.compactMapValues {
             place -> Int64? in
             guard let delivered = place.delivered, delivered > place.committed ?? 0 else {
                 return nil
@@ -61,7 +64,7 @@ public struct SinkOffsets: Sendable {
         _ answer: [TopicPartition: Int64], of asked: [TopicPartition: Int64]
     ) -> [TopicPartition: Int64] {
         answer.filter { partition, offset in
-            guard let delivered = asked[partition], let place = places[partition] else {
+            guard let delivered = asked[partition], let place = partitionStates[partition] else {
                 return false
             }
             return offset <= delivered && offset > place.committed ?? -1
@@ -70,7 +73,7 @@ public struct SinkOffsets: Sendable {
 
     /// Records that these offsets were committed.
     public mutating func commit(_ offsets: [TopicPartition: Int64]) {
-        for (partition, offset) in offsets { places[partition]?.committed = offset }
+        for (partition, offset) in offsets { partitionStates[partition]?.committed = offset }
     }
 
     /// Discards the deliveries since the last commit, for when a connector fails to confirm them.
@@ -79,8 +82,8 @@ public struct SinkOffsets: Sendable {
     public mutating func rewind() -> [TopicPartition: Int64] {
         var starts: [TopicPartition: Int64] = [:]
         for partition in uncommitted().keys {
-            guard let committed = places[partition]?.committed else { continue }
-            places[partition]?.delivered = committed
+            guard let committed = partitionStates[partition]?.committed else { continue }
+            partitionStates[partition]?.delivered = committed
             starts[partition] = committed
         }
         return starts

@@ -44,7 +44,7 @@ public enum ConfigRecord: Sendable, Equatable {
 
     /// Whether only the leader may write the record. Any worker writes the others on a user's
     /// request.
-    public var isLeaders: Bool {
+    public var isLeaderOnly: Bool {
         switch self {
         case .target, .logger: false
         default: true

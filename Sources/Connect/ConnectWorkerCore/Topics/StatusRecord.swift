@@ -2,7 +2,7 @@ import KafkaText
 import ConnectCore
 
 /// The status of a connector or task, with the worker that runs it.
-public struct PlacedStatus: Sendable, Equatable {
+public struct AssignedStatus: Sendable, Equatable {
     public var status: RunStatus
     /// `HOST:PORT` of the worker.
     public var workerID: String
@@ -24,8 +24,8 @@ public struct PlacedStatus: Sendable, Equatable {
 /// A record of the `status.storage.topic` topic, in Kafka Connect's format. A nil payload is a
 /// tombstone.
 public enum StatusRecord: Sendable, Equatable {
-    case connector(String, PlacedStatus?)
-    case task(TaskID, PlacedStatus?)
+    case connector(String, AssignedStatus?)
+    case task(TaskID, AssignedStatus?)
     /// A connector's active topic, with the task that first used it and the time in ms since the
     /// epoch.
     case topic(String, connector: String, found: (task: Int, atMs: Int64)?)
@@ -67,11 +67,11 @@ public enum StatusRecord: Sendable, Equatable {
     public init?(key: String, value: [UInt8]?) {
         let map = value.flatMap { PlainJSON.value($0)?.map }
         if let name = key.rest(after: Self.connectorPrefix) {
-            let status = map.flatMap(PlacedStatus.init)
+            let status = map.flatMap(AssignedStatus.init)
             if value != nil, status == nil { return nil }
             self = .connector(name, status)
         } else if let text = key.rest(after: Self.taskPrefix), let id = TaskID(text: text) {
-            let status = map.flatMap(PlacedStatus.init)
+            let status = map.flatMap(AssignedStatus.init)
             if value != nil, status == nil { return nil }
             self = .task(id, status)
         } else if let text = key.rest(after: Self.topicPrefix),
@@ -97,7 +97,7 @@ public enum StatusRecord: Sendable, Equatable {
     }
 }
 
-extension PlacedStatus {
+extension AssignedStatus {
     fileprivate var fields: ConnectMap {
         [
             "state": .string(status.state.rawValue), "trace": APIBody.text(status.trace),

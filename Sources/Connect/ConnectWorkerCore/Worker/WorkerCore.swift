@@ -65,7 +65,7 @@ public struct WorkerCore: Sendable {
 
     var connectors = UTF8Dictionary<Connector>()
     /// This worker's assignment, or nil to run everything.
-    private(set) var share: WorkerShare?
+    private(set) var share: WorkSet?
     private(set) var runs: [UInt64: TaskID] = [:]
     private var lastNumber: UInt64 = 0
     private var effects: [Effect] = []
@@ -73,7 +73,7 @@ public struct WorkerCore: Sendable {
     /// Creates a worker with no connectors.
     ///
     /// - Parameter share: its initial assignment, or nil to run everything.
-    public init(share: WorkerShare? = nil) { self.share = share }
+    public init(share: WorkSet? = nil) { self.share = share }
 
     /// Returns the effects emitted since the last call, in order.
     public mutating func takeEffects() -> [Effect] {
@@ -134,7 +134,7 @@ public struct WorkerCore: Sendable {
     }
 
     /// Sets this worker's assignment, stopping revoked work and starting new work.
-    public mutating func own(_ share: WorkerShare) {
+    public mutating func own(_ share: WorkSet) {
         self.share = share
         for name in connectors.keys.sortedByBytes() {
             if !owns(name) {
@@ -156,7 +156,7 @@ public struct WorkerCore: Sendable {
     }
 
     /// Whether all active runs belong to this worker's assignment.
-    public var hasReleasedTheRest: Bool { runs.values.allSatisfy { owns($0) } }
+    public var hasReleasedUnassigned: Bool { runs.values.allSatisfy { owns($0) } }
 
     /// Returns whether a connector is assigned to this worker.
     public func owns(_ connector: String) -> Bool { share?.connectors.contains(connector) ?? true }
@@ -278,7 +278,7 @@ public struct WorkerCore: Sendable {
         guard let connector = connectors[name] else { return }
         if connector.isRemoved || connector.target == .stopped {
             guard stopAllTasks(name) else { return }
-            tell(connector.waiters, nil)
+            notifyWaiters(connector.waiters, nil)
             forgetTasks(name)
             if connector.isRemoved { connectors[name] = nil }
             return
@@ -297,14 +297,14 @@ public struct WorkerCore: Sendable {
             connectors[name]?.replacesTasks = false
             connectors[name]?.tasks = connector.taskConfigs.map { _ in TaskState() }
         }
-        passOnTarget(name)
+        applyTargetState(name)
         guard startTasks(name) else { return }
         connectors[name]?.waiters = []
         connectors[name]?.startFailure = nil
-        tell(connector.waiters, connector.startFailure)
+        notifyWaiters(connector.waiters, connector.startFailure)
     }
 
-    private mutating func tell(_ waiters: [UInt64], _ failure: String?) {
+    private mutating func notifyWaiters(_ waiters: [UInt64], _ failure: String?) {
         effects += waiters.map { Effect.settled(waiter: $0, failure: failure) }
     }
 
@@ -332,7 +332,7 @@ public struct WorkerCore: Sendable {
     }
 
     /// Pauses or resumes runs to match the connector's target state.
-    private mutating func passOnTarget(_ name: String) {
+    private mutating func applyTargetState(_ name: String) {
         guard let connector = connectors[name] else { return }
         let isPaused = connector.target == .paused
         if connector.status.state != .failed, owns(name) {

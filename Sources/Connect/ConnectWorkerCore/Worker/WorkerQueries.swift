@@ -59,7 +59,7 @@ extension WorkerCore {
     public func topics(of name: String) -> [String] { known(name)?.topics.sortedByBytes() ?? [] }
 
     /// Records that a connector uses a topic.
-    public mutating func noteTopic(_ topic: String, of name: String) {
+    public mutating func recordTopicUse(_ topic: String, of name: String) {
         connectors[name]?.topics.insert(topic)
     }
 

@@ -46,7 +46,7 @@ public final class DistributedWorker: Sendable {
         hasAPI: Bool = true, log: Logger = Logger(label: "martlet.connect")
     ) async throws -> DistributedWorker {
         let variables = ConfigVariables(
-            worker: properties, files: MachineFiles(),
+            worker: properties, files: LocalConfigFiles(),
             environment: ProcessInfo.processInfo.environment)
         let settings = try WorkerSettings(try variables.resolve(properties), .distributed)
         if !settings.unused.isEmpty {

@@ -7,29 +7,29 @@ import SimpleHTTP
 /// Forwards requests that only another worker can handle. The leader decides what runs, and only
 /// the worker that owns a connector or task can restart it.
 extension WorkerCluster {
-    private enum Place {
-        case here
+    private enum Destination {
+        case local
         /// Another worker, with its URL if known.
         case leader(String?), owner(String?)
     }
 
     /// How long a request waits for a leader. Kafka's workers use the same timeout.
-    private static let patience = Duration.seconds(90)
+    private static let timeout = Duration.seconds(90)
 
-    private func place(of route: APIRoute) -> Place {
+    private func place(of route: APIRoute) -> Destination {
         worker.updateCluster { cluster, core in
-            let leader = Place.leader(cluster.leaderURL)
+            let leader = Destination.leader(cluster.leaderURL)
             switch route {
             case .create, .setConfig, .patchConfig, .delete, .setTasks, .fence, .setOffsets,
                 .deleteOffsets, .setTarget(_, .stopped), .restart(_, true, _), .restart(_, _, true):
-                return cluster.isLeader ? .here : leader
+                return cluster.isLeader ? .local : leader
             case .restart(let name, false, false):
-                if core.config(of: name) == nil || core.owns(name) { return .here }
+                if core.config(of: name) == nil || core.owns(name) { return .local }
                 return cluster.isLeader ? .owner(cluster.owner(of: name)) : leader
             case .restartTask(let id):
-                if core.config(of: id.connector) == nil || core.owns(id) { return .here }
+                if core.config(of: id.connector) == nil || core.owns(id) { return .local }
                 return cluster.isLeader ? .owner(cluster.owner(of: id)) : leader
-            default: return .here
+            default: return .local
             }
         }
     }
@@ -40,14 +40,14 @@ extension WorkerCluster {
     /// - Parameter hops: how many more times the request may be forwarded.
     /// - Throws: 409 if no worker can handle the request now.
     func target(of route: APIRoute, hops: Int) async throws(APIError) -> String? {
-        var place = Place.here
-        await assignments.wait(Self.patience) {
+        var place = Destination.local
+        await assignments.wait(Self.timeout) {
             place = self.place(of: route)
             if case .leader(nil) = place { return false }
             return true
         }
         switch place {
-        case .here: return nil
+        case .local: return nil
         case .leader(nil), .owner(nil):
             throw APIError(
                 409,
@@ -66,27 +66,27 @@ extension WorkerCluster {
     func forward(
         _ method: String, _ path: String, _ query: [(name: String, value: String)],
         _ body: [UInt8], credentials: [(String, String)], to url: String, hops: Int
-    ) async throws -> ConnectAPI.Answer {
+    ) async throws -> ConnectAPI.Reply {
         let passed = query.filter { $0.name != "forward" } + [("forward", "\(hops > 1)")]
         let text = passed.map { "\(PercentEncoding.encode($0.0))=\(PercentEncoding.encode($0.1))" }
             .joined(separator: "&")
         let base = url.hasSuffix("/") ? String(url.dropLast()) : url
-        let answer: HTTPReply
+        let reply: HTTPReply
         do {
-            answer = try await WorkerRequest(
+            reply = try await WorkerRequest(
                 method: method, url: "\(base)\(path)?\(text)", body: body, credentials: credentials
             ).send(tls)
         } catch { throw APIError(500, "IO Error trying to forward REST request: \(error)") }
-        guard answer.status != 401 else {
+        guard reply.status != 401 else {
             throw APIError(
                 401,
                 "The worker at \(base) rejected the forwarded credentials; configure the same "
                     + "users on all workers"
             )
         }
-        return ConnectAPI.Answer(
-            status: answer.status, body: answer.body.isEmpty ? nil : PlainJSON.value(answer.body),
-            location: answer.header("Location")?.percentDecoded)
+        return ConnectAPI.Reply(
+            status: reply.status, body: reply.body.isEmpty ? nil : PlainJSON.value(reply.body),
+            location: reply.header("Location")?.percentDecoded)
     }
 
     /// Verifies that a worker of this group signed the request (KIP-507).

@@ -7,7 +7,7 @@ final class LeaderWriter: Sendable {
     private let settings: ProducerSettings
     private let clients: ClientConfigs
     private let producer = Mutex<Producer?>(nil)
-    private let turns = Turns()
+    private let mutex = AsyncMutex()
 
     init(_ clients: ClientConfigs, groupID: String) throws {
         self.clients = clients
@@ -20,7 +20,7 @@ final class LeaderWriter: Sendable {
 
     /// Fences earlier leaders.
     func claim() async throws {
-        try await turns.take {
+        try await mutex.take {
             await drop()
             _ = try await claimed()
         }
@@ -44,7 +44,7 @@ final class LeaderWriter: Sendable {
     /// - Throws: `ClientError`. A worker that is still the leader may retry, which claims the topic
     ///   again.
     func write(_ records: [ProducerRecord]) async throws -> [RecordMetadata] {
-        try await turns.take {
+        try await mutex.take {
             let outcome = await result {
                 try await claimed().withTransaction { transaction in
                     var places: [RecordMetadata] = []

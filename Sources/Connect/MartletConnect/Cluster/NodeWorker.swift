@@ -24,7 +24,7 @@ public final class NodeWorker: Sendable {
         "status.storage.topic": "connect-status",
     ]
     /// How long node shutdown waits for a worker that is still starting.
-    private static let patience = Duration.seconds(10)
+    private static let timeout = Duration.seconds(10)
 
     private let properties: [String: String]
     private let connectors: [ConnectorPlugin]
@@ -149,7 +149,7 @@ public final class NodeWorker: Sendable {
         guard let starting else { return }
         starting.cancel()
         let limit = Task {
-            try await Task.sleep(for: Self.patience)
+            try await Task.sleep(for: Self.timeout)
             hasStarted.continuation.finish()
         }
         for await _ in hasStarted.stream {}

@@ -60,7 +60,7 @@ struct OwnOffsetStorage: TransactionalOffsets {
 
 /// The per-connector offsets topics, each opened on first use.
 final class OwnOffsetTopics: Sendable {
-    private struct Place: Hashable {
+    private struct Location: Hashable {
         let topic: String
         let servers: String
     }
@@ -68,8 +68,8 @@ final class OwnOffsetTopics: Sendable {
     private let common: TopicOffsetStorage
     private let settings: WorkerSettings
     private let log: Logger
-    private let opened = Mutex<[Place: TopicOffsetStorage]>([:])
-    private let turns = Turns()
+    private let opened = Mutex<[Location: TopicOffsetStorage]>([:])
+    private let mutex = AsyncMutex()
 
     init(_ common: TopicOffsetStorage, _ settings: WorkerSettings, _ log: Logger) {
         self.common = common
@@ -84,21 +84,21 @@ final class OwnOffsetTopics: Sendable {
         let worker = settings.properties
         let clients = ClientConfigs(worker: worker, connector: config, log: log).ofProducer
         var topic = settings.storageTopic("offset")
-        let commonPlace = Place(topic: topic.name, servers: worker["bootstrap.servers"] ?? "")
+        let commonLocation = Location(topic: topic.name, servers: worker["bootstrap.servers"] ?? "")
         let given = config["offsets.storage.topic"] ?? ""
         // A transaction cannot span clusters, so offsets go to the same cluster as the records.
         let isElsewhere = settings.exactlyOnceSources == .enabled
         guard !given.isEmpty || isElsewhere else { return common }
         if !given.isEmpty { topic.name = given }
-        let place = Place(
+        let place = Location(
             topic: topic.name, servers: clients.worker["bootstrap.servers"] ?? "")
-        guard place != commonPlace else { return common }
-        let own = try await turns.take { try await open(place, topic, clients) }
+        guard place != commonLocation else { return common }
+        let own = try await mutex.take { try await open(place, topic, clients) }
         return OwnOffsetStorage(own: own, common: common, log: log)
     }
 
     private func open(
-        _ place: Place, _ topic: StorageTopic, _ clients: ClientConfigs
+        _ place: Location, _ topic: StorageTopic, _ clients: ClientConfigs
     ) async throws -> TopicOffsetStorage {
         if let known = opened.withLock({ $0[place] }) { return known }
         let id = "connect-\(settings.groupID)-\(topic.name)"

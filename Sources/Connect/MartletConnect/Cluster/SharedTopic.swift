@@ -7,12 +7,12 @@ import Synchronization
 /// A compacted topic that holds state shared by a group's workers. Each worker reads it from the
 /// beginning and also writes to it.
 final class SharedTopic: Sendable {
-    private struct Wait {
+    private struct Waiter {
         let ends: [TopicPartition: Offset]
         let continuation: CheckedContinuation<Void, Never>
     }
     private struct State {
-        var waits: [UInt64: Wait] = [:]
+        var waits: [UInt64: Waiter] = [:]
         var lastWait: UInt64 = 0
         /// The offsets up to which records have been passed to `read`.
         var positions: [TopicPartition: Offset] = [:]
@@ -53,9 +53,9 @@ final class SharedTopic: Sendable {
                 "enable.auto.commit": "false", "isolation.level": "read_committed",
             ]))
         consumer = try Consumer(consuming, logger: log)
-        var asking = AdminSettings(network: NetworkSettings(bootstrap: []))
-        try asking.apply(clients.shared(["client.id": clientID]))
-        admin = try Admin(asking, logger: log)
+        var adminSettings = AdminSettings(network: NetworkSettings(bootstrap: []))
+        try adminSettings.apply(clients.shared(["client.id": clientID]))
+        admin = try Admin(adminSettings, logger: log)
     }
 
     /// Creates the topic if needed, reads it to the end, and keeps reading in the background. Does
@@ -90,8 +90,8 @@ final class SharedTopic: Sendable {
             case .topicAlreadyExists: return
             case .invalidReplicationFactor:
                 throw RunFailure(
-                    "cannot create topic \(topic.name): \(error). Set \(topic.copiesKey) to at "
-                        + "most the number of brokers"
+                    "cannot create topic \(topic.name): \(error). Set "
+                        + "\(topic.replicationFactorKey) to at most the number of brokers"
                 )
             case .topicAuthorizationFailed, .clusterAuthorizationFailed:
                 // The topic may exist anyway.
@@ -103,8 +103,8 @@ final class SharedTopic: Sendable {
 
     private func check(_ admin: Admin) async throws {
         let resource = ConfigResource.topic(topic.name)
-        let answer = try await admin.describeConfigs([resource], names: ["cleanup.policy"])
-        guard case .success(let entries)? = answer[resource] else { return }
+        let reply = try await admin.describeConfigs([resource], names: ["cleanup.policy"])
+        guard case .success(let entries)? = reply[resource] else { return }
         let policy = entries.first { $0.name == "cleanup.policy" }?.value ?? "compact"
         guard policy == "compact" else {
             throw RunFailure(
@@ -176,7 +176,7 @@ final class SharedTopic: Sendable {
             await withCheckedContinuation { continuation in
                 let isOver = state.withLock { state in
                     if state.hasReached(ends) || Task.isCancelled { return true }
-                    state.waits[id] = Wait(ends: ends, continuation: continuation)
+                    state.waits[id] = Waiter(ends: ends, continuation: continuation)
                     return false
                 }
                 if isOver { continuation.resume() }

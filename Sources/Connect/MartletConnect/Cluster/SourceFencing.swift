@@ -28,7 +28,7 @@ extension WorkerCluster {
         var delays = RetryDelays(longest: 10_000)
         var random = SystemRandomNumberGenerator()
         while true {
-            let outcome = await result { try await self.askToFence(name) }
+            let outcome = await result { try await self.requestFencing(name) }
             guard case .failure(let error) = outcome else { return }
             try Task.checkCancellation()
             let delay = delays.delay(using: &random)
@@ -42,20 +42,20 @@ extension WorkerCluster {
         }
     }
 
-    private func askToFence(_ name: String) async throws {
+    private func requestFencing(_ name: String) async throws {
         let (isLeader, url, key) = worker.updateCluster { cluster, _ in
             (cluster.isLeader, cluster.leaderURL, cluster.sessionKey)
         }
         if isLeader { return try await fence(name) }
         guard let url else { throw RunFailure("the Connect group has no leader yet") }
-        let answer = try await WorkerRequest(
+        let reply = try await WorkerRequest(
             method: "PUT", url: "\(url)connectors/\(PercentEncoding.encode(name))/fence",
             signature: key.map { $0.sign([]) }
         ).send(tls)
-        guard answer.status < 300 else {
+        guard reply.status < 300 else {
             throw RunFailure(
                 "the leader at \(url) responded with an error: "
-                    + "\(String(decoding: answer.body, as: UTF8.self))"
+                    + "\(String(decoding: reply.body, as: UTF8.self))"
             )
         }
     }
@@ -67,7 +67,7 @@ extension WorkerCluster {
     func fence(_ name: String) async throws {
         // Rounds are serialized, or a second round would fence a task that the first one allowed to
         // start.
-        try await fencingTurns(of: name).take {
+        try await fencingMutex(of: name).take {
             try await configs.refresh()
             let round = worker.updateCluster { cluster, _ in cluster.fencing(of: name) }
             guard let round else { return }

@@ -23,14 +23,14 @@ final class WorkerCluster: Sendable {
     let tls: TLSSettings
     private let offsets: TopicOffsetStorage
     private let statuses: SharedTopic
-    private let link: GroupLink
+    private let link: GroupMemberRunner
     /// Signals changes of the worker's assignment and of the leader.
-    let assignments = Changes()
+    let assignments = AsyncCondition()
     /// Nil if the leader writes without transactions, like any other worker.
     private let leader: LeaderWriter?
     /// One mutex per connector, which serializes its fencing rounds.
-    private let fencings = Mutex(UTF8Dictionary<Turns>())
-    private let keyKeeper = Mutex<Task<Void, Never>?>(nil)
+    private let fencings = Mutex(UTF8Dictionary<AsyncMutex>())
+    private let keyRenewalTask = Mutex<Task<Void, Never>?>(nil)
     private let allStopped = AsyncStream<Void>.makeStream()
     /// The URL that a worker without a REST API advertises, as in Kafka. Such workers write task
     /// configs themselves instead of sending them to the leader.
@@ -81,7 +81,7 @@ final class WorkerCluster: Sendable {
         }
         var network = NetworkSettings(bootstrap: [])
         try network.apply(clients.shared(["client.id": id]))
-        link = try GroupLink(.init(settings, url: url), network, log) { assignment in
+        link = try GroupMemberRunner(.init(settings, url: url), network, log) { assignment in
             worker.updateCluster { cluster, _ in cluster.assigned(assignment) }
         }
     }
@@ -101,14 +101,14 @@ final class WorkerCluster: Sendable {
         worker.join(self)
         worker.updateCluster { cluster, _ in cluster.begin() }
         Task { await self.run() }
-        link.know(worker.updateCluster { cluster, _ in cluster.catalog })
+        link.updateCatalog(worker.updateCluster { cluster, _ in cluster.catalog })
     }
 
     /// Stops all local connectors and tasks, and leaves the group.
     func stop() async {
         worker.updateCluster { cluster, _ in cluster.stop(number: Self.lastNumber) }
         for await _ in allStopped.stream { break }
-        keyKeeper.withLock { $0 }?.cancel()
+        keyRenewalTask.withLock { $0 }?.cancel()
         await close()
     }
 
@@ -132,11 +132,11 @@ final class WorkerCluster: Sendable {
                 await statuses.post(key: Array(record.key.utf8), value: record.value)
             case .released(Self.lastNumber): allStopped.continuation.yield()
             case .released(let number):
-                tellShare()
+                reportAssignment()
                 link.released(number)
                 keepKey()
                 assignments.announce()
-            case .know(let catalog): link.know(catalog)
+            case .updateCatalog(let catalog): link.updateCatalog(catalog)
             case .publish(let name, let configs, let number):
                 Task { await self.publish(name, configs, number) }
             case .setLevel(let name, let level): _ = levels.set(name, level)
@@ -161,7 +161,7 @@ final class WorkerCluster: Sendable {
         }
     }
 
-    private func tellShare() {
+    private func reportAssignment() {
         let assignment = worker.updateCluster { cluster, _ in cluster.assignment }
         guard let assignment, assignment.generation >= 0 else { return }
         let (connectors, tasks) = (assignment.share.connectors.count, assignment.share.tasks.count)
@@ -200,13 +200,13 @@ final class WorkerCluster: Sendable {
         guard let url else { throw RunFailure("the Connect group has no leader yet") }
         let body = PlainJSON.bytes(.array(tasks.map(APIBody.properties)))
         let path = "connectors/\(PercentEncoding.encode(name))/tasks"
-        let answer = try await WorkerRequest(
+        let reply = try await WorkerRequest(
             method: "POST", url: url + path, body: body, signature: key.map { $0.sign(body) }
         ).send(tls)
-        guard answer.status < 300 else {
+        guard reply.status < 300 else {
             throw RunFailure(
                 "the leader at \(url) responded with an error: "
-                    + "\(String(decoding: answer.body, as: UTF8.self))"
+                    + "\(String(decoding: reply.body, as: UTF8.self))"
             )
         }
     }
@@ -221,16 +221,16 @@ final class WorkerCluster: Sendable {
     func write(_ record: ConfigRecord) async throws { try await write([record]) }
 
     private func write(_ records: [ConfigRecord]) async throws {
-        let isLeaders = records.contains(where: \.isLeaders)
+        let isLeaderOnly = records.contains(where: \.isLeaderOnly)
         try await configs.write(
-            records.map { (Array($0.key.utf8), $0.value) }, as: isLeaders ? leader : nil)
+            records.map { (Array($0.key.utf8), $0.value) }, as: isLeaderOnly ? leader : nil)
     }
 
-    func fencingTurns(of name: String) -> Turns {
+    func fencingMutex(of name: String) -> AsyncMutex {
         fencings.withLock { fencings in
-            let turns = fencings[name] ?? Turns()
-            fencings[name] = turns
-            return turns
+            let mutex = fencings[name] ?? AsyncMutex()
+            fencings[name] = mutex
+            return mutex
         }
     }
 
@@ -244,7 +244,7 @@ final class WorkerCluster: Sendable {
 
     /// Rotates the session key before it expires, for as long as this worker is the leader.
     private func keepKey() {
-        keyKeeper.withLock { keeper in
+        keyRenewalTask.withLock { keeper in
             keeper?.cancel()
             let isLeader = worker.updateCluster { cluster, _ in cluster.isLeader }
             keeper = isLeader ? Task { await self.renewKeys() } : nil
@@ -283,7 +283,7 @@ extension ConnectMember.Settings {
     fileprivate init(_ settings: WorkerSettings, url: String) {
         self.init(
             group: .init(
-                url: url, kind: settings.workerProtocol, longestDelay: settings.longestDelay),
+                url: url, kind: settings.workerProtocol, maxDelay: settings.maxDelay),
             groupID: settings.groupID, sessionTimeout: settings.sessionTimeout,
             rebalanceTimeout: settings.rebalanceTimeout,
             heartbeatInterval: settings.heartbeatInterval, syncTimeout: settings.syncTimeout)

@@ -41,13 +41,13 @@ actor FileSink: SinkConnector {
         guard let path else { return }
         descriptor = try Self.open(path)
         let descriptor = descriptor
-        Self.begunPaths.withLock { paths in
+        Self.openedPaths.withLock { paths in
             if paths.insert(path).inserted { Self.endLastLine(of: path, descriptor) }
         }
     }
 
     /// The files that a task of this process has opened, and may be writing a line to.
-    private static let begunPaths = Mutex(UTF8Set())
+    private static let openedPaths = Mutex(UTF8Set())
 
     /// Terminates a partial line left by a killed process, which would corrupt the next record. An
     /// unreadable file is left unchanged. A write error surfaces with the next record.

@@ -14,10 +14,10 @@ import Logging
 struct FileTail {
     /// Maximum line length in bytes.
     static let lineLimit = 64 << 20
-    private static let shortestWait: Int64 = 10
-    private static let longestWait: Int64 = 1000
+    private static let minWait: Int64 = 10
+    private static let maxWait: Int64 = 1000
 
-    private enum Look {
+    private enum ReadResult {
         case data, nothing, end
     }
 
@@ -34,7 +34,7 @@ struct FileTail {
     /// Whether the missing file has already been logged.
     private var isAwaited = false
     /// The delay before the next poll, in milliseconds.
-    private var wait = shortestWait
+    private var wait = minWait
 
     /// - Parameter path: nil for standard input.
     init(path: String?, position: Int64, log: Logger) {
@@ -61,11 +61,11 @@ struct FileTail {
                 throw RunFailure(
                     "\(name) contains a line that exceeds the limit of \(Self.lineLimit) bytes")
             }
-            switch try look() {
-            case .data: wait = Self.shortestWait
+            switch try readNext() {
+            case .data: wait = Self.minWait
             case .nothing:
                 try await Task.sleep(for: .milliseconds(wait))
-                wait = min(wait * 2, Self.longestWait)
+                wait = min(wait * 2, Self.maxWait)
             case .end: return splitter.takeRest().map { [($0, position)] }
             }
         }
@@ -73,7 +73,7 @@ struct FileTail {
 
     private var name: String { path ?? "standard input" }
 
-    private mutating func look() throws(RunFailure) -> Look {
+    private mutating func readNext() throws(RunFailure) -> ReadResult {
         if file == nil { file = try openFile() }
         guard let file else { return .nothing }
         if path == nil, !file.isReadable { return .nothing }
@@ -86,7 +86,7 @@ struct FileTail {
             if errno == EAGAIN || errno == EINTR { return .nothing }
             throw RunFailure("cannot read \(name): \(String(cString: strerror(errno)))")
         }
-        return path == nil ? .end : lookForAnother(than: file)
+        return path == nil ? .end : checkRotation(than: file)
     }
 
     /// Opens the file at `position`. Returns nil if it does not exist.
@@ -114,7 +114,7 @@ struct FileTail {
     }
 
     /// Checks for rotation or truncation after reaching the end of the file.
-    private mutating func lookForAnother(than file: OpenFile) -> Look {
+    private mutating func checkRotation(than file: OpenFile) -> ReadResult {
         guard let path, let now = FileState(path), let state = file.state, state.isRegular else {
             return .nothing
         }
@@ -192,8 +192,8 @@ private final class OpenFile {
 
     /// Whether a read would return without blocking.
     var isReadable: Bool {
-        var question = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
-        return poll(&question, 1, 0) > 0
+        var query = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+        return poll(&query, 1, 0) > 0
     }
 
     /// Returns the number of bytes read: 0 at end of file, negative on error.

@@ -7,7 +7,7 @@ import SimpleHTTP
 /// Call `close` before releasing the last reference.
 public final class HTTPCalls: Sendable {
     /// An HTTP response.
-    public typealias Answer = HTTPReply
+    public typealias Reply = HTTPReply
 
     private let pool: HTTPPool
 
@@ -28,7 +28,7 @@ public final class HTTPCalls: Sendable {
     ///   the server's certificate is not trusted.
     public func send(
         _ method: String, _ url: String, headers: [(String, String)] = [], body: [UInt8] = []
-    ) async throws -> Answer {
+    ) async throws -> Reply {
         do throws(HTTPFailure) {
             return try await pool.send(method, url, headers: headers, body: body)
         } catch {

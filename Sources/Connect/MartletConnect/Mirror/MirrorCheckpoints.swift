@@ -21,7 +21,7 @@ struct MirrorCheckpoints: SourceConnector {
     private final class State: Sendable {
         let translation = Mutex(OffsetTranslation())
         /// The last emitted checkpoints, by group.
-        let told = Mutex(UTF8Dictionary<[TopicPartition: Checkpoint]>())
+        let lastEmitted = Mutex(UTF8Dictionary<[TopicPartition: Checkpoint]>())
         let schedule: Mutex<CheckpointSchedule>
 
         init(_ settings: MirrorSettings) {
@@ -50,11 +50,12 @@ struct MirrorCheckpoints: SourceConnector {
         // A stored config is not validated again.
         if let invalid = settings.patternErrors.first { throw RunFailure(invalid.error) }
         let log = Logger(label: "martlet.connect.mirror")
-        let groups = try await MirrorLink.with(settings, log) { source, _ in
+        let groups = try await MirrorClients.with(settings, log) { source, _ in
             try await source.listGroups().filter { $0.protocolType != "connect" }.map(\.id)
                 .filter(settings.follows).sorted()
         }
-        return groups.dealt(atMost: count, key: MirrorSettings.CodingKeys.taskGroups.rawValue)
+        return groups.roundRobinConfigs(
+            atMost: count, key: MirrorSettings.CodingKeys.taskGroups.rawValue)
     }
 
     init(_ settings: MirrorSettings, _ task: TaskContext) async throws {
@@ -77,7 +78,7 @@ struct MirrorCheckpoints: SourceConnector {
         do {
             try await target.createMirrorTopic(
                 settings.replicationPolicy.checkpointsTopic(settings.source),
-                copies: settings.checkpointsReplicationFactor)
+                replicationFactor: settings.checkpointsReplicationFactor)
             try await syncs.start(settings.syncsLocation == "source" ? source : target)
         } catch {
             await stop()
@@ -118,7 +119,7 @@ struct MirrorCheckpoints: SourceConnector {
     private func checkpoints(of group: String) async throws -> [Checkpoint] {
         let committed = try await source.listGroupOffsets(group)
         let policy = settings.replicationPolicy
-        return state.told.withLock { told in
+        return state.lastEmitted.withLock { lastEmitted in
             var new: [Checkpoint] = []
             for (partition, offset) in committed.sorted(by: { $0.key < $1.key }) {
                 let upstream = offset.offset.rawValue
@@ -126,14 +127,14 @@ struct MirrorCheckpoints: SourceConnector {
                 guard settings.mirrors(partition.topic), let downstream = found else { continue }
                 let topic = policy.remoteTopic(partition.topic, of: settings.source)
                 let remote = TopicPartition(topic: topic, partition: partition.partition)
-                let old = told[group]?[remote]
+                let old = lastEmitted[group]?[remote]
                 // Only an older offset sync may remain; that must not rewind the group.
                 guard old.map({ upstream < $0.upstream || downstream > $0.downstream }) ?? true
                 else { continue }
                 let checkpoint = Checkpoint(
                     group: group, remote, upstream: upstream, downstream: downstream,
                     metadata: offset.metadata)
-                told[group, default: [:]][remote] = checkpoint
+                lastEmitted[group, default: [:]][remote] = checkpoint
                 new.append(checkpoint)
             }
             return new
@@ -157,7 +158,7 @@ struct MirrorCheckpoints: SourceConnector {
     /// Commits translated offsets for a group that is inactive in the target cluster. Never
     /// rewinds.
     private func commit(_ group: String) async throws {
-        let known = state.told.withLock { $0[group] ?? [:] }
+        let known = state.lastEmitted.withLock { $0[group] ?? [:] }
         guard !known.isEmpty else { return }
         if case .success(let description)? = await target.describeGroups([group])[group],
             !description.members.isEmpty
@@ -170,9 +171,9 @@ struct MirrorCheckpoints: SourceConnector {
         }
         guard !new.isEmpty else { return }
         let offsets = new.mapValues { CommittedOffset(Offset($0.downstream)) }
-        for answer in try await target.alterGroupOffsets(group, offsets).values {
+        for reply in try await target.alterGroupOffsets(group, offsets).values {
             // A member has joined the group in the meantime.
-            if case .failure(let error) = answer {
+            if case .failure(let error) = reply {
                 log.info(
                     """
                     cannot sync the offsets of group \(group) to cluster \(settings.target): \

@@ -22,7 +22,7 @@ struct MirrorHeartbeats: SourceConnector {
         let admin = try settings.admin("target", task.log)
         let outcome = await result {
             try await admin.createMirrorTopic(
-                Self.topic, copies: settings.heartbeatsReplicationFactor)
+                Self.topic, replicationFactor: settings.heartbeatsReplicationFactor)
         }
         await admin.close()
         try outcome.get()
@@ -52,16 +52,18 @@ struct MirrorHeartbeats: SourceConnector {
 
 extension Admin {
     /// Creates a compacted, single-partition topic if it does not exist.
-    func createMirrorTopic(_ name: String, copies: Int) async throws {
+    func createMirrorTopic(_ name: String, replicationFactor: Int) async throws {
         do throws(ClientError) {
             try await createTopic(
                 name, partitions: 1,
-                replicationFactor: copies == -1 ? nil : Int16(clamping: copies),
+                replicationFactor: replicationFactor == -1
+                    ? nil : Int16(clamping: replicationFactor),
                 configs: ["cleanup.policy": "compact"])
         } catch {
             guard error.kafkaError != .topicAlreadyExists else { return }
             throw RunFailure(
-                "cannot create topic \(name) with replication factor \(copies): \(error)")
+                "cannot create topic \(name) with replication factor \(replicationFactor): \(error)"
+            )
         }
     }
 }

@@ -29,7 +29,7 @@ struct MirrorSettings: ConnectorSettings {
     var emitsSyncs: Bool
     var syncsLocation: String
     var syncsReplicationFactor: Int
-    var lagMax: Int64
+    var maxOffsetLag: Int64
     var mirrorsHeartbeats: Bool
     var refreshesGroups: Bool
     var refreshGroupsSeconds: Int
@@ -69,7 +69,7 @@ struct MirrorSettings: ConnectorSettings {
         case emitsSyncs = "emit.offset-syncs.enabled"
         case syncsLocation = "offset-syncs.topic.location"
         case syncsReplicationFactor = "offset-syncs.topic.replication.factor"
-        case lagMax = "offset.lag.max"
+        case maxOffsetLag = "offset.lag.max"
         case mirrorsHeartbeats = "heartbeats.replication.enabled"
         case refreshesGroups = "refresh.groups.enabled"
         case refreshGroupsSeconds = "refresh.groups.interval.seconds"
@@ -264,12 +264,14 @@ extension MirrorSettings {
     /// Returns whether a topic is replicated.
     func mirrors(_ topic: String) -> Bool {
         let policy = replicationPolicy
-        let isWanted = topic.isAmong(topics) && !topic.isAmong(topicsExclude)
+        let isWanted = topic.matchesAny(topics) && !topic.matchesAny(topicsExclude)
         return (isWanted || mirrorsHeartbeats && policy.isHeartbeats(topic))
             && !policy.isInternal(topic) && !policy.returns(topic, to: target)
     }
 
-    func follows(group: String) -> Bool { group.isAmong(groups) && !group.isAmong(groupsExclude) }
+    func follows(group: String) -> Bool {
+        group.matchesAny(groups) && !group.matchesAny(groupsExclude)
+    }
 
     /// Returns a client's properties, resolved as Kafka's connectors do.
     ///
@@ -306,7 +308,7 @@ extension MirrorSettings {
             name: replicationPolicy.offsetSyncsTopic(other), partitions: 1,
             replicationFactor: Int16(clamping: syncsReplicationFactor),
             configs: ["cleanup.policy": "compact"],
-            copiesKey: CodingKeys.syncsReplicationFactor.rawValue)
+            replicationFactorKey: CodingKeys.syncsReplicationFactor.rawValue)
         let properties = client(syncsLocation, "consumer")
         return try SharedTopic(
             topic, ClientConfigs(worker: properties, connector: [:], log: log),
@@ -316,7 +318,7 @@ extension MirrorSettings {
 
 extension String {
     /// Returns whether the string equals or matches one of the names or regular expressions.
-    fileprivate func isAmong(_ patterns: [String]) -> Bool {
+    fileprivate func matchesAny(_ patterns: [String]) -> Bool {
         patterns.contains { $0.hasSameBytes(as: self) || isMatched(by: $0) }
     }
 }

@@ -14,12 +14,12 @@ struct MirrorSource: SourceConnector {
     private let task: TaskContext
     private let consumer: Consumer
     private let syncs: SharedTopic?
-    private let pairs: Pairs
+    private let pairs: PendingOffsetSyncs
 
     /// The offset syncs that `delivered` records for the polling loop to write.
-    fileprivate final class Pairs: Sendable {
+    fileprivate final class PendingOffsetSyncs: Sendable {
         let writer: Mutex<OffsetSyncWriter>
-        init(_ longestLag: Int64) { writer = Mutex(OffsetSyncWriter(longestLag: longestLag)) }
+        init(_ maxLag: Int64) { writer = Mutex(OffsetSyncWriter(maxLag: maxLag)) }
     }
 
     static func check(_ settings: MirrorSettings) -> [(key: String, error: String)] {
@@ -46,12 +46,12 @@ struct MirrorSource: SourceConnector {
         // A stored config is not validated again.
         if let invalid = settings.patternErrors.first { throw RunFailure(invalid.error) }
         let log = Logger(label: "martlet.connect.mirror")
-        let partitions = try await MirrorLink.with(settings, log) { source, target in
+        let partitions = try await MirrorClients.with(settings, log) { source, target in
             try await MirrorTopics(settings: settings, source: source, target: target, log: log)
                 .refresh()
         }
         return partitions.map { "\($0.topic)-\($0.partition)" }
-            .dealt(atMost: count, key: MirrorSettings.CodingKeys.partitions.rawValue)
+            .roundRobinConfigs(atMost: count, key: MirrorSettings.CodingKeys.partitions.rawValue)
     }
 
     init(_ settings: MirrorSettings, _ task: TaskContext) async throws {
@@ -63,7 +63,7 @@ struct MirrorSource: SourceConnector {
                 "source", "consumer",
                 ["auto.offset.reset": "earliest", "enable.auto.commit": "false"]))
         consumer = try Consumer(consuming, logger: task.log)
-        pairs = Pairs(settings.lagMax)
+        pairs = PendingOffsetSyncs(settings.maxOffsetLag)
         syncs = settings.emitsSyncs ? try settings.syncsTopic(task.log) : nil
         if let syncs {
             let admin = try settings.admin(settings.syncsLocation, task.log)
@@ -177,7 +177,7 @@ struct MirroredRecords: AsyncSequence {
     }
 }
 
-enum MirrorLink {
+enum MirrorClients {
     /// Calls `body` with admin clients for both clusters, then closes them.
     static func with<Value: Sendable>(
         _ settings: MirrorSettings, _ log: Logger,
@@ -204,7 +204,7 @@ extension TopicPartition {
 
 extension [String] {
     /// Distributes the elements round-robin over at most `count` task configs, under `key`.
-    func dealt(atMost count: Int, key: String) -> [[String: String]] {
+    func roundRobinConfigs(atMost count: Int, key: String) -> [[String: String]] {
         let tasks = Swift.min(Swift.max(1, count), self.count)
         return (0..<tasks).map { task in
             let part = indices.filter { $0 % tasks == task }.map { self[$0] }

@@ -42,10 +42,10 @@ struct MirrorTopics {
 
     /// Returns each topic's explicitly set configs, except sensitive and excluded ones.
     private func configs(of topics: [String]) async throws -> [String: [String: String]] {
-        let answers = try await source.describeConfigs(topics.map { .topic($0) })
+        let replies = try await source.describeConfigs(topics.map { .topic($0) })
         var configs: [String: [String: String]] = [:]
         for topic in topics {
-            let entries = try answers[.topic(topic)]?.get() ?? []
+            let entries = try replies[.topic(topic)]?.get() ?? []
             configs[topic] = [:]
             for entry in entries where entry.source == .topic && !entry.isSensitive {
                 if settings.configsExclude.contains(where: entry.name.isMatched) { continue }
@@ -59,15 +59,16 @@ struct MirrorTopics {
         _ topics: [String], _ counts: [String: Int32], _ configs: [String: [String: String]]
     ) async throws {
         guard !topics.isEmpty else { return }
-        let copies = Int16(clamping: settings.replicationFactor)
-        let answers = try await target.createTopics(
+        let replicationFactor = Int16(clamping: settings.replicationFactor)
+        let replies = try await target.createTopics(
             topics.map { topic in
                 NewTopic(
                     mirror(topic), partitions: counts[topic],
-                    replicationFactor: copies == -1 ? nil : copies, configs: configs[topic] ?? [:])
+                    replicationFactor: replicationFactor == -1 ? nil : replicationFactor,
+                    configs: configs[topic] ?? [:])
             })
-        for (topic, answer) in answers.sorted(by: { $0.key < $1.key }) {
-            if case .failure(let error) = answer, error.kafkaError != .topicAlreadyExists {
+        for (topic, reply) in replies.sorted(by: { $0.key < $1.key }) {
+            if case .failure(let error) = reply, error.kafkaError != .topicAlreadyExists {
                 throw RunFailure(
                     "cannot create topic \(topic) in cluster \(settings.target) with "
                         + "replication.factor=\(settings.replicationFactor): \(error)"
@@ -86,7 +87,7 @@ struct MirrorTopics {
             if old.partitions.count < Int(count) { missing[mirror(topic)] = count }
         }
         guard !missing.isEmpty else { return }
-        for answer in try await target.createPartitions(missing).values { try answer.get() }
+        for reply in try await target.createPartitions(missing).values { try reply.get() }
     }
 
     private func syncConfigs(_ configs: [String: [String: String]]) async throws {
@@ -109,7 +110,7 @@ struct MirrorTopics {
             if !own.isEmpty { changes[resource] = own }
         }
         guard !changes.isEmpty else { return }
-        for answer in try await target.alterConfigs(changes).values { try answer.get() }
+        for reply in try await target.alterConfigs(changes).values { try reply.get() }
     }
 
     /// Copies topic ACLs. Only MirrorMaker writes to remote topics, so ALLOW ALL becomes ALLOW
@@ -131,8 +132,8 @@ struct MirrorTopics {
             return rule
         }
         guard !own.isEmpty else { return }
-        for answer in try await target.createACLs(own) {
-            if case .failure(let error) = answer {
+        for reply in try await target.createACLs(own) {
+            if case .failure(let error) = reply {
                 log.warning("cannot create an ACL in cluster \(settings.target): \(error)")
             }
         }

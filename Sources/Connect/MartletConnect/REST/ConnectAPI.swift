@@ -6,7 +6,7 @@ import MartletClient
 /// Implements Kafka Connect's REST API for a worker.
 final class ConnectAPI: Sendable {
     /// A response: its status, its body, and the location of a newly created connector.
-    struct Answer: Sendable {
+    struct Reply: Sendable {
         var status = 200
         var body: ConnectValue?
         var location: String?
@@ -22,7 +22,7 @@ final class ConnectAPI: Sendable {
     /// The program name and version, reported in place of Kafka's commit id.
     let build: String
     /// Serializes config validation and changes.
-    let turns = Turns()
+    let mutex = AsyncMutex()
 
     init(
         _ worker: Worker, cluster: WorkerCluster? = nil, admin: Admin, levels: LogLevels,
@@ -38,16 +38,16 @@ final class ConnectAPI: Sendable {
     }
 
     /// - Parameter body: nil if the request has no body.
-    func answer(_ route: APIRoute, _ body: ConnectValue?) async throws -> Answer {
+    func reply(_ route: APIRoute, _ body: ConnectValue?) async throws -> Reply {
         switch route {
         case .worker:
-            return Answer(
+            return Reply(
                 body: .map([
                     "version": .string(ConnectVersion.kafka), "commit": .string(build),
                     "kafka_cluster_id": .string(clusterID),
                 ]))
         case .health:
-            return Answer(
+            return Reply(
                 body: .map([
                     "status": "healthy",
                     "message": "The worker has started and is ready to handle requests.",
@@ -66,37 +66,37 @@ final class ConnectAPI: Sendable {
 
     // MARK: Queries
 
-    private func read(_ route: APIRoute) throws(APIError) -> Answer {
+    private func read(_ route: APIRoute) throws(APIError) -> Reply {
         switch route {
-        case .connectors(let expand): return Answer(body: connectors(expand))
+        case .connectors(let expand): return Reply(body: connectors(expand))
         case .connector(let name):
             _ = try known(name)
-            return Answer(body: info(name))
+            return Reply(body: info(name))
         case .config(let name):
-            return Answer(body: APIBody.properties(Secrets.shown(try known(name))))
+            return Reply(body: APIBody.properties(Secrets.shown(try known(name))))
         case .tasks(let name):
             _ = try known(name)
             let configs = worker.update { $0.taskConfigs(of: name) ?? [] }
-            return Answer(body: APIBody.tasks(name, configs))
+            return Reply(body: APIBody.tasks(name, configs))
         case .status(let name):
             guard let body = status(name) else {
                 throw APIError(404, "No status found for connector \(name)")
             }
-            return Answer(body: body)
+            return Reply(body: body)
         case .taskStatus(let id):
-            let tasks = placedStatus(id.connector)?.tasks ?? []
+            let tasks = assignedStatus(id.connector)?.tasks ?? []
             guard let task = tasks.first(where: { $0.number == id.number }) else {
                 throw APIError(404, "No status found for task \(id)")
             }
-            return Answer(body: APIBody.taskStatus(id.number, task.status))
+            return Reply(body: APIBody.taskStatus(id.number, task.status))
         case .topics(let name):
-            try checkTopicNotes()
+            try checkTopicTracking()
             let found =
                 cluster == nil
                 ? worker.update { $0.topics(of: name) }
                 : worker.updateCluster { cluster, _ in cluster.statuses.topics(of: name) }
             let topics = found.map { ConnectValue.string($0) }
-            return Answer(body: .map([name: .map(["topics": .array(topics)])]))
+            return Reply(body: .map([name: .map(["topics": .array(topics)])]))
         default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }
@@ -122,20 +122,20 @@ final class ConnectAPI: Sendable {
     private func status(
         _ name: String, restarting: (connector: Bool, tasks: [Int]) = (false, [])
     ) -> ConnectValue? {
-        placedStatus(name).map {
+        assignedStatus(name).map {
             APIBody.status(name, $0, plugin(name)?.kind, restarting: restarting)
         }
     }
 
     /// Returns the status of a connector and its tasks, on whichever workers they run.
-    private func placedStatus(_ name: String) -> ConnectorStatus? {
+    private func assignedStatus(_ name: String) -> ConnectorStatus? {
         let version = plugin(name)?.version
         guard cluster == nil else {
             return worker.updateCluster { cluster, _ in cluster.status(of: name) }
         }
         let workerID = workerID
-        func placed(_ status: RunStatus) -> PlacedStatus {
-            PlacedStatus(status, workerID: workerID, version: version)
+        func placed(_ status: RunStatus) -> AssignedStatus {
+            AssignedStatus(status, workerID: workerID, version: version)
         }
         return worker.update { $0.status(of: name) }.map { status in
             ConnectorStatus(
@@ -159,7 +159,7 @@ final class ConnectAPI: Sendable {
         return config
     }
 
-    private func checkTopicNotes(reset: Bool = false) throws(APIError) {
+    private func checkTopicTracking(reset: Bool = false) throws(APIError) {
         let settings = worker.environment.settings
         guard settings.tracksTopics else { throw APIError(403, "Topic tracking is disabled.") }
         guard !reset || settings.resetsTopics else {
@@ -172,19 +172,19 @@ final class ConnectAPI: Sendable {
     /// Applies a config change. In standalone mode, waits until the connector has settled.
     func make(_ change: ConnectWorkerCore.ConfigChange, _ name: String) async throws(APIError) {
         if let cluster {
-            try await refusing { try await cluster.write(change) }
+            try await mappingErrors { try await cluster.write(change) }
         } else {
             _ = await worker.settle(name) { $0.apply(change) }
         }
     }
 
-    func refusing(_ body: () async throws -> Void) async throws(APIError) {
+    func mappingErrors(_ body: () async throws -> Void) async throws(APIError) {
         do { try await body() } catch {
             throw APIError(500, "Cannot write to the internal Connect topics: \(error)")
         }
     }
 
-    private func control(_ route: APIRoute) async throws(APIError) -> Answer {
+    private func control(_ route: APIRoute) async throws(APIError) -> Reply {
         switch route {
         case .setTarget(let name, let target):
             _ = try known(name)
@@ -193,16 +193,16 @@ final class ConnectAPI: Sendable {
             } else {
                 worker.update { $0.apply(.target(name, target)) }
             }
-            return Answer(status: target == .stopped ? 204 : 202)
+            return Reply(status: target == .stopped ? 204 : 202)
         case .delete(let name):
             _ = try known(name)
             try await make(.removed(name), name)
-            return Answer(status: 204)
+            return Reply(status: 204)
         case .resetTopics(let name):
-            try checkTopicNotes(reset: true)
+            try checkTopicTracking(reset: true)
             worker.update { $0.resetTopics(of: name) }
             await cluster?.forgetTopics(of: name)
-            return Answer(status: 202)
+            return Reply(status: 202)
         case .restartTask(let id):
             _ = try known(id.connector)
             let tasks = worker.update { $0.taskConfigs(of: id.connector) ?? [] }
@@ -212,14 +212,14 @@ final class ConnectAPI: Sendable {
             _ = await worker.settle(id.connector) {
                 $0.restart(id.connector, connector: false, tasks: [id.number])
             }
-            return Answer(status: 204)
+            return Reply(status: 204)
         case .restart(let name, let includesTasks, let onlyFailed):
             return try await restart(name, includesTasks, onlyFailed)
         default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }
 
-    private func fence(_ name: String) async throws -> Answer {
+    private func fence(_ name: String) async throws -> Reply {
         _ = try known(name)
         guard plugin(name)?.kind == .source else {
             throw APIError(400, "Connector \(name) is not a source connector")
@@ -229,13 +229,13 @@ final class ConnectAPI: Sendable {
                 400, "This worker does not have exactly-once source support enabled.")
         }
         try await cluster.fence(name)
-        return Answer(status: 204)
+        return Reply(status: 204)
     }
 
     private func restart(
         _ name: String, _ includesTasks: Bool, _ onlyFailed: Bool
-    ) async throws(APIError) -> Answer {
-        guard let status = placedStatus(name) else {
+    ) async throws(APIError) -> Reply {
+        guard let status = assignedStatus(name) else {
             throw APIError(404, "Connector \(name) not found")
         }
         let plan = status.restartPlan(includesTasks: includesTasks, onlyFailed: onlyFailed)
@@ -244,17 +244,17 @@ final class ConnectAPI: Sendable {
                 $0.restart(name, connector: true, tasks: [])
             }
             if let failure { throw APIError(500, failure) }
-            return Answer(status: 204)
+            return Reply(status: 204)
         }
         let body = self.status(name, restarting: plan)
         if let cluster {
-            try await refusing {
+            try await mappingErrors {
                 try await cluster.write(
                     .restart(name, includesTasks: includesTasks, onlyFailed: onlyFailed))
             }
         } else {
             worker.update { $0.restart(name, connector: plan.connector, tasks: plan.tasks) }
         }
-        return Answer(status: 202, body: body)
+        return Reply(status: 202, body: body)
     }
 }

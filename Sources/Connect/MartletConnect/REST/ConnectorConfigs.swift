@@ -14,7 +14,7 @@ extension ConnectAPI {
         var target = TargetState.started
     }
 
-    func configure(_ route: APIRoute, _ body: ConnectValue?) async throws(APIError) -> Answer {
+    func configure(_ route: APIRoute, _ body: ConnectValue?) async throws(APIError) -> Reply {
         switch route {
         case .create: return try await put(try Self.request(body), replaces: false)
         case .setConfig(let name):
@@ -26,23 +26,23 @@ extension ConnectAPI {
                 // A null value removes the key.
                 if let value { config[key] = value } else { config.removeValue(forKey: key) }
             }
-            var answer = try await put(Request(name: name, config: config), replaces: true)
-            answer.status = 200
-            return answer
+            var reply = try await put(Request(name: name, config: config), replaces: true)
+            reply.status = 200
+            return reply
         case .setTasks(let name):
             _ = try known(name)
             let tasks = try (body?.array ?? []).map { task throws(APIError) in
                 try Self.properties(task, "a task config").compactMapValues { $0 }
             }
             try await make(.tasks(name, tasks), name)
-            return Answer()
+            return Reply()
         default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }
 
     /// Creates a connector or replaces its config.
-    func put(_ request: Request, replaces: Bool) async throws(APIError) -> Answer {
-        let outcome = await turns.take { () async -> Result<(String, isNew: Bool), APIError> in
+    func put(_ request: Request, replaces: Bool) async throws(APIError) -> Reply {
+        let outcome = await mutex.take { () async -> Result<(String, isNew: Bool), APIError> in
             do throws(APIError) { return .success(try await decide(request, replaces)) } catch {
                 return .failure(error)
             }
@@ -51,7 +51,7 @@ extension ConnectAPI {
         if cluster == nil, let failure = await worker.settle(name, { _ in }) {
             throw APIError(500, failure)
         }
-        return Answer(
+        return Reply(
             status: isNew ? 201 : 200, body: info(name),
             location: isNew ? "/connectors/\(name)" : nil)
     }
@@ -87,7 +87,7 @@ extension ConnectAPI {
         let change = ConnectWorkerCore.ConfigChange.connector(
             name, config: config, target: request.target)
         if let cluster {
-            try await refusing { try await cluster.write(change) }
+            try await mappingErrors { try await cluster.write(change) }
         } else {
             worker.update { $0.apply(change) }
         }

@@ -6,11 +6,11 @@ import MartletClient
 /// The offsets endpoints. The worker stores source offsets; sink offsets are those of the sink's
 /// consumer group.
 extension ConnectAPI {
-    func offsets(_ route: APIRoute, _ body: ConnectValue?) async throws -> Answer {
+    func offsets(_ route: APIRoute, _ body: ConnectValue?) async throws -> Reply {
         switch route {
         case .offsets(let name):
             _ = try known(name)
-            return Answer(body: APIBody.offsets(try await offsets(of: name)))
+            return Reply(body: APIBody.offsets(try await offsets(of: name)))
         case .setOffsets(let name):
             guard let list = body?.map?["offsets"]?.array, !list.isEmpty else {
                 throw APIError(
@@ -38,8 +38,8 @@ extension ConnectAPI {
         }
     }
 
-    private func message(_ text: String) -> Answer {
-        Answer(body: .map(["message": .string(text)]))
+    private func message(_ text: String) -> Reply {
+        Reply(body: .map(["message": .string(text)]))
     }
 
     private func checkIsStopped(_ name: String) throws(APIError) {

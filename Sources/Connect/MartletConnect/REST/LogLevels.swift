@@ -53,7 +53,7 @@ public final class LogLevels: Sendable {
     }
 
     /// Returns a logger's minimum level, or nil if it is off.
-    private func least(_ label: String) -> Logger.Level? {
+    private func minimumLevel(_ label: String) -> Logger.Level? {
         levels.withLock { levels in
             let name = levels.keys.filter { $0 != Self.root && label.hasPrefix($0) }
                 .max { $0.count < $1.count }
@@ -79,7 +79,7 @@ public final class LogLevels: Sendable {
         var own: Logger.Level?
 
         var logLevel: Logger.Level {
-            get { own ?? levels.least(label) ?? .critical }
+            get { own ?? levels.minimumLevel(label) ?? .critical }
             set { own = newValue }
         }
         var metadata: Logger.Metadata {
@@ -92,7 +92,7 @@ public final class LogLevels: Sendable {
         }
 
         func log(event: LogEvent) {
-            if own != nil || levels.least(label) != nil { base.log(event: event) }
+            if own != nil || levels.minimumLevel(label) != nil { base.log(event: event) }
         }
     }
 }

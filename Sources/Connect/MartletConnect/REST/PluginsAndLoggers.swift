@@ -4,12 +4,12 @@ import ConnectWorkerCore
 extension ConnectAPI {
     // MARK: Plugins
 
-    func plugins(_ route: APIRoute, _ body: ConnectValue?) throws(APIError) -> Answer {
+    func plugins(_ route: APIRoute, _ body: ConnectValue?) throws(APIError) -> Reply {
         switch route {
-        case .plugins(let onlyConnectors): return Answer(body: pluginList(onlyConnectors))
+        case .plugins(let onlyConnectors): return Reply(body: pluginList(onlyConnectors))
         case .pluginConfig(let name):
             guard let keys = keys(of: name) else { throw APIError(404, "Unknown plugin \(name).") }
-            return Answer(body: .array(keys.map(APIBody.definition)))
+            return Reply(body: .array(keys.map(APIBody.definition)))
         case .validate(let name):
             let config = try Self.properties(body, "the config")
             let given = (config["connector.class"] ?? nil) ?? ""
@@ -17,7 +17,7 @@ extension ConnectAPI {
                 throw APIError(
                     400, "Included connector type \(given) does not match request type \(name)")
             }
-            return Answer(body: APIBody.check(try check(config), of: given))
+            return Reply(body: APIBody.check(try check(config), of: given))
         default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }
@@ -40,32 +40,32 @@ extension ConnectAPI {
         return .array(connectors + others.map { row($0.0, $0.1, ConnectVersion.kafka) })
     }
 
-    private func keys(of name: String) -> [ShownKey]? {
+    private func keys(of name: String) -> [ConfigKeyInfo]? {
         let environment = worker.environment
         let catalog = environment.catalog
         if let plugin = try? environment.plugins.connector(["connector.class": name]) {
-            return plugin.keys.map { ShownKey($0) }
+            return plugin.keys.map { ConfigKeyInfo($0) }
                 + ConfigCheck.commonKeys(plugin.kind, catalog: catalog)
         }
         let keys =
             catalog.transformations[name]?.keys ?? catalog.predicates[name]?.keys
             ?? catalog.converters[name]?.keys ?? catalog.headerConverters[name]?.keys
-        return keys?.map { ShownKey($0) }
+        return keys?.map { ConfigKeyInfo($0) }
     }
 
     // MARK: Loggers
 
-    func loggers(_ route: APIRoute, _ body: ConnectValue?) async throws -> Answer {
+    func loggers(_ route: APIRoute, _ body: ConnectValue?) async throws -> Reply {
         switch route {
         case .loggers:
             var all = ConnectMap()
             for (name, level) in levels.all { all[name] = level.body }
-            return Answer(body: .map(all))
+            return Reply(body: .map(all))
         case .logger(let name):
             guard let level = levels.all.first(where: { $0.name == name })?.level else {
                 throw APIError(404, "Logger \(name) not found.")
             }
-            return Answer(body: level.body)
+            return Reply(body: level.body)
         case .setLogger(let name, let inCluster):
             guard let text = body?.map?["level"]?.string else {
                 throw APIError(400, "Desired 'level' parameter was not specified in request.")
@@ -73,9 +73,9 @@ extension ConnectAPI {
             guard let changed = levels.set(name, text) else {
                 throw APIError(404, "invalid log level '\(text)'.")
             }
-            guard inCluster else { return Answer(body: .array(changed.map { .string($0) })) }
+            guard inCluster else { return Reply(body: .array(changed.map { .string($0) })) }
             try await cluster?.write(.logger(name, level: text.uppercased()))
-            return Answer(status: 204)
+            return Reply(status: 204)
         default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }

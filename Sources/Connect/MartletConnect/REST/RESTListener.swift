@@ -28,7 +28,7 @@ final class APIResponder: Sendable {
     /// Handles a request that `RESTGuard` has let through.
     func response(to request: Request, _ route: APIRoute) async -> Response {
         do {
-            return Self.response(try await answer(request, route), isHead: request.method == .head)
+            return Self.response(try await reply(request, route), isHead: request.method == .head)
         } catch {
             return response(to: request, failing: error as? APIError ?? APIError(500, "\(error)"))
         }
@@ -40,14 +40,14 @@ final class APIResponder: Sendable {
             log.error("\(request.method) \(request.uri.path) failed: \(error.message)")
         }
         return Self.response(
-            ConnectAPI.Answer(status: error.status, body: APIBody.error(error)),
+            ConnectAPI.Reply(status: error.status, body: APIBody.error(error)),
             isHead: request.method == .head)
     }
 
-    private func answer(_ request: Request, _ route: APIRoute) async throws -> ConnectAPI.Answer {
+    private func reply(_ request: Request, _ route: APIRoute) async throws -> ConnectAPI.Reply {
         guard let api = api.withLock({ $0 }), route != .health || isReady.withLock({ $0 }) else {
             guard route == .health else { throw APIError(503, "The worker is still starting.") }
-            return ConnectAPI.Answer(
+            return ConnectAPI.Reply(
                 status: 503,
                 body: .map(["status": "starting", "message": "The worker is still starting."]))
         }
@@ -71,7 +71,7 @@ final class APIResponder: Sendable {
                     credentials: credentials, to: url, hops: hops)
             }
         }
-        return try await api.answer(route, try Self.body(bytes, route))
+        return try await api.reply(route, try Self.body(bytes, route))
     }
 
     private static func header(_ name: String, _ request: Request) -> String? {
@@ -100,19 +100,19 @@ final class APIResponder: Sendable {
         }
     }
 
-    private static func response(_ answer: ConnectAPI.Answer, isHead: Bool) -> Response {
+    private static func response(_ reply: ConnectAPI.Reply, isHead: Bool) -> Response {
         var headers: HTTPFields = [:]
-        if let location = answer.location {
+        if let location = reply.location {
             headers[.location] = PercentEncoding.encode(
                 location, keeping: PercentEncoding.pathCharacters)
         }
-        guard let body = answer.body else {
-            return Response(status: .init(code: answer.status), headers: headers)
+        guard let body = reply.body else {
+            return Response(status: .init(code: reply.status), headers: headers)
         }
         headers[.contentType] = "application/json"
         let bytes = ByteBuffer(bytes: PlainJSON.bytes(body))
         return Response(
-            status: .init(code: answer.status), headers: headers,
+            status: .init(code: reply.status), headers: headers,
             body: isHead ? .init() : .init(byteBuffer: bytes))
     }
 }

@@ -26,7 +26,7 @@ struct ClientConfigs: Sendable {
             ["client.id": "connector-producer-\(id)", "delivery.timeout.ms": "2147483647"])
         var settings = ProducerSettings(network: NetworkSettings(bootstrap: []))
         try settings.apply(given)
-        note { () throws(ClientError) in _ = try ProducerSettings(properties: given) }
+        warnOnFailure { () throws(ClientError) in _ = try ProducerSettings(properties: given) }
         return settings
     }
 
@@ -56,7 +56,7 @@ struct ClientConfigs: Sendable {
             ])
         var settings = ConsumerSettings(network: NetworkSettings(bootstrap: []))
         try settings.apply(given)
-        note { () throws(ClientError) in _ = try ConsumerSettings(properties: given) }
+        warnOnFailure { () throws(ClientError) in _ = try ConsumerSettings(properties: given) }
         return settings
     }
 
@@ -87,7 +87,7 @@ struct ClientConfigs: Sendable {
 
     /// Logs a failed check as a warning: configs written for Kafka's worker may contain Java-only
     /// settings.
-    private func note(_ check: () throws(ClientError) -> Void) {
+    private func warnOnFailure(_ check: () throws(ClientError) -> Void) {
         do throws(ClientError) { try check() } catch {
             log.warning("ignoring a Kafka client setting: \(error)")
         }

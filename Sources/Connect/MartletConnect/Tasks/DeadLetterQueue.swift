@@ -26,20 +26,22 @@ final class DeadLetterQueue: Sendable {
     /// Creates the topic if it does not exist.
     func create() async throws {
         let key = "errors.deadletterqueue.topic.replication.factor"
-        let copies = task.config[key].flatMap(Int16.init) ?? 3
+        let replicationFactor = task.config[key].flatMap(Int16.init) ?? 3
         let admin = try Admin(task.clients.admin(task.id), logger: task.log)
         let outcome = await result {
             guard try await !admin.listTopics().contains(where: { $0.name == topic }) else {
                 return
             }
-            try await admin.createTopic(topic, partitions: 1, replicationFactor: copies)
+            try await admin.createTopic(topic, partitions: 1, replicationFactor: replicationFactor)
         }
         await admin.close()
         guard case .failure(let error) = outcome,
             (error as? ClientError)?.kafkaError != .topicAlreadyExists
         else { return }
         throw RunFailure(
-            "cannot create the dead letter queue topic \(topic) with \(key)=\(copies): \(error)")
+            "cannot create the dead letter queue topic \(topic) with \(key)=\(replicationFactor): "
+                + "\(error)"
+        )
     }
 
     /// Enqueues a record. `flush` waits for its acknowledgement.
@@ -49,11 +51,11 @@ final class DeadLetterQueue: Sendable {
             ? DeadLetter.contextHeaders(
                 topic: record.topic, partition: record.partition, offset: record.offset.rawValue,
                 task: task.id, failure) : []
-        let letter = ProducerRecord(
+        let deadLetter = ProducerRecord(
             topic: topic, key: record.key, value: record.value, headers: record.headers + context,
             timestamp: record.timestamp < 0 ? nil : record.timestamp)
         do throws(ClientError) {
-            try await producer.enqueue(letter) { [self] result in
+            try await producer.enqueue(deadLetter) { [self] result in
                 if case .failure(let error) = result { fail(error) }
             }
         } catch { fail(error) }

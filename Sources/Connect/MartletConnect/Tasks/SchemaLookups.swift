@@ -18,23 +18,23 @@ final class SchemaLookups: Sendable {
 
     /// - Throws: `RetriableError` while no registry responds, `DataError` if it rejects the
     ///   record's schema or id, and `RunFailure` for any other error, which is never tolerated.
-    func answer(_ lookup: SchemaLookup) async throws -> SchemaAnswer {
+    func reply(_ lookup: SchemaLookup) async throws -> SchemaLookupResult {
         let requests = try requests(lookup.registry)
         do {
-            switch lookup.question {
+            switch lookup.query {
             case .schema(let id, let withVersions):
                 let found = try await requests.schema(id: id)
                 guard !found.text.isEmpty else {
                     throw DataError("the schema registry returned no schema for id \(id)")
                 }
-                return SchemaAnswer(
+                return SchemaLookupResult(
                     id: id, text: found.text, imports: found.imports,
                     versions: withVersions ? try await requests.versions(id: id) : [:])
             case .latest(let subject):
                 let found = try await requests.latest(under: subject)
-                return SchemaAnswer(id: found.id, text: found.text, imports: found.imports)
+                return SchemaLookupResult(id: found.id, text: found.text, imports: found.imports)
             case .id(let new):
-                return SchemaAnswer(
+                return SchemaLookupResult(
                     id: try await requests.id(
                         of: new.text, new.language, under: new.subject,
                         registers: new.isRegistered, normalizes: new.isNormalized))
@@ -51,8 +51,7 @@ final class SchemaLookups: Sendable {
     }
 
     /// Throws for a response that is retried, or that rejects one record's schema.
-    private static func check(_ response: HTTPCalls.Answer, _ method: String, _ url: String) throws
-    {
+    private static func check(_ response: HTTPCalls.Reply, _ method: String, _ url: String) throws {
         guard [404, 408, 409, 422].contains(response.status) else { return }
         let reason = "the schema registry rejected \(method) \(url): \(response.text)"
         if response.status == 408 { throw RegistryAway(reason) }
@@ -73,9 +72,9 @@ final class SchemaLookups: Sendable {
             authorization: authorization
         ) { method, url, headers, body in
             do {
-                let answer = try await calls.send(method, url, headers: headers, body: body)
-                try Self.check(answer, method, url)
-                return (answer.status, answer.body)
+                let reply = try await calls.send(method, url, headers: headers, body: body)
+                try Self.check(reply, method, url)
+                return (reply.status, reply.body)
             } catch let error as RetriableError { throw RegistryAway(error.description) }
         }
     }
@@ -119,13 +118,13 @@ extension TaskRun {
         with pipeline: inout RecordPipeline,
         _ body: (inout RecordPipeline) throws(RecordFailure) -> Value
     ) async throws -> Value {
-        var delays = RetryDelays(longest: errors.longestDelay)
+        var delays = RetryDelays(longest: errors.maxDelay)
         while true {
             let failure: RecordFailure
             do throws(RecordFailure) { return try body(&pipeline) } catch { failure = error }
             guard let lookup = pipeline.takeLookup() else { throw failure }
             do {
-                try pipeline.learn(lookup, try await schemas.answer(lookup))
+                try pipeline.applyLookup(lookup, try await schemas.reply(lookup))
             } catch let error as RetriableError {
                 try await wait(&delays, after: error)
             } catch let error as DataError {

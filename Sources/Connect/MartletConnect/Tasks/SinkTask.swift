@@ -30,14 +30,14 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
 
     private let task: TaskRun
     private let consumer: Consumer
-    private let letters: DeadLetterQueue?
-    private let turns = Turns()
+    private let deadLetters: DeadLetterQueue?
+    private let mutex = AsyncMutex()
     private let progress: Mutex<Progress>
 
     init(_ task: TaskRun) throws {
         self.task = task
         consumer = try Consumer(task.clients.consumer(task.id), logger: task.log)
-        letters = try DeadLetterQueue(task)
+        deadLetters = try DeadLetterQueue(task)
         progress = Mutex(Progress(nextCommit: .now + task.worker.flushInterval))
     }
 
@@ -45,7 +45,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
     func run() async throws {
         let sink: Sink
         do {
-            try await letters?.create()
+            try await deadLetters?.create()
             sink = try await task.connector(Sink.self)
         } catch {
             await end(nil)
@@ -66,17 +66,17 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
             if let sink { await self.commitLast(sink) }
             await self.consumer.close()
             await sink?.stop()
-            await self.letters?.close()
+            await self.deadLetters?.close()
         }
     }
 
     private func run(_ sink: Sink) async throws {
         var pipeline = task.pipeline
-        var delays = RetryDelays(longest: task.errors.longestDelay)
+        var delays = RetryDelays(longest: task.errors.maxDelay)
         var pending = Pending()
         while !Task.isCancelled {
             await task.gate.pass()
-            let failure = try await turns.take { () -> RetriableError? in
+            let failure = try await mutex.take { () -> RetriableError? in
                 if pending.ends.isEmpty {
                     let batches: [ConsumerBatch]
                     do { batches = try await read() } catch let error as ClientError
@@ -104,7 +104,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
 
     private func subscribe(_ sink: Sink) throws {
         let rebalance: @Sendable (RebalanceEvent) async -> Void = { event in
-            await self.turns.take { await self.handle(event, sink) }
+            await self.mutex.take { await self.handle(event, sink) }
         }
         let topics = (task.config["topics"] ?? "").commaSeparated.filter { !$0.isEmpty }
         guard topics.isEmpty else {
@@ -156,7 +156,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         let wait = progress.withLock { $0.nextCommit } - .now
         let consumer = consumer
         let first = Task { try await consumer.poll(timeout: max(wait, .zero)) }
-        turns.whenAwaited { first.cancel() }
+        mutex.onContention { first.cancel() }
         let found = await withTaskCancellationHandler {
             await first.result
         } onCancel: {
@@ -222,7 +222,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
     /// Skips a failed record if errors are tolerated; otherwise fails the task.
     private func reject(_ record: ConsumerRecord, _ failure: RecordFailure) async throws {
         let place = "\(record.topic)-\(record.partition) at offset \(record.offset.rawValue)"
-        try await letters?.send(record, failure)
+        try await deadLetters?.send(record, failure)
         guard task.errors.toleratesErrors else {
             throw RunFailure("cannot process the record from \(place): \(failure)")
         }
@@ -276,16 +276,16 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
     private func commit(_ sink: Sink, _ partitions: [TopicPartition]? = nil) async throws {
         let delivered = progress.withLock { $0.offsets.uncommitted(of: partitions) }
         guard !delivered.isEmpty else { return }
-        try await letters?.flush()
-        let answer: [TopicPartition: Int64]
+        try await deadLetters?.flush()
+        let reply: [TopicPartition: Int64]
         do {
             try await sink.flush()
-            answer = try await sink.committable(delivered)
+            reply = try await sink.committable(delivered)
         } catch {
             guard partitions == nil else { throw error }
             return rewind(error)
         }
-        let offsets = progress.withLock { $0.offsets.committable(answer, of: delivered) }
+        let offsets = progress.withLock { $0.offsets.committable(reply, of: delivered) }
         guard !offsets.isEmpty else { return }
         do throws(ClientError) {
             try await consumer.commit(offsets.mapValues { CommittedOffset(Offset($0)) })
@@ -313,7 +313,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
     }
 
     private func commitLast(_ sink: Sink) async {
-        let outcome = await turns.take { await result { try await self.commit(sink) } }
+        let outcome = await mutex.take { await result { try await self.commit(sink) } }
         if case .failure(let error) = outcome {
             task.log.error("task \(task.id) is stopping without committing its offsets: \(error)")
         }

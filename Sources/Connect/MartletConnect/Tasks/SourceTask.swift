@@ -16,9 +16,9 @@ final class SourceTask<Source: SourceConnector>: Sendable {
     /// Offsets that could not be stored yet, oldest first.
     private let unstored = Mutex<[(partition: ConnectMap, offset: ConnectMap?)]>([])
     /// Serializes offset commits, so that they stay in order.
-    private let storing = Turns()
+    private let storing = AsyncMutex()
     /// After cancellation, abandons the producer on a timeout to unblock calls waiting for Kafka.
-    private let rescue = Mutex<Task<Void, Never>?>(nil)
+    private let abandonTimer = Mutex<Task<Void, Never>?>(nil)
     /// The first failure of a record in flight that is not tolerated. It ends the run.
     private let failure = Mutex<ProduceFailure?>(nil)
     /// Delivers that failure while the source is idle.
@@ -73,11 +73,11 @@ final class SourceTask<Source: SourceConnector>: Sendable {
                 try outcome.get()
             }
         } onCancel: {
-            rescue.withLock { $0 = Task { await self.abandonLater() } }
+            abandonTimer.withLock { $0 = Task { await self.abandonLater() } }
         }
         // Store the offsets of acknowledged records, so that they are not redelivered.
         await unlessCancelled { await self.storeLastOffsets() }
-        rescue.withLock { $0?.cancel() }
+        abandonTimer.withLock { $0?.cancel() }
         try outcome.get()
     }
 
@@ -90,7 +90,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
         self.source.withLock { $0 = source }
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await self.send(allOf: source) }
-            group.addTask { try await self.storeOffsetsByTheClock() }
+            group.addTask { try await self.storeOffsetsPeriodically() }
             group.addTask {
                 for await failure in self.failures.stream { throw failure }
             }
@@ -102,7 +102,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
     // MARK: Records
 
     private func send(allOf source: Source) async throws {
-        var delays = RetryDelays(longest: task.errors.longestDelay)
+        var delays = RetryDelays(longest: task.errors.maxDelay)
         while !Task.isCancelled {
             do {
                 let offsets = try await task.offsets.offsets(of: task.id.connector)
@@ -205,7 +205,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
 
     // MARK: Offsets
 
-    private func storeOffsetsByTheClock() async throws {
+    private func storeOffsetsPeriodically() async throws {
         while true {
             try await Task.sleep(for: task.worker.flushInterval)
             do { try await storeOffsets() } catch {

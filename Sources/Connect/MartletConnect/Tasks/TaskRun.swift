@@ -43,7 +43,7 @@ extension TaskRun {
     /// Creates the connector instance, retrying indefinitely on `RetriableError`.
     func connector<Kind: Connector>(_ type: Kind.Type) async throws -> Kind {
         let settings = try Kind.Settings(config: config)
-        var delays = RetryDelays(longest: errors.longestDelay)
+        var delays = RetryDelays(longest: errors.maxDelay)
         while true {
             do { return try await Kind(settings, context) } catch let error as RetriableError {
                 try await wait(&delays, after: error)
@@ -73,7 +73,7 @@ extension ErrorSettings {
     init(_ config: [String: String]) {
         self.init()
         toleratesErrors = config["errors.tolerance"] == "all"
-        longestDelay = config["errors.retry.delay.max.ms"].flatMap(Int64.init) ?? longestDelay
+        maxDelay = config["errors.retry.delay.max.ms"].flatMap(Int64.init) ?? maxDelay
         logsFailures = config["errors.log.enable"]?.lowercased() == "true"
         logsRecords = config["errors.log.include.messages"]?.lowercased() == "true"
     }

@@ -25,9 +25,9 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     private let boundary: TransactionBoundary
     private let state: Mutex<State>
     /// Serializes batch writes and commits.
-    private let turns = Turns()
+    private let mutex = AsyncMutex()
     /// During shutdown, abandons the producer on a timeout to unblock calls waiting for Kafka.
-    private let rescue = Mutex<Task<Void, Never>?>(nil)
+    private let abandonTimer = Mutex<Task<Void, Never>?>(nil)
 
     init(_ task: TaskRun, _ takeover: TaskTakeover) throws {
         self.task = task
@@ -58,7 +58,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
             await self.producer.abandon()
             await self.writer.close()
         }
-        rescue.withLock { $0?.cancel() }
+        abandonTimer.withLock { $0?.cancel() }
         try outcome.get()
     }
 
@@ -66,9 +66,9 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     /// for Kafka.
     private func abandonLater() {
         let (limit, producer) = (task.worker.flushTimeout, producer)
-        rescue.withLock { rescue in
-            guard rescue == nil else { return }
-            rescue = Task {
+        abandonTimer.withLock { abandonTimer in
+            guard abandonTimer == nil else { return }
+            abandonTimer = Task {
                 let wait = await result { try await Task.sleep(for: limit) }
                 if case .success = wait { await producer.abandon() }
             }
@@ -92,7 +92,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await self.write(allOf: source) }
             if case .interval(let interval) = boundary {
-                group.addTask { try await self.commitByTheClock(interval, source) }
+                group.addTask { try await self.commitPeriodically(interval, source) }
             }
             defer { group.cancelAll() }
             _ = try await group.next()
@@ -105,7 +105,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         var hasFailed = state.withLock { $0.failure != nil } || !task.isCurrent()
         if case .failure(let error) = outcome, !(error is CancellationError) { hasFailed = true }
         if !hasFailed {
-            let last = await result { try await self.turn { try await self.commit(source) } }
+            let last = await result { try await self.withMutex { try await self.commit(source) } }
             if case .failure(let error) = last {
                 task.log.error(
                     "task \(task.id) is stopping without committing its last records: \(error)")
@@ -123,7 +123,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     // MARK: Records
 
     private func write(allOf source: Source) async throws {
-        var delays = RetryDelays(longest: task.errors.longestDelay)
+        var delays = RetryDelays(longest: task.errors.maxDelay)
         while !Task.isCancelled {
             do {
                 let offsets = try await takeover.offsets.offsets(of: task.id.connector)
@@ -131,13 +131,13 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
                 for try await batch in try await source.batches(after: offsets) {
                     if Task.isCancelled { return }
                     await task.gate.pass()
-                    try await turn { try await write(batch, of: source, &pipeline) }
+                    try await withMutex { try await write(batch, of: source, &pipeline) }
                     if !batch.isEmpty { delays.reset() }
                 }
                 if !Task.isCancelled { try await finish(source) }
             } catch let error as RetriableError {
                 // The source restarts from the stored offsets, so bring them up to date.
-                try await turn { try await commit(source) }
+                try await withMutex { try await commit(source) }
                 try await task.wait(&delays, after: error)
             }
         }
@@ -145,7 +145,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
 
     /// Commits the last records of an exhausted source, then idles until the task is cancelled.
     private func finish(_ source: Source) async throws {
-        try await turn { try await commit(source) }
+        try await withMutex { try await commit(source) }
         task.log.info("task \(task.id) has reached the end of its source")
         task.finished()
         while true { try await Task.sleep(for: .seconds(3600)) }
@@ -187,16 +187,16 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
                 case .success(let found):
                     state.withLock { $0.transaction.records[place].place = found }
                     task.usesTopic(converted.topic)
-                case .failure(let error): lose(ProduceFailure(converted.topic, error))
+                case .failure(let error): recordSendFailure(ProduceFailure(converted.topic, error))
                 }
             }
         } catch {
-            lose(error)
+            recordSendFailure(error)
             throw error
         }
     }
 
-    private func lose(_ failure: ProduceFailure) {
+    private func recordSendFailure(_ failure: ProduceFailure) {
         state.withLock { $0.failure = $0.failure ?? failure }
     }
 
@@ -209,12 +209,12 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         state.withLock { $0.isOpen = true }
     }
 
-    private func commitByTheClock(_ interval: Duration, _ source: Source) async throws {
+    private func commitPeriodically(_ interval: Duration, _ source: Source) async throws {
         while true {
             let now = ClientLoop<ProducerCore>.now
             let end = state.withLock { $0.transaction.end } ?? now + interval
             try await Task.sleep(for: max(end - now, .milliseconds(1)))
-            try await turn {
+            try await withMutex {
                 let now = ClientLoop<ProducerCore>.now
                 if state.withLock({ $0.transaction.isDue(now) }) { try await commit(source) }
             }
@@ -222,7 +222,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     }
 
     /// Writes the offsets of the transaction's records and commits it. The caller must hold
-    /// `turns`.
+    /// `mutex`.
     private func commit(_ source: Source) async throws {
         guard state.withLock({ !$0.transaction.records.isEmpty }) else { return }
         if let failure = state.withLock({ $0.failure }) { throw failure }
@@ -251,10 +251,10 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         source.stored(offsets.compactMap { one in one.offset.map { (one.partition, $0) } })
     }
 
-    /// Runs `body` while holding `turns`, and periodically logs a warning if it is slow to finish.
-    private func turn(_ body: () async throws -> Void) async throws {
+    /// Runs `body` while holding `mutex`, and periodically logs a warning if it is slow to finish.
+    private func withMutex(_ body: () async throws -> Void) async throws {
         let task = task
-        let reminder = Task {
+        let slowWarning = Task {
             while true {
                 try await Task.sleep(for: .seconds(30))
                 task.log.warning(
@@ -265,8 +265,8 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
                 )
             }
         }
-        defer { reminder.cancel() }
-        try await turns.take(body)
+        defer { slowWarning.cancel() }
+        try await mutex.take(body)
     }
 }
 

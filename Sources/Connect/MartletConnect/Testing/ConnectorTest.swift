@@ -78,7 +78,7 @@ public struct ConnectorTest: Sendable {
     }
 
     /// Returns true at random, about `times` times in `records` calls.
-    static func draws(_ times: Int, in records: Int, _ random: inout SplitMix64) -> Bool {
+    static func isDrawn(_ times: Int, in records: Int, _ random: inout SplitMix64) -> Bool {
         Int.random(in: 0..<max(1, records), using: &random) < times
     }
 

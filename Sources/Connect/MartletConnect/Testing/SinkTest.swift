@@ -16,7 +16,7 @@ extension ConnectorTest {
         try await inTime {
             var run = SinkRun<Sink>(test: self, records: records, random: SplitMix64(seed: seed))
             let result: Result<Outcome, any Error>
-            do { result = .success(try await run.toTheEnd(found)) } catch {
+            do { result = .success(try await run.runToCompletion(found)) } catch {
                 result = .failure(error)
             }
             for task in run.tasks { await task.stop() }
@@ -37,11 +37,11 @@ private struct SinkRun<Sink: SinkConnector> {
         TopicPartition(topic: records.first?.topic ?? "", partition: 0)
     }
 
-    mutating func toTheEnd(
+    mutating func runToCompletion(
         _ found: () async throws -> [ConnectValue]
     ) async throws -> ConnectorTest.Outcome {
         while true {
-            let isKilled = try await liveOnce()
+            let isKilled = try await runOneTask()
             let kills = tasks.count - (isKilled ? 0 : 1)
             let expected = records.prefix(committed).map(\.value.value)
             let repeated = try test.repeats(of: expected, in: try await found(), kills: kills)
@@ -51,7 +51,7 @@ private struct SinkRun<Sink: SinkConnector> {
     }
 
     /// Runs one task. Returns whether it was killed before it finished.
-    private mutating func liveOnce() async throws -> Bool {
+    private mutating func runOneTask() async throws -> Bool {
         let task = try await test.start(Sink.self)
         tasks.append(task)
         try await test.retrying { [partition] in try await task.open([partition]) }
@@ -70,7 +70,7 @@ private struct SinkRun<Sink: SinkConnector> {
                     continue
                 }
             }
-            let isDue = ConnectorTest.draws(test.kills * batch.count, in: records.count, &random)
+            let isDue = ConnectorTest.isDrawn(test.kills * batch.count, in: records.count, &random)
             if isDue, tasks.count <= test.kills { return true }
         }
         return false

@@ -17,7 +17,7 @@ extension ConnectorTest {
         let isExact = Source.deliversExactlyOnce(try Source.Settings(config: config)) == true
         return try await inTime {
             var run = SourceRun<Source>(self, expected, isExact: isExact)
-            do { while try await run.liveOnce() { run.kill() } } catch is CancellationError {
+            do { while try await run.runOneTask() { run.kill() } } catch is CancellationError {
                 // On timeout, report the missing values below, which is more informative.
             }
             let repeated = try repeats(of: expected, in: run.written, kills: run.kills)
@@ -56,10 +56,10 @@ private struct SourceRun<Source: SourceConnector> {
 
     private mutating func count() {
         missing = Dictionary(expected.map { ($0, 1) }, uniquingKeysWith: +)
-        for value in written { cross(value) }
+        for value in written { markReceived(value) }
     }
 
-    private mutating func cross(_ value: ConnectValue) {
+    private mutating func markReceived(_ value: ConnectValue) {
         missing[value] = missing[value].flatMap { $0 > 1 ? $0 - 1 : nil }
     }
 
@@ -72,7 +72,7 @@ private struct SourceRun<Source: SourceConnector> {
     }
 
     /// Runs one task. Returns whether it was killed before the source ended.
-    mutating func liveOnce() async throws -> Bool {
+    mutating func runOneTask() async throws -> Bool {
         let task = try await test.start(Source.self)
         let result: Result<Bool, any Error>
         do { result = .success(try await read(task)) } catch { result = .failure(error) }
@@ -100,23 +100,23 @@ private struct SourceRun<Source: SourceConnector> {
     /// Processes a batch. Returns `false` if the task is killed during it.
     private mutating func take(_ batch: [SourceRecord], _ task: Source) -> Bool {
         for record in batch {
-            if kills < test.kills, ConnectorTest.draws(test.kills, in: expected.count, &random) {
+            if kills < test.kills, ConnectorTest.isDrawn(test.kills, in: expected.count, &random) {
                 return false
             }
             let place = RecordMetadata(
                 topic: record.record.topic, partition: 0, offset: Offset(Int64(written.count)),
                 timestamp: record.record.timestamp ?? 0)
             written.append(record.record.value.value)
-            cross(record.record.value.value)
+            markReceived(record.record.value.value)
             unstored[Self.asStored(record.sourcePartition)] = Self.asStored(record.sourceOffset)
             task.delivered(record, at: place)
             // A transaction ends at a batch boundary. Without transactions, offsets may be stored
             // at any record.
-            if !isExact, ConnectorTest.draws(2 * test.kills, in: expected.count, &random) {
+            if !isExact, ConnectorTest.isDrawn(2 * test.kills, in: expected.count, &random) {
                 store(task)
             }
         }
-        if kills < test.kills, ConnectorTest.draws(test.kills, in: 2 * expected.count, &random) {
+        if kills < test.kills, ConnectorTest.isDrawn(test.kills, in: 2 * expected.count, &random) {
             return false
         }
         // A source may wait for `stored` before it yields more records.

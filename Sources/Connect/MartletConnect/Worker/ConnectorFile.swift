@@ -52,7 +52,7 @@ enum ConnectorFile {
 }
 
 /// Gives config providers access to the local file system.
-struct MachineFiles: ConfigFiles {
+struct LocalConfigFiles: ConfigFiles {
     func text(of path: String) throws(ConfigError) -> String {
         do {
             return String(fileBytes: [UInt8](try Data(contentsOf: URL(fileURLWithPath: path))))

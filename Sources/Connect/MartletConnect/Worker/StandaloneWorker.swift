@@ -66,7 +66,7 @@ public final class StandaloneWorker: Sendable {
         sourceEnded: @escaping @Sendable (TaskID) -> Void = { _ in }
     ) async throws -> StandaloneWorker {
         let variables = ConfigVariables(
-            worker: properties, files: MachineFiles(),
+            worker: properties, files: LocalConfigFiles(),
             environment: ProcessInfo.processInfo.environment)
         let settings = try WorkerSettings(try variables.resolve(properties))
         if !settings.unused.isEmpty {

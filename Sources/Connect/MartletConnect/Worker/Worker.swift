@@ -38,7 +38,7 @@ final class Worker: Sendable {
     /// - Parameter cluster: the group state of a distributed worker, or nil in standalone mode.
     init(_ environment: WorkerEnvironment, cluster: ClusterCore? = nil) {
         self.environment = environment
-        let core = WorkerCore(share: cluster == nil ? nil : WorkerShare())
+        let core = WorkerCore(share: cluster == nil ? nil : WorkSet())
         state = Mutex(State(core: core, cluster: cluster))
     }
 
@@ -56,7 +56,7 @@ final class Worker: Sendable {
     func update<Value: Sendable>(_ body: @Sendable (inout WorkerCore) -> Value) -> Value {
         state.withLock { state in
             let value = body(&state.core)
-            passOn(&state)
+            runEffects(&state)
             return value
         }
     }
@@ -75,12 +75,12 @@ final class Worker: Sendable {
             state.cluster = nil
             let value = body(&cluster, &state.core)
             state.cluster = cluster
-            passOn(&state)
+            runEffects(&state)
             return value
         }
     }
 
-    private func passOn(_ state: inout State) {
+    private func runEffects(_ state: inout State) {
         for effect in state.cluster?.update(&state.core) ?? [] {
             clusterEffects.continuation.yield(effect)
         }
@@ -163,21 +163,21 @@ final class Worker: Sendable {
                 config.merging(own) { $1 }.merging(["task.class": plugin.taskClassName]) { $1 }
             }
         }
-        let answer = outcome.mapError { RunFailure(secrets.hide("\($0)")) }
-        if case .failure(let failure) = answer {
+        let reply = outcome.mapError { RunFailure(secrets.hide("\($0)")) }
+        if case .failure(let failure) = reply {
             log.error("connector \(name) failed to start: \(failure.trace)")
         }
         state.withLock { state in
-            if let change = state.core.connectorStarted(name, number: number, answer) {
+            if let change = state.core.connectorStarted(name, number: number, reply) {
                 if state.cluster == nil {
                     state.core.apply(change)
                 } else {
                     state.cluster?.publish(change, number: number)
                 }
             }
-            passOn(&state)
+            runEffects(&state)
         }
-        if case .success = answer { await refreshLater(name, config, number) }
+        if case .success = reply { await refreshLater(name, config, number) }
     }
 
     private func startTask(
@@ -244,18 +244,18 @@ final class Worker: Sendable {
             takeover: isSource ? try await cluster?.takeover(id, run: run, config) : nil,
             gate: gate, context: TaskContext(id: id, log: log),
             started: { self.update { $0.taskIsRunning(run: run, isPaused: gate.isPaused) } },
-            usesTopic: TopicNotes(isOn: settings.tracksTopics) { topic in
-                self.noteTopic(topic, id)
-            }.note, finished: { self.environment.sourceEnded(id) },
+            usesTopic: TopicUsageReporter(isOn: settings.tracksTopics) { topic in
+                self.recordTopicUse(topic, id)
+            }.record, finished: { self.environment.sourceEnded(id) },
             isCurrent: { self.runs.withLock { $0[run] != nil } })
     }
 
-    private func noteTopic(_ topic: String, _ id: TaskID) {
+    private func recordTopicUse(_ topic: String, _ id: TaskID) {
         let now = Int64(Date().timeIntervalSince1970 * 1000)
         state.withLock { state in
-            state.core.noteTopic(topic, of: id.connector)
-            state.cluster?.noteTopic(topic, of: id, atMs: now)
-            passOn(&state)
+            state.core.recordTopicUse(topic, of: id.connector)
+            state.cluster?.recordTopicUse(topic, of: id, atMs: now)
+            runEffects(&state)
         }
     }
 
@@ -300,19 +300,19 @@ struct WorkerEnvironment: Sendable {
     }
 }
 
-/// Reports each topic only once, although `note` is called for every record.
-private final class TopicNotes: Sendable {
+/// Reports each topic only once, although `record` is called for every record.
+private final class TopicUsageReporter: Sendable {
     private let isOn: Bool
     private let seen = Mutex(UTF8Set())
-    private let tell: @Sendable (String) -> Void
+    private let report: @Sendable (String) -> Void
 
-    init(isOn: Bool, _ tell: @escaping @Sendable (String) -> Void) {
+    init(isOn: Bool, _ report: @escaping @Sendable (String) -> Void) {
         self.isOn = isOn
-        self.tell = tell
+        self.report = report
     }
 
-    @Sendable func note(_ topic: String) {
-        if isOn, seen.withLock({ $0.insert(topic).inserted }) { tell(topic) }
+    @Sendable func record(_ topic: String) {
+        if isOn, seen.withLock({ $0.insert(topic).inserted }) { report(topic) }
     }
 }
 

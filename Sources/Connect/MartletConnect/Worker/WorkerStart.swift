@@ -47,7 +47,7 @@ enum WorkerStart {
     ) throws(ConfigError) -> BasicAuthenticator? {
         guard settings.usesBasicAuth else { return nil }
         return try BasicAuthenticator(
-            environment: ProcessInfo.processInfo.environment, files: MachineFiles())
+            environment: ProcessInfo.processInfo.environment, files: LocalConfigFiles())
     }
 
     /// Loads the certificates that `ssl.*` properties name.

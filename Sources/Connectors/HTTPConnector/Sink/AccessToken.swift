@@ -33,15 +33,16 @@ actor AccessToken {
                 ("Authorization", .basic(settings.clientID, settings.clientSecret.text)))
         }
         let body = fields.map { "\($0)=\(PercentEncoding.encode($1))" }.joined(separator: "&")
-        let answer = try await calls.send(
+        let response = try await calls.send(
             "POST", settings.tokenURL, headers: headers, body: Array(body.utf8))
-        let reason = "oauth2.token.url=\(settings.tokenURL) responded with status \(answer.status)"
-        if answer.status >= 500 || answer.status == 429 { throw RetriableError(reason) }
-        guard answer.status == 200 else {
+        let reason =
+            "oauth2.token.url=\(settings.tokenURL) responded with status \(response.status)"
+        if response.status >= 500 || response.status == 429 { throw RetriableError(reason) }
+        guard response.status == 200 else {
             throw RunFailure(
-                "\(reason): \(answer.text); check oauth2.client.id and oauth2.client.secret")
+                "\(reason): \(response.text); check oauth2.client.id and oauth2.client.secret")
         }
-        let members = PlainJSON.value(answer.body)?.map
+        let members = PlainJSON.value(response.body)?.map
         guard let token = members?[settings.tokenProperty]?.string else {
             throw RunFailure(
                 "the response from oauth2.token.url has no field \(settings.tokenProperty); check "

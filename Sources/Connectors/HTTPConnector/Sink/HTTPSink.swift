@@ -6,7 +6,7 @@ public import MartletConnect
 public actor HTTPSink: SinkConnector {
     public static let className = "io.confluent.connect.http.HttpSinkConnector"
 
-    private struct Place: Hashable {
+    private struct RecordPosition: Hashable {
         let partition: TopicPartition
         let offset: Int64
 
@@ -30,7 +30,7 @@ public actor HTTPSink: SinkConnector {
     private var body: RequestBody
     /// The finished records of the current write, which a retry skips. The value is the reason if
     /// the record was rejected.
-    private var settled: [Place: String?] = [:]
+    private var settled: [RecordPosition: String?] = [:]
     /// The number of consecutive failures of the next request, and the time of its next retry.
     private var attempts = 0
     private var nextAttempt: ContinuousClock.Instant?
@@ -85,7 +85,7 @@ public actor HTTPSink: SinkConnector {
         isUnbatched = false
         var reasons: [Int: String] = [:]
         for (index, record) in records.enumerated() {
-            if let reason = settled[Place(record)] ?? nil { reasons[index] = reason }
+            if let reason = settled[RecordPosition(record)] ?? nil { reasons[index] = reason }
         }
         settled = [:]
         if !reasons.isEmpty { throw RejectedRecords(reasons) }
@@ -93,7 +93,7 @@ public actor HTTPSink: SinkConnector {
 
     private func sendUnsettled(_ records: [SinkRecord]) async throws {
         var plan = RequestPlan(settings, isUnbatched: isUnbatched)
-        for record in records where settled[Place(record)] == nil {
+        for record in records where settled[RecordPosition(record)] == nil {
             do throws(DataError) { try add(record, to: &plan) } catch {
                 reject(record, error.description)
             }
@@ -132,8 +132,8 @@ public actor HTTPSink: SinkConnector {
                 null
                 """
             )
-            settled[Place(record)] = .some(nil)
-        default: settled[Place(record)] = .some(nil)
+            settled[RecordPosition(record)] = .some(nil)
+        default: settled[RecordPosition(record)] = .some(nil)
         }
     }
 
@@ -142,7 +142,7 @@ public actor HTTPSink: SinkConnector {
     /// Returns false if the server rejected several records at once; none is settled then.
     private func send(_ request: PlannedRequest) async throws -> Bool {
         let payload = request.contents.isEmpty ? [] : body.joined(request.contents)
-        var answer: HTTPCalls.Answer?
+        var response: HTTPCalls.Reply?
         let reason: String
         do {
             let found = try await calls.send(
@@ -150,24 +150,24 @@ public actor HTTPSink: SinkConnector {
             if (200..<300).contains(found.status) {
                 attempts = 0
                 await report { try await $0.succeeded(request, found) }
-                for record in request.records { settled[Place(record)] = .some(nil) }
+                for record in request.records { settled[RecordPosition(record)] = .some(nil) }
                 return true
             }
-            answer = found
+            response = found
             reason = "\(request.method) \(request.url): \(found.status) \(found.text)"
             // The token may have been revoked.
             if found.status == 401 { await token?.forget() }
         } catch let error as RetriableError { reason = error.description }
-        let isRetried = answer.map { retriedCodes.contains($0.status) } ?? true
+        let isRetried = response.map { retriedCodes.contains($0.status) } ?? true
         if isRetried, attempts < settings.retries {
             attempts += 1
             nextAttempt = .now + .milliseconds(settings.backoff)
             throw RetriableError("\(reason) (attempt \(attempts) of \(settings.retries + 1))")
         }
         attempts = 0
-        let isRecordError = answer.map { isCausedByRecord($0.status, request) } ?? false
+        let isRecordError = response.map { isCausedByRecord($0.status, request) } ?? false
         if isRecordError, request.records.count > 1 { return false }
-        await reports?.failed(request, payload, answer, reason)
+        await reports?.failed(request, payload, response, reason)
         guard isRecordError else {
             throw RunFailure(
                 "\(reason). The record did not cause this, so it is not skipped: restart the task "
@@ -201,7 +201,7 @@ public actor HTTPSink: SinkConnector {
     /// Skips a record, or passes it to the worker's `errors.tolerance`.
     private func reject(_ record: SinkRecord, _ reason: String) {
         let behavior = settings.onError.lowercased()
-        settled[Place(record)] = behavior == "fail" ? .some(reason) : .some(nil)
+        settled[RecordPosition(record)] = behavior == "fail" ? .some(reason) : .some(nil)
         if behavior != "fail" { task.countSkipped(Self.name(record)) }
         if behavior == "log" {
             task.log.error(

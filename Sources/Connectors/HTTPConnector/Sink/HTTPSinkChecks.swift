@@ -4,7 +4,7 @@ import MartletConnect
 extension HTTPSink {
     public static func check(_ settings: HTTPSinkSettings) -> [(key: String, error: String)] {
         var errors: [(key: String, error: String)] = []
-        func blame(_ key: HTTPSinkSettings.CodingKeys, _ value: String, _ reason: String) {
+        func addError(_ key: HTTPSinkSettings.CodingKeys, _ value: String, _ reason: String) {
             let name = key.rawValue
             errors.append((name, "Invalid value \(value) for configuration \(name): \(reason)"))
         }
@@ -12,17 +12,17 @@ extension HTTPSink {
             _ key: HTTPSinkSettings.CodingKeys, _ value: String,
             _ body: () throws(DataError) -> Void
         ) {
-            do throws(DataError) { try body() } catch { blame(key, value, error.description) }
+            do throws(DataError) { try body() } catch { addError(key, value, error.description) }
         }
         if !settings.url.isWebAddress {
-            blame(
+            addError(
                 .url, settings.url,
                 "expected http://host/path or https://host/path; variables are allowed only after "
                     + "the host"
             )
         }
         if !settings.tokenURL.isEmpty, !settings.tokenURL.isWebAddress {
-            blame(.tokenURL, settings.tokenURL, "expected a URL such as https://host/path")
+            addError(.tokenURL, settings.tokenURL, "expected a URL such as https://host/path")
         }
         verify(.retriedCodes, settings.retriedCodes) { () throws(DataError) in
             _ = try StatusCodes(settings.retriedCodes)
@@ -35,7 +35,7 @@ extension HTTPSink {
             _ = try HeaderList(settings.tokenHeaders, separator: "|")
         }
         if !settings.replacedPatterns.isEmpty {
-            blame(
+            addError(
                 .replacedPatterns, settings.replacedPatterns,
                 "replacements in the request body are not supported; use a transform to change the "
                     + "record"
@@ -43,9 +43,9 @@ extension HTTPSink {
         }
         switch settings.login.uppercased() {
         case "BASIC" where settings.user.isEmpty:
-            blame(.user, "", "auth.type=BASIC requires a username")
+            addError(.user, "", "auth.type=BASIC requires a username")
         case "OAUTH2" where settings.tokenURL.isEmpty || settings.clientID.isEmpty:
-            blame(
+            addError(
                 settings.tokenURL.isEmpty ? .tokenURL : .clientID, "",
                 "auth.type=OAUTH2 requires oauth2.token.url, oauth2.client.id and "
                     + "oauth2.client.secret"

@@ -9,7 +9,7 @@ final class ResponseReports: Sendable {
     private struct Topic {
         let name: String
         let isJSON: Bool
-        let copies: Int16
+        let replicationFactor: Int16
         let partitions: Int32
 
         /// Returns nil if the configured topic name is empty.
@@ -21,7 +21,7 @@ final class ResponseReports: Sendable {
             guard !pattern.isEmpty else { return nil }
             name = pattern.replacing("${connector}", with: connector)
             isJSON = config["\(prefix)value.format"]?.lowercased() != "string"
-            copies = config["\(prefix)replication.factor"].flatMap { Int16($0) } ?? 3
+            replicationFactor = config["\(prefix)replication.factor"].flatMap { Int16($0) } ?? 3
             partitions = config["\(prefix)partitions"].flatMap { Int32($0) } ?? 1
         }
     }
@@ -69,37 +69,38 @@ final class ResponseReports: Sendable {
     private static func create(_ topic: Topic, _ admin: Admin) async throws {
         do throws(ClientError) {
             try await admin.createTopic(
-                topic.name, partitions: topic.partitions, replicationFactor: topic.copies)
+                topic.name, partitions: topic.partitions, replicationFactor: topic.replicationFactor
+            )
         } catch {
             if error.kafkaError == .topicAlreadyExists { return }
             let reason =
                 "cannot create the reporter topic \(topic.name) with replication factor "
-                + "\(topic.copies): \(error); check reporter.*.topic.replication.factor"
+                + "\(topic.replicationFactor): \(error); check reporter.*.topic.replication.factor"
             throw error.isRetriable ? RetriableError(reason) : RunFailure(reason)
         }
     }
 
     /// Reports the records of a request that the server accepted.
-    func succeeded(_ request: PlannedRequest, _ answer: HTTPCalls.Answer) async throws {
+    func succeeded(_ request: PlannedRequest, _ response: HTTPCalls.Reply) async throws {
         guard let results else { return }
         for record in request.records {
-            let text = String(decoding: answer.body, as: UTF8.self)
+            let text = String(decoding: response.body, as: UTF8.self)
             try await producer.enqueue(report(text, [], record, results))
         }
     }
 
     /// Reports the records of a request that failed permanently.
     ///
-    /// - Parameter answer: the response, or nil if none was received.
+    /// - Parameter response: the response, or nil if none was received.
     func failed(
-        _ request: PlannedRequest, _ payload: [UInt8], _ answer: HTTPCalls.Answer?,
+        _ request: PlannedRequest, _ payload: [UInt8], _ response: HTTPCalls.Reply?,
         _ reason: String
     ) async {
         guard let errors else { return }
         let headers = [
             ("error_message", reason), ("url", request.url),
-            ("status_code", answer.map { String($0.status) } ?? ""),
-            ("response_content", answer?.text ?? ""),
+            ("status_code", response.map { String($0.status) } ?? ""),
+            ("response_content", response?.text ?? ""),
             ("payload", String(decoding: payload.prefix(Self.headerLimit), as: UTF8.self)),
         ]
         for record in request.records {

@@ -12,7 +12,7 @@ final class WaitingRequests: Sendable {
         var lastID: Int64 = 0
         /// The total size of the pending bodies, in bytes.
         var size = 0
-        var waiting: [Int64: (size: Int, answer: CheckedContinuation<Outcome, Never>)] = [:]
+        var waiting: [Int64: (size: Int, response: CheckedContinuation<Outcome, Never>)] = [:]
         /// Records not yet returned by `next`.
         var records: [SourceRecord] = []
         var reader: CheckedContinuation<Void, Never>?
@@ -28,14 +28,14 @@ final class WaitingRequests: Sendable {
     /// Queues a record and waits until Kafka has stored it. Returns `.busy` or `.stopped` if that
     /// cannot be confirmed.
     func deliver(_ record: ConnectRecord, size: Int) async -> Outcome {
-        await withCheckedContinuation { answer in
-            let (refusal, reader) = state.withLock {
+        await withCheckedContinuation { response in
+            let (rejection, reader) = state.withLock {
                 state -> (Outcome?, CheckedContinuation<Void, Never>?) in
                 if state.isStopped { return (.stopped, nil) }
                 if state.size > 0, state.size + size > limit { return (.busy, nil) }
                 state.lastID += 1
                 state.size += size
-                state.waiting[state.lastID] = (size, answer)
+                state.waiting[state.lastID] = (size, response)
                 // The offset only identifies the record's request; it is never used to resume.
                 state.records.append(
                     SourceRecord(
@@ -44,7 +44,7 @@ final class WaitingRequests: Sendable {
                 return (nil, state.reader.take())
             }
             reader?.resume()
-            if let refusal { answer.resume(returning: refusal) }
+            if let rejection { response.resume(returning: rejection) }
         }
     }
 
@@ -82,7 +82,7 @@ final class WaitingRequests: Sendable {
             state.size -= found?.size ?? 0
             return found
         }
-        found?.answer.resume(returning: .stored)
+        found?.response.resume(returning: .stored)
     }
 
     /// Fails all pending and future requests with `.stopped`.
@@ -92,7 +92,7 @@ final class WaitingRequests: Sendable {
             defer { state.waiting = [:] }
             return (Array(state.waiting.values), state.reader.take())
         }
-        for one in waiting { one.answer.resume(returning: .stopped) }
+        for one in waiting { one.response.resume(returning: .stopped) }
         reader?.resume()
     }
 }

@@ -5,12 +5,12 @@ import NIOCore
 /// Responds to POST requests once their records are stored in Kafka.
 struct WebhookResponder: HTTPResponder {
     let settings: WebhookSettings
-    let senders: SenderCheck
+    let senders: WebhookAuthenticator
     let keyPath: BodyPath?
     let requests: WaitingRequests
 
     /// The status and reason with which a request is rejected.
-    private struct Refusal: Error {
+    private struct Rejection: Error {
         let status: HTTPResponse.Status
         let message: String
     }
@@ -21,10 +21,11 @@ struct WebhookResponder: HTTPResponder {
                 return Self.response(.ok, "ok")
             }
             guard request.method == .post else {
-                throw Refusal(status: .methodNotAllowed, message: "Only POST requests are accepted")
+                throw Rejection(
+                    status: .methodNotAllowed, message: "Only POST requests are accepted")
             }
             guard senders.allows({ Self.header($0, request) }) else {
-                throw Refusal(
+                throw Rejection(
                     status: .unauthorized, message: "The request has no valid credentials")
             }
             let body = try await body(of: request)
@@ -32,15 +33,17 @@ struct WebhookResponder: HTTPResponder {
             switch await requests.deliver(record, size: body.count) {
             case .stored: return Self.response(.ok, "stored")
             case .busy:
-                throw Refusal(
+                throw Rejection(
                     status: .serviceUnavailable,
                     message: "The connector cannot write to Kafka fast enough; retry later")
             case .stopped:
-                throw Refusal(
+                throw Rejection(
                     status: .serviceUnavailable,
                     message: "The connector is stopping; retry the request")
             }
-        } catch let refusal as Refusal { return Self.response(refusal.status, refusal.message) }
+        } catch let rejection as Rejection {
+            return Self.response(rejection.status, rejection.message)
+        }
     }
 
     private static func response(_ status: HTTPResponse.Status, _ message: String) -> Response {
@@ -59,7 +62,7 @@ struct WebhookResponder: HTTPResponder {
     private func body(of request: Request) async throws -> [UInt8] {
         let limit = settings.bodyLimit
         do { return Array(try await request.body.collect(upTo: limit).readableBytesView) } catch {
-            throw Refusal(
+            throw Rejection(
                 status: .contentTooLarge,
                 message: "The request body exceeds the limit of \(limit) bytes, or is incomplete")
         }
@@ -68,11 +71,11 @@ struct WebhookResponder: HTTPResponder {
     private func record(_ request: Request, _ body: [UInt8]) throws -> ConnectRecord {
         let value: ConnectValue
         do throws(DataError) { value = try PlainJSON.parse(body) } catch {
-            throw Refusal(
+            throw Rejection(
                 status: .badRequest, message: "The request body is not valid JSON: \(error)")
         }
         guard !value.isNull else {
-            throw Refusal(status: .badRequest, message: "The request body is empty")
+            throw Rejection(status: .badRequest, message: "The request body is empty")
         }
         var topic = settings.topic
         if !settings.topicHeader.isEmpty, let name = Self.header(settings.topicHeader, request),
@@ -82,7 +85,7 @@ struct WebhookResponder: HTTPResponder {
             // Senders must not write to Kafka's internal topics.
             guard topic.utf8.count <= 249, !topic.hasPrefix("__"), topic != ".", topic != ".."
             else {
-                throw Refusal(
+                throw Rejection(
                     status: .badRequest,
                     message: "\(settings.topicHeader): \(name) is not a valid destination topic")
             }
@@ -94,7 +97,7 @@ struct WebhookResponder: HTTPResponder {
     private func key(_ request: Request, _ body: ConnectValue) throws -> SchemaAndValue {
         if let keyPath {
             guard let key = keyPath.value(in: body) else {
-                throw Refusal(
+                throw Rejection(
                     status: .badRequest,
                     message: "The request body has no value at the key path \(settings.keyPath)")
             }

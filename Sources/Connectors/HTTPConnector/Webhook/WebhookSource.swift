@@ -17,17 +17,17 @@ public struct WebhookSource: SourceConnector {
 
     public static func check(_ settings: WebhookSettings) -> [(key: String, error: String)] {
         var errors: [(key: String, error: String)] = []
-        func blame(_ key: WebhookSettings.CodingKeys, _ value: String, _ reason: String) {
+        func addError(_ key: WebhookSettings.CodingKeys, _ value: String, _ reason: String) {
             let name = key.rawValue
             errors.append((name, "Invalid value \(value) for configuration \(name): \(reason)"))
         }
         if !settings.keyPath.isEmpty {
             do throws(DataError) { _ = try BodyPath(settings.keyPath) } catch {
-                blame(.keyPath, settings.keyPath, error.description)
+                addError(.keyPath, settings.keyPath, error.description)
             }
         }
         if settings.user.isEmpty != settings.password.text.isEmpty {
-            blame(.user, settings.user, "auth.user and auth.password must be set together")
+            addError(.user, settings.user, "auth.user and auth.password must be set together")
         }
         return errors
     }
@@ -37,7 +37,7 @@ public struct WebhookSource: SourceConnector {
         let requests = WaitingRequests(limit: Self.waitingSize)
         self.requests = requests
         let responder = WebhookResponder(
-            settings: settings, senders: SenderCheck(settings),
+            settings: settings, senders: WebhookAuthenticator(settings),
             keyPath: settings.keyPath.isEmpty ? nil : try BodyPath(settings.keyPath),
             requests: requests)
         do {

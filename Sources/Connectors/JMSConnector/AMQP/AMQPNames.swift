@@ -4,7 +4,7 @@ import AMQPWire
 struct AMQPNames: Sendable {
     /// True for RabbitMQ 3, which confirms selectors and durable subscriptions although it supports
     /// neither. It also accepts messages for queues that do not exist.
-    let promisesTooMuch: Bool
+    let confirmsUnsupportedFeatures: Bool
     private let queuePrefix: String
     private let topicPrefix: String
 
@@ -12,7 +12,8 @@ struct AMQPNames: Sendable {
     init(_ server: Performative.Open) {
         let properties = server.properties
         let isRabbitMQ = properties["product"]?.text == "RabbitMQ"
-        promisesTooMuch = isRabbitMQ && properties["version"]?.text?.hasPrefix("3.") == true
+        confirmsUnsupportedFeatures =
+            isRabbitMQ && properties["version"]?.text?.hasPrefix("3.") == true
         // ActiveMQ advertises its prefixes. With `/queue/`, RabbitMQ would declare a queue whose
         // settings may conflict with an existing one.
         queuePrefix = properties["queue-prefix"]?.text ?? (isRabbitMQ ? "/amq/queue/" : "")
@@ -37,9 +38,13 @@ struct AMQPNames: Sendable {
             !prefix.isEmpty && address.hasPrefix(prefix)
                 ? String(address.dropFirst(prefix.count)) : nil
         }
-        let said: JMSDestination.Kind? = type?.integer.map { $0 % 2 == 1 ? .topic : .queue }
-        if said != .topic, let name = name(queuePrefix) { return JMSDestination(.queue, name) }
-        if said != .queue, let name = name(topicPrefix) { return JMSDestination(.topic, name) }
-        return JMSDestination(said ?? usual, address)
+        let declaredKind: JMSDestination.Kind? = type?.integer.map { $0 % 2 == 1 ? .topic : .queue }
+        if declaredKind != .topic, let name = name(queuePrefix) {
+            return JMSDestination(.queue, name)
+        }
+        if declaredKind != .queue, let name = name(topicPrefix) {
+            return JMSDestination(.topic, name)
+        }
+        return JMSDestination(declaredKind ?? usual, address)
     }
 }

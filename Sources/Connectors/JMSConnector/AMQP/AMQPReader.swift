@@ -19,17 +19,17 @@ final class AMQPReader: JMSReader {
         source.isDurable = subscription.durableName != nil
         source.selector = subscription.selector
         source.capabilities = ["\(destination.kind)"]
-        let (begin, answer) = try await session.attach(
+        let (begin, response) = try await session.attach(
             .init(
                 name: subscription.durableName ?? "martlet:\(destination.name)",
                 handle: AMQPSession.handle, isReceiver: true, source: source, target: Terminus()),
             destination)
-        try Self.check(names.promisesTooMuch ? nil : answer.source, subscription)
+        try Self.check(names.confirmsUnsupportedFeatures ? nil : response.source, subscription)
         link = Mutex(
             IncomingLink(
-                handle: answer.handle, limit: subscription.pendingLimit,
-                deliveryCount: answer.deliveryCount ?? 0, nextIncoming: begin.nextOutgoing))
-        giveCredit()
+                handle: response.handle, limit: subscription.pendingLimit,
+                deliveryCount: response.deliveryCount ?? 0, nextIncoming: begin.nextOutgoing))
+        grantCredit()
     }
 
     /// Verifies the source that the server granted, which may lack features that were requested.
@@ -55,8 +55,8 @@ final class AMQPReader: JMSReader {
         }
     }
 
-    func nextAtHand() throws -> ReceivedMessage? {
-        while let frame = try session.nextAtHand(subscription.destination) {
+    func nextBuffered() throws -> ReceivedMessage? {
+        while let frame = try session.nextBuffered(subscription.destination) {
             if let message = try handle(frame) { return message }
         }
         return nil
@@ -85,10 +85,10 @@ final class AMQPReader: JMSReader {
                         isReceiver: true, first: delivery.id, isSettled: true, state: .accepted)))
             link.withLock { $0.settle(1) }
         }
-        giveCredit()
+        grantCredit()
     }
 
-    private func giveCredit() {
+    private func grantCredit() {
         // Send while holding the lock, so that the last flow frame that the server receives is the
         // newest.
         link.withLock { link in

@@ -26,7 +26,7 @@ final class AMQPSession: Sendable {
         _ connection: ByteConnection, to address: ServerAddress, of server: JMSServer,
         clientID: String? = nil
     ) async throws {
-        var login = AMQPLogin(connection: connection, address: address, server: server)
+        var login = AMQPHandshake(connection: connection, address: address, server: server)
         try await login.authenticate()
         peer = try await login.open(as: clientID ?? "martlet-\(UInt64.random(in: 0 ... .max))") {
             $0.idleLimit = Self.idleLimit
@@ -36,9 +36,9 @@ final class AMQPSession: Sendable {
         self.connection = connection
         parser = Mutex(login.parser)
         connection.keepAlive(
-            pulse: AMQPFrame.heartBeat.encoded,
+            heartbeat: AMQPFrame.heartBeat.encoded,
             every: peer.idleLimit == 0 ? nil : .milliseconds(peer.idleLimit) / 2,
-            silenceLimit: .milliseconds(2 * Self.idleLimit))
+            idleTimeout: .milliseconds(2 * Self.idleLimit))
     }
 
     /// False once the connection has ended.
@@ -59,11 +59,11 @@ final class AMQPSession: Sendable {
         var begin: Performative.Begin?
         while true {
             switch try await next(destination).performative {
-            case .begin(let answer): begin = answer
-            case .attach(let answer):
-                let end = attach.isReceiver ? answer.source : answer.target
+            case .begin(let response): begin = response
+            case .attach(let response):
+                let end = attach.isReceiver ? response.source : response.target
                 // Without a terminus, a frame with the reason follows.
-                if let begin, end != nil { return (begin, answer) }
+                if let begin, end != nil { return (begin, response) }
             default: break
             }
         }
@@ -72,7 +72,7 @@ final class AMQPSession: Sendable {
     /// Waits for and returns the next frame, skipping heartbeats.
     func next(_ destination: JMSDestination) async throws -> AMQPFrame {
         while true {
-            if let frame = try nextAtHand(destination) { return frame }
+            if let frame = try nextBuffered(destination) { return frame }
             do {
                 let bytes = try await connection.read()
                 parser.withLock { $0.append(bytes) }
@@ -83,12 +83,12 @@ final class AMQPSession: Sendable {
     }
 
     /// Returns the next frame if one is already buffered, skipping heartbeats.
-    func nextAtHand(_ destination: JMSDestination) throws -> AMQPFrame? {
+    func nextBuffered(_ destination: JMSDestination) throws -> AMQPFrame? {
         while let piece = try parser.withLock({ try $0.next() }) {
             guard case .frame(let frame) = piece else { continue }
             switch frame.performative {
             case .detach(_, _, let failure), .end(let failure), .close(let failure):
-                throw refusal(failure, destination)
+                throw rejection(failure, destination)
             case nil: continue
             default: return frame
             }
@@ -97,7 +97,7 @@ final class AMQPSession: Sendable {
     }
 
     /// Returns the error to throw when the server ends the link, the session or the connection.
-    private func refusal(_ failure: Failure?, _ destination: JMSDestination) -> any Error {
+    private func rejection(_ failure: Failure?, _ destination: JMSDestination) -> any Error {
         guard let failure else { return RetriableError("the AMQP server closed the connection") }
         let reason = "the server reported an error: \(failure.description) (\(failure.condition))"
         let place = "jms.destination.name=\(destination.name)"
@@ -123,7 +123,7 @@ final class AMQPSession: Sendable {
 
     /// Closes the connection after the server has processed everything sent, or after a timeout.
     func close() async {
-        connection.keepAlive(silenceLimit: .seconds(5))
+        connection.keepAlive(idleTimeout: .seconds(5))
         send(.close(nil))
         // If the server does not respond, messages may be redelivered, but none is lost.
         while (try? await connection.read()) != nil {}

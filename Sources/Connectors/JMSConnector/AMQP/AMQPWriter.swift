@@ -28,7 +28,7 @@ final class AMQPWriter: JMSWriter {
     var isOpen: Bool { session.isOpen }
 
     /// Whether the server accepts messages for a queue that does not exist.
-    var mayLoseMessages: Bool { names.promisesTooMuch && destination.kind == .queue }
+    var mayLoseMessages: Bool { names.confirmsUnsupportedFeatures && destination.kind == .queue }
 
     func write(_ messages: [OutgoingMessage]) async throws -> [Int: String] {
         var rejected: [Int: String] = [:]
@@ -47,7 +47,7 @@ final class AMQPWriter: JMSWriter {
             case .flow(let flow): update(flow)
             case .disposition(let disposition) where disposition.isReceiver:
                 for (place, outcome) in Self.settle(disposition, &waiting) {
-                    if let reason = try refusal(outcome) { rejected[place] = reason }
+                    if let reason = try rejection(outcome) { rejected[place] = reason }
                 }
             default: break
             }
@@ -83,7 +83,7 @@ final class AMQPWriter: JMSWriter {
 
     /// Returns the reason if the server permanently rejected the message, or nil if it was
     /// accepted.
-    private func refusal(_ outcome: Outcome) throws -> String? {
+    private func rejection(_ outcome: Outcome) throws -> String? {
         switch outcome {
         case .accepted, .other: return nil
         // The topic has no subscribers, which is not an error for the sender.

@@ -63,7 +63,7 @@ struct MessageWriter {
             priority: settings.priority,
             lifetime: lifetime > 0 ? (lifetime, now + lifetime) : nil)
         if settings.forwardsKey { message.correlationID = try text(of: record.key) }
-        if settings.forwardsPlace {
+        if settings.forwardsMetadata {
             message.properties = [
                 .init(
                     name: "KAFKA_TOPIC", value: .string(record.originalTopic),

@@ -3,7 +3,7 @@ import KafkaTLS
 import MartletConnect
 
 /// The settings specific to a source or a sink, as opposed to those of its server.
-protocol WorkKeys: Codable, Sendable {
+protocol RoleKeys: Codable, Sendable {
     static var texts: [SettingText] { get }
     /// Keys of Confluent's connector that are accepted but ignored.
     static var ignored: [String] { get }
@@ -11,7 +11,7 @@ protocol WorkKeys: Codable, Sendable {
 }
 
 /// The settings of one connector class: its server, TLS and source or sink keys.
-struct JMSSettings<Server: ServerKeys, Work: WorkKeys>: ConnectorSettings {
+struct JMSSettings<Server: ServerKeys, Work: RoleKeys>: ConnectorSettings {
     private(set) var server: Server
     let tls: TLSKeys
     let work: Work

@@ -1,7 +1,7 @@
 import MartletConnect
 
 /// The sink's destination, and how records are converted to messages.
-struct SinkKeys: WorkKeys {
+struct SinkKeys: RoleKeys {
     let to: DestinationKeys
     let message: Message
 
@@ -10,7 +10,7 @@ struct SinkKeys: WorkKeys {
     struct Message: Codable, Sendable {
         let format: String
         let forwardsKey: Bool
-        let forwardsPlace: Bool
+        let forwardsMetadata: Bool
         let forwardsHeaders: Bool
         let deliveryMode: String
         let priority: Int32
@@ -20,7 +20,7 @@ struct SinkKeys: WorkKeys {
         enum CodingKeys: String, CodingKey {
             case format = "jms.message.format"
             case forwardsKey = "jms.forward.kafka.key"
-            case forwardsPlace = "jms.forward.kafka.metadata"
+            case forwardsMetadata = "jms.forward.kafka.metadata"
             case forwardsHeaders = "jms.forward.kafka.headers"
             case deliveryMode = "jms.producer.delivery.mode"
             case priority = "jms.producer.priority"

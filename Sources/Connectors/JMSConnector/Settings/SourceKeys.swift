@@ -1,7 +1,7 @@
 import MartletConnect
 
 /// The source's destination, subscription and batch limits.
-struct SourceKeys: WorkKeys {
+struct SourceKeys: RoleKeys {
     let topic: String
     let from: DestinationKeys
     let reading: Reading

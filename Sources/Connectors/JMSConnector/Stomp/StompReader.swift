@@ -34,8 +34,8 @@ final class StompReader: JMSReader {
         }
     }
 
-    func nextAtHand() throws -> ReceivedMessage? {
-        while let frame = try session.nextAtHand() {
+    func nextBuffered() throws -> ReceivedMessage? {
+        while let frame = try session.nextBuffered() {
             if frame.command == "MESSAGE" { return received(frame) }
         }
         return nil

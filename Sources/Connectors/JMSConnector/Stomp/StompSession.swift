@@ -37,14 +37,14 @@ final class StompSession: Sendable {
         let first = try await connection.read()
         if let wrong = server.wrongPort(address, greeting: first) { throw wrong }
         parser.withLock { $0.append(first) }
-        let answer = try await next()
-        guard answer.command == "CONNECTED" else {
+        let response = try await next()
+        guard response.command == "CONNECTED" else {
             throw RetriableError(
                 "\(address) responded to the STOMP CONNECT frame with an unexpected "
-                    + "\(answer.command) frame"
+                    + "\(response.command) frame"
             )
         }
-        keepAlive(answer["heart-beat"] ?? "0,0")
+        keepAlive(response["heart-beat"] ?? "0,0")
     }
 
     /// Negotiates heartbeat intervals from the server's `heart-beat` header.
@@ -55,7 +55,7 @@ final class StompSession: Sendable {
         let limit = sends == 0 ? nil : Duration.milliseconds(2 * max(sends, Self.beat))
         let every = wants == 0 ? nil : Duration.milliseconds(max(wants, Self.beat))
         connection.keepAlive(
-            pulse: [UInt8(ascii: "\n")], every: every.map { $0 / 2 }, silenceLimit: limit)
+            heartbeat: [UInt8(ascii: "\n")], every: every.map { $0 / 2 }, idleTimeout: limit)
     }
 
     /// False once the connection has ended.
@@ -66,7 +66,7 @@ final class StompSession: Sendable {
     /// Waits for and returns the next frame.
     func next() async throws -> StompFrame {
         while true {
-            if let frame = try nextAtHand() { return frame }
+            if let frame = try nextBuffered() { return frame }
             do {
                 let bytes = try await connection.read()
                 parser.withLock { $0.append(bytes) }
@@ -77,7 +77,7 @@ final class StompSession: Sendable {
     }
 
     /// Returns the next frame if one is already buffered.
-    func nextAtHand() throws -> StompFrame? {
+    func nextBuffered() throws -> StompFrame? {
         guard let frame = try parser.withLock({ try $0.next() }) else { return nil }
         guard frame.command != "ERROR" else { throw failure(frame) }
         return frame
@@ -92,8 +92,8 @@ final class StompSession: Sendable {
         if lowercased.contains("selector") {
             return RunFailure("jms.message.selector: the server reported an error: \(reason)")
         }
-        let refusals = ["password", "access refused", "not authorized", "denied"]
-        guard refusals.contains(where: lowercased.contains) else {
+        let rejectionPhrases = ["password", "access refused", "not authorized", "denied"]
+        guard rejectionPhrases.contains(where: lowercased.contains) else {
             return RetriableError("the server reported an error: \(reason)")
         }
         return RunFailure(
@@ -107,8 +107,8 @@ final class StompSession: Sendable {
         frame.headers.append(.init("receipt", receipt))
         send(frame)
         while true {
-            let answer = try await next()
-            if answer.command == "RECEIPT", answer["receipt-id"] == receipt { return }
+            let response = try await next()
+            if response.command == "RECEIPT", response["receipt-id"] == receipt { return }
         }
     }
 
@@ -117,7 +117,7 @@ final class StompSession: Sendable {
 
     /// Disconnects after the server has processed everything sent, or after a timeout.
     func close() async {
-        connection.keepAlive(silenceLimit: .seconds(5))
+        connection.keepAlive(idleTimeout: .seconds(5))
         // If the server does not respond, messages may be redelivered, but none is lost.
         _ = try? await confirm(StompFrame("DISCONNECT", []), receipt: "bye")
         connection.close()

@@ -26,7 +26,7 @@ enum ServerPacket: Sendable, Equatable {
 
 /// A packet that a subscriber sends.
 enum ClientPacket {
-    case connect(Login)
+    case connect(ConnectRequest)
     case subscribe(id: UInt16, filters: [String], qos: UInt8)
     /// PUBACK: acknowledges a QoS 1 message.
     case publishAck(id: UInt16)
@@ -37,10 +37,10 @@ enum ClientPacket {
     case ping
     case disconnect
 
-    struct Login {
+    struct ConnectRequest {
         /// Empty to have the server generate one.
         let clientID: String
-        let startsAnew: Bool
+        let isCleanSession: Bool
         /// The keep-alive interval in seconds.
         let keepAlive: UInt16
         let username: String
@@ -72,9 +72,9 @@ enum ClientPacket {
     }
 }
 
-extension ClientPacket.Login {
+extension ClientPacket.ConnectRequest {
     fileprivate var encoded: [UInt8] {
-        var flags: UInt8 = startsAnew ? 0x02 : 0
+        var flags: UInt8 = isCleanSession ? 0x02 : 0
         if !username.isEmpty { flags |= password.isEmpty ? 0x80 : 0xC0 }
         var bytes = "MQTT".mqttBytes + [4, flags] + keepAlive.bytes + clientID.mqttBytes
         if !username.isEmpty {

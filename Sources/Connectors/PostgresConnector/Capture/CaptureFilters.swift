@@ -5,7 +5,7 @@ import PostgresWire
 /// The tables, columns, rows and messages that the config selects.
 extension PostgresSourceSettings {
     /// Whether the table passes the schema and table lists.
-    func wants(_ table: TableName) -> Bool {
+    func includes(_ table: TableName) -> Bool {
         Self.passes(table.schema, schemas, schemasExclude)
             && Self.passes(table.description, tables, tablesExclude)
     }
@@ -13,7 +13,7 @@ extension PostgresSourceSettings {
     /// Whether the column belongs in record values. Keys are not filtered.
     ///
     /// - Parameter ancestors: the partitioned tables above the table, whose exclusions apply too.
-    func wants(column: String, of table: TableName, ancestors: [TableName]) -> Bool {
+    func includes(column: String, of table: TableName, ancestors: [TableName]) -> Bool {
         Self.passes("\(table).\(column)", columns, columnsExclude)
             && ancestors.allSatisfy { Self.passes("\($0).\(column)", [], columnsExclude) }
     }
@@ -28,7 +28,7 @@ extension PostgresSourceSettings {
     }
 
     /// Whether logical decoding messages with this prefix are captured.
-    func wants(messagePrefix: String) -> Bool {
+    func includes(messagePrefix: String) -> Bool {
         !skips("m") && Self.passes(messagePrefix, messagePrefixes, messagePrefixesExclude)
     }
 
@@ -52,7 +52,7 @@ extension PostgresSourceSettings {
     /// - Parameter lineage: the changed table, then the partitioned tables above it.
     func destination(of lineage: [TableName]) -> TableName? {
         for table in lineage {
-            if wants(table) { return table }
+            if includes(table) { return table }
             if excludes(table), !publishesViaRoot { return nil }
         }
         return nil

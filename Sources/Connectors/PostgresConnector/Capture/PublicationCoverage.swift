@@ -86,12 +86,14 @@ struct PublicationCoverage {
     }
 
     /// Captured tables that no publication can send.
-    var unlogged: [TableName] { tables.filter { !$0.isLogged }.map(\.name).filter(settings.wants) }
+    var unlogged: [TableName] {
+        tables.filter { !$0.isLogged }.map(\.name).filter(settings.includes)
+    }
 
     /// Tables that the publication names although they are not captured.
     var surplus: [TableName] {
         tables.filter(\.isListed).map(\.name)
-            .filter { !settings.wants($0) && $0 != settings.signalTable }
+            .filter { !settings.includes($0) && $0 != settings.signalTable }
     }
 
     /// Returns the tables that a filtered publication needs once `removed` are dropped from it.
@@ -103,7 +105,7 @@ struct PublicationCoverage {
                 listed.isEmpty
                 ? lineage(table).contains(where: \.isPublished)
                 : listed.contains { !removed.contains($0.name) }
-            return !isCovered && isPublishable(table) && settings.wants(table.name)
+            return !isCovered && isPublishable(table) && settings.includes(table.name)
         }.map(\.name)
     }
 
@@ -124,6 +126,6 @@ struct PublicationCoverage {
         let parents = above.subtracting(aboveExcluded).union(destinations)
         return tables.filter {
             parents.contains($0.name) || lineage($0).contains(where: \.isPublished)
-        }.map(\.name).filter(settings.wants)
+        }.map(\.name).filter(settings.includes)
     }
 }

@@ -11,8 +11,8 @@ struct PostgresAddress: Sendable {
         case verifyCA = "verify-ca"
         case verifyFull = "verify-full"
 
-        var isAskedFor: Bool { self != .disable && self != .allow }
-        var isRequired: Bool { isAskedFor && self != .prefer }
+        var isRequested: Bool { self != .disable && self != .allow }
+        var isRequired: Bool { isRequested && self != .prefer }
     }
 
     /// How the server's certificate is verified: the driver's `sslfactory`.

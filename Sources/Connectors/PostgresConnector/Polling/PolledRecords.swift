@@ -51,9 +51,9 @@ struct PolledRecords: AsyncSequence {
             try await Task.sleep(until: due, clock: .continuous)
             current = next
             var session = try await opened()
-            let isThere = try await session.begin(&polls[next])
+            let tableExists = try await session.begin(&polls[next])
             self.session = session
-            if !isThere {
+            if !tableExists {
                 source.log.warning(
                     "\(polls[next].name) does not exist at the moment; retrying at the next poll")
                 finish(next)

@@ -51,9 +51,9 @@ struct PolledType {
             }
         case "timestamp":
             self = .time(settings.granularity, zone) {
-                zone.instant(localMicroseconds: ColumnType.moment($0))
+                zone.instant(localMicroseconds: ColumnType.instant($0))
             }
-        case "timestamptz": self = .time(settings.granularity, zone) { ColumnType.moment($0) }
+        case "timestamptz": self = .time(settings.granularity, zone) { ColumnType.instant($0) }
         default: return nil
         }
     }
@@ -148,25 +148,25 @@ struct PolledType {
         return .date(((time % day + day) % day) / 1000)
     }
 
-    /// - Parameter moment: parses a value to µs since 1970.
+    /// - Parameter instant: parses a value to µs since 1970.
     private static func time(
         _ form: PollingSettings.Times, _ zone: TimeZoneOffsets,
-        _ moment: @escaping @Sendable (ArraySlice<UInt8>) -> Int64
+        _ instant: @escaping @Sendable (ArraySlice<UInt8>) -> Int64
     ) -> PolledType {
         func iso(_ zeros: String) -> PolledType {
             PolledType(.string) { text in
-                let local = zone.local(microseconds: moment(text)).time
+                let local = zone.local(microseconds: instant(text)).time
                 return .string(TimeZoneOffsets.text(local, separator: "T", digits: 6) + zeros)
             }
         }
         switch form {
         case .connect:
-            return PolledType(.timestamp) { .date(moment($0).roundedDown(to: 1000) / 1000) }
-        case .microseconds: return PolledType(.int64) { .int64(moment($0)) }
-        case .microsecondText: return PolledType(.string) { .string("\(moment($0))") }
+            return PolledType(.timestamp) { .date(instant($0).roundedDown(to: 1000) / 1000) }
+        case .microseconds: return PolledType(.int64) { .int64(instant($0)) }
+        case .microsecondText: return PolledType(.string) { .string("\(instant($0))") }
         case .microsecondISO: return iso("")
-        case .nanoseconds: return PolledType(.int64) { .int64(moment($0) &* 1000) }
-        case .nanosecondText: return PolledType(.string) { .string("\(moment($0) &* 1000)") }
+        case .nanoseconds: return PolledType(.int64) { .int64(instant($0) &* 1000) }
+        case .nanosecondText: return PolledType(.string) { .string("\(instant($0) &* 1000)") }
         case .nanosecondISO: return iso("000")
         }
     }

@@ -251,55 +251,55 @@ extension PollingSettings {
 
     static func check(_ settings: PollingSettings) -> [(key: String, error: String)] {
         var errors = settings.unsupportedKeyErrors
-        func refuse(_ key: CodingKeys, when isWrong: Bool, _ reason: String) {
+        func reject(_ key: CodingKeys, when isWrong: Bool, _ reason: String) {
             if isWrong { errors.append((key.rawValue, reason)) }
         }
         do {
             let database = try settings.address().database
             let catalog = settings.catalog ?? ""
-            refuse(
+            reject(
                 .catalog, when: !catalog.isEmpty && !catalog.hasSameBytes(as: database),
                 "'\(catalog)' is not the database in connection.url (\(database)); remove this "
                     + "setting"
             )
         } catch { errors.append(error.validationError) }
         let mode = settings.mode
-        refuse(
+        reject(
             .timestampColumns, when: mode.hasTimes && settings.timeColumns.isEmpty,
             "mode=\(mode.rawValue) requires a column that contains each row's modification time")
         let isQuery = settings.statement != nil
-        refuse(
+        reject(
             .incrementingColumn,
             when: mode.hasNumbers && isQuery && settings.incrementingColumn.isEmpty,
             "mode=\(mode.rawValue) with a custom query requires the name of the incrementing column"
         )
-        refuse(
+        reject(
             .query, when: settings.query?.isEmpty == false && settings.maskedQuery != nil,
             "Set query or query.masked, not both")
-        refuse(
+        reject(
             .tables, when: isQuery && !(settings.tables.isEmpty && settings.tablesExclude.isEmpty),
             "A custom query cannot be combined with table.whitelist or table.blacklist; remove them"
         )
-        refuse(
+        reject(
             .tablesExclude, when: !settings.tables.isEmpty && !settings.tablesExclude.isEmpty,
             "Set table.whitelist or table.blacklist, not both")
-        refuse(
+        reject(
             .zone, when: TimeZoneOffsets(settings.zone) == nil,
             "Unknown time zone '\(settings.zone)'; use a name such as Europe/Berlin or an offset "
                 + "such as +01:00"
         )
-        for type in settings.types where !TableSearch.knows(type) {
+        for type in settings.types where !TableSearch.supportsType(type) {
             errors.append(
                 (
                     CodingKeys.types.rawValue,
                     "Unknown table type '\(type)'; expected any of \(TableSearch.typeNames)"
                 ))
         }
-        refuseMissing(settings, &errors)
+        rejectUnsupported(settings, &errors)
         return errors
     }
 
-    private static func refuseMissing(
+    private static func rejectUnsupported(
         _ settings: PollingSettings, _ errors: inout [(key: String, error: String)]
     ) {
         let missing: [(CodingKeys, String?, CodingKeys)] = [

@@ -83,7 +83,7 @@ struct TablePoll {
     /// - Parameter isEnd: whether these are the last rows.
     mutating func records(_ rows: [RowText], isEnd: Bool) throws -> [SourceRecord] {
         guard let format else { return [] }
-        let places = try self.places ?? findPlaces(format.columns)
+        let places = try self.places ?? findColumnIndexes(format.columns)
         self.places = places
         var records: [SourceRecord] = []
         records.reserveCapacity(rows.count + 1)
@@ -92,7 +92,7 @@ struct TablePoll {
             do throws(DataError) { value = try format.value(row) } catch {
                 throw RunFailure("\(name): \(error)")
             }
-            let time = places.times.compactMap { moment(row[$0], format.columns[$0]) }.first
+            let time = places.times.compactMap { instant(row[$0], format.columns[$0]) }.first
             guard mode == .timestamp else {
                 if let place = places.number {
                     offset.number = try number(row[place], format.columns[place].name)
@@ -124,7 +124,7 @@ struct TablePoll {
             sourceOffset: mode == .bulk ? ConnectMap() : offset.map)
     }
 
-    private func findPlaces(
+    private func findColumnIndexes(
         _ columns: [ResultColumn]
     ) throws -> (number: Int?, times: [Int]) {
         let names = columns.map(\.name)
@@ -137,9 +137,9 @@ struct TablePoll {
     }
 
     /// Parses a timestamp to µs since 1970.
-    private func moment(_ value: RowText.Value, _ column: ResultColumn) -> Int64? {
+    private func instant(_ value: RowText.Value, _ column: ResultColumn) -> Int64? {
         guard case .text(let text) = value else { return nil }
-        let time = ColumnType.moment(text)
+        let time = ColumnType.instant(text)
         return column.type == Self.zonedType ? time : zone.instant(localMicroseconds: time)
     }
     /// The oid of `timestamptz`.

@@ -18,7 +18,7 @@ struct TableSearch {
     /// Table types of other databases, accepted because portable configs may list them.
     private static let elsewhere = ["GLOBAL TEMPORARY", "LOCAL TEMPORARY", "ALIAS", "SYNONYM"]
 
-    static func knows(_ type: String) -> Bool {
+    static func supportsType(_ type: String) -> Bool {
         (ownTypes + elsewhere).contains(type.uppercased())
     }
     static var typeNames: String { ownTypes.joined(separator: ", ") }

@@ -3,8 +3,8 @@ import MartletConnect
 /// Times in SQL statements. All are in µs since 1970.
 extension TimeZoneOffsets {
     /// Returns an instant as an SQL literal that is valid for columns with and without a time zone.
-    func literal(_ moment: Int64) -> String {
-        let (time, offset) = local(microseconds: moment)
+    func literal(_ instant: Int64) -> String {
+        let (time, offset) = local(microseconds: instant)
         let seconds = abs(offset) / 1_000_000
         let sign = offset < 0 ? "-" : "+"
         let distance = ISOTime.text(ofDay: seconds * 1_000_000, digits: 0)

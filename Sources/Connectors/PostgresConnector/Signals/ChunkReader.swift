@@ -102,7 +102,7 @@ actor ChunkReader {
         _ connection: PostgresConnection
     ) async throws -> SnapshotChunk {
         try await connection.query("BEGIN ISOLATION LEVEL REPEATABLE READ")
-        let moment = try await connection.query("SELECT txid_current_snapshot()")
+        let instant = try await connection.query("SELECT txid_current_snapshot()")
         let known = try await TableColumns(table.name, connection)
         let names =
             settings.messageKey(of: table.name, columns: known.columns.map(\.name)) ?? known.key
@@ -137,7 +137,7 @@ actor ChunkReader {
         return SnapshotChunk(
             format: new, rows: rows.map { .init(values: new.row($0), key: values($0)) },
             maximumKey: maximum ?? [], isLast: rows.count < settings.chunkRows,
-            visible: moment.first?[0].string.flatMap {
+            visible: instant.first?[0].string.flatMap {
                 VisibleTransactions(snapshot: $0, end: LSN(0))
             })
     }

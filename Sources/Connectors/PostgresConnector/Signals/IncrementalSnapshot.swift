@@ -179,7 +179,7 @@ struct IncrementalSnapshot {
     }
 
     /// Records that a table was truncated.
-    mutating func noteTruncated(_ table: TableName) {
+    mutating func recordTruncation(_ table: TableName) {
         if table == progress.tables.first?.name { changes?.hasAll = true }
     }
 
@@ -224,9 +224,9 @@ struct IncrementalSnapshot {
         }
         progress.maximumKey = chunk.maximumKey
         let place = position.offset.entries
-        var moment = position
-        (moment.time, moment.transaction) = (WallClock.microseconds, nil)
-        let source = records.source(moment, chunk.format.table, snapshot: "incremental")
+        var instant = position
+        (instant.time, instant.transaction) = (WallClock.microseconds, nil)
+        let source = records.source(instant, chunk.format.table, snapshot: "incremental")
         var found: [SourceRecord] = []
         found.reserveCapacity(rows.count)
         for (index, row) in rows.enumerated() {

@@ -127,12 +127,12 @@ extension JavaArray {
 
     private struct Reader {
         /// The class or value that a handle refers to.
-        private enum Known {
+        private enum Referent {
             case type(String)
             case value(JavaValue)
         }
         var rest: ArraySlice<UInt8>
-        private var known: [Known] = []
+        private var known: [Referent] = []
 
         init(rest: ArraySlice<UInt8>) { self.rest = rest }
 
@@ -202,7 +202,7 @@ extension JavaArray {
             }
         }
 
-        private mutating func reference() throws(Unreadable) -> Known {
+        private mutating func reference() throws(Unreadable) -> Referent {
             let handle: UInt32 = try number()
             guard handle >= firstHandle, Int(handle - firstHandle) < known.count else {
                 throw Unreadable()

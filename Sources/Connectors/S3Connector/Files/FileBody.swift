@@ -13,20 +13,20 @@ protocol FileBody {
     /// Adds a record and returns any bytes that are ready.
     mutating func append(_ record: RecordContent) throws -> [UInt8]
     /// Outputs large buffered data early, to free memory.
-    mutating func makeRoom() throws -> [UInt8]
+    mutating func releaseMemory() throws -> [UInt8]
     /// Outputs all remaining records and the file's trailer. Called once.
     mutating func end() throws -> [UInt8]
 }
 
 /// A file body of consecutive records, in blocks that are compressed independently.
-struct PackedBody: FileBody {
-    private let packing: Packing
+struct BlockBody: FileBody {
+    private let packing: BlockFormat
     /// Blocks end only by size, so that the same records always produce the same bytes.
     private static let pieceSize = 256 << 10
     private var piece: [UInt8] = []
     private var pieceCount = 0
 
-    init(_ packing: Packing) { self.packing = packing }
+    init(_ packing: BlockFormat) { self.packing = packing }
 
     var pendingSize: Int { piece.count }
 
@@ -39,7 +39,7 @@ struct PackedBody: FileBody {
         return piece.count >= Self.pieceSize ? try end() : []
     }
 
-    mutating func makeRoom() -> [UInt8] { [] }
+    mutating func releaseMemory() -> [UInt8] { [] }
 
     mutating func end() throws -> [UInt8] {
         guard pieceCount > 0 else { return [] }

@@ -20,7 +20,7 @@ struct FileFormat {
 
     private let kind: Kind
     private let separator: [UInt8]
-    private let packing: Packing
+    private let packing: BlockFormat
     private let codec: ParquetCodec
     /// The memory budget for a Parquet row group, in bytes.
     private let groupSize: Int
@@ -79,7 +79,7 @@ struct FileFormat {
     mutating func start(
         _ record: ConnectRecord, key: String
     ) throws(DataError) -> (body: any FileBody, header: [UInt8]) {
-        guard let schema = record.value.schema else { return (PackedBody(packing), []) }
+        guard let schema = record.value.schema else { return (BlockBody(packing), []) }
         if kind == .parquet {
             let writer = ParquetWriter(
                 try layout(of: schema), codec, createdBy: "martlet version \(ConnectVersion.kafka)",
@@ -87,20 +87,20 @@ struct FileFormat {
                 groupSize: groupSize)
             return (ParquetBody(writer), ParquetWriter.magic)
         }
-        guard case .avro(let deflates, _) = packing else { return (PackedBody(packing), []) }
+        guard case .avro(let deflates, _) = packing else { return (BlockBody(packing), []) }
         // Derive the sync marker from the object key, so that the same records produce the same
         // bytes.
         let marker = Array(SHA256.hash(data: Array(key.utf8)).prefix(16))
         let text = try text(of: schema)
         return (
-            PackedBody(.avro(deflates: deflates, marker: marker)),
+            BlockBody(.avro(deflates: deflates, marker: marker)),
             AvroFile.header(schema: text, deflates: deflates, marker: marker)
         )
     }
 
     /// Returns the Avro schema, or nil if it has names that are valid in Parquet but not in Avro.
     private static func avroText(of schema: ConnectSchema) -> String? {
-        do throws(DataError) { return try AvroForm.text(schema) } catch { return nil }
+        do throws(DataError) { return try AvroSchemaGenerator.text(schema) } catch { return nil }
     }
 
     private mutating func layout(of schema: ConnectSchema) throws(DataError) -> ParquetLayout {
@@ -112,7 +112,7 @@ struct FileFormat {
 
     private mutating func text(of schema: ConnectSchema) throws(DataError) -> String {
         if let lastSchema, lastSchema.schema == schema { return lastSchema.text }
-        let text = try AvroForm.text(schema)
+        let text = try AvroSchemaGenerator.text(schema)
         lastSchema = (schema, text)
         return text
     }

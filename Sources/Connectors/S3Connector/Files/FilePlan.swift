@@ -4,7 +4,7 @@ import MartletConnect
 struct FilePlan {
     let times: RecordTimes
     let rules: Rotation.Rules
-    let folders: Folders
+    let partitioner: DirectoryPartitioner
     let format: FileFormat
 
     /// - Throws: `SettingError` for the first key with an invalid value.
@@ -17,29 +17,30 @@ struct FilePlan {
             )
         }
         times = RecordTimes(source: source, field: settings.timestampField)
-        folders = try Folders(settings)
+        partitioner = try DirectoryPartitioner(settings)
         format = try FileFormat(settings)
         rules = Rotation.Rules(
             flushSize: settings.flushSize,
             interval: settings.rotateInterval > 0 ? settings.rotateInterval : nil,
             schedule: settings.rotateSchedule > 0 ? settings.rotateSchedule : nil,
-            isByTime: folders.isByTime, followsClock: source == .wallclock,
-            offsets: folders.offsets)
+            isByTime: partitioner.isByTime, usesWallClock: source == .wallclock,
+            offsets: partitioner.offsets)
     }
 }
 
 extension S3Settings {
     /// Returns a file's object key, derived from its first record.
     ///
-    /// - Parameter folder: the topic's directory and the subdirectory within it.
-    func objectKey(_ record: SinkRecord, folder: String, fileExtension: String) -> String {
+    /// - Parameter directory: the topic's directory and the subdirectory within it.
+    func objectKey(_ record: SinkRecord, directory: String, fileExtension: String) -> String {
         let digits = String(record.offset)
         let offset = String(repeating: "0", count: max(0, offsetWidth - digits.count)) + digits
         // Use the original topic, because transforms may route several topics to one directory.
         let name = [record.originalTopic, String(record.originalPartition), offset]
             .joined(separator: fileDelimiter)
-        let parts = (topicsFolder.isEmpty ? [] : [topicsFolder]) + [folder, name + fileExtension]
-        return parts.joined(separator: folderDelimiter)
+        let parts =
+            (topicsDirectory.isEmpty ? [] : [topicsDirectory]) + [directory, name + fileExtension]
+        return parts.joined(separator: directoryDelimiter)
     }
 }
 

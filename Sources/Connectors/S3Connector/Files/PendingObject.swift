@@ -36,7 +36,7 @@ final class PendingObject {
 
     /// Spills the in-memory content to the overflow file.
     func move(to file: OverflowFile) throws {
-        content += try body.makeRoom()
+        content += try body.releaseMemory()
         guard !content.isEmpty else { return }
         overflow.append(try file.append(content))
         content = []

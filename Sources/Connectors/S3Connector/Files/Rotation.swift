@@ -10,7 +10,7 @@ struct Rotation {
     /// The properties of a record that affect rotation.
     struct Entry {
         let offset: Int64
-        var folder: String
+        var directory: String
         let time: Int64
         let schema: ConnectSchema?
     }
@@ -26,7 +26,7 @@ struct Rotation {
         let isByTime: Bool
         /// Whether record timestamps are wall-clock times, so that the interval also finishes the
         /// files of idle topics.
-        let followsClock: Bool
+        let usesWallClock: Bool
         var offsets: TimeZoneOffsets
 
         /// Returns the next scheduled rotation time. The schedule restarts each midnight.
@@ -45,7 +45,7 @@ struct Rotation {
     private var count = 0
     private var firstTime: Int64 = 0
     /// The timestamp and directory of the record with the latest timestamp.
-    private var latest: (time: Int64, folder: String)?
+    private var latest: (time: Int64, directory: String)?
     private var schemas = UTF8Dictionary<ConnectSchema?>()
     private var scheduled: Int64?
 
@@ -58,26 +58,26 @@ struct Rotation {
     func isDue(_ now: Int64) -> Bool {
         guard first != nil else { return false }
         if let scheduled, now >= scheduled { return true }
-        guard rules.followsClock, let interval = rules.interval else { return false }
+        guard rules.usesWallClock, let interval = rules.interval else { return false }
         return now - firstTime >= interval
     }
 
     /// Returns the current directory for a late record (`append.late.data`), or nil if the record
     /// is not late.
     func current(for entry: Entry) -> String? {
-        entry.time < firstTime ? latest?.folder : nil
+        entry.time < firstTime ? latest?.directory : nil
     }
 
     /// Whether the files have to be finished before a record is written.
     func ends(before entry: Entry, now: Int64) -> Bool {
         guard first != nil else { return false }
         if isDue(now) { return true }
-        if let schema = schemas[entry.folder], schema != entry.schema { return true }
+        if let schema = schemas[entry.directory], schema != entry.schema { return true }
         guard let interval = rules.interval else { return false }
         if entry.time - firstTime >= interval { return true }
         guard rules.isByTime, let latest else { return false }
         // A late record reopens its directory but does not trigger a rotation.
-        return entry.time > latest.time && !entry.folder.hasSameBytes(as: latest.folder)
+        return entry.time > latest.time && !entry.directory.hasSameBytes(as: latest.directory)
     }
 
     /// Accounts for a written record.
@@ -88,8 +88,8 @@ struct Rotation {
             scheduled = rules.nextScheduled(after: now)
         }
         count += 1
-        if entry.time >= latest?.time ?? .min { latest = (entry.time, entry.folder) }
-        if schemas[entry.folder] == nil { schemas[entry.folder] = .some(entry.schema) }
+        if entry.time >= latest?.time ?? .min { latest = (entry.time, entry.directory) }
+        if schemas[entry.directory] == nil { schemas[entry.directory] = .some(entry.schema) }
     }
 
     /// Resets the state after the files are finished.

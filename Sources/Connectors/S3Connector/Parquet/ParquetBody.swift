@@ -16,7 +16,7 @@ struct ParquetBody: FileBody {
     }
 
     /// Ends the row group early. The file then has the same rows, but not the same bytes.
-    mutating func makeRoom() throws -> [UInt8] { try writer.endGroup() }
+    mutating func releaseMemory() throws -> [UInt8] { try writer.endGroup() }
 
     mutating func end() throws -> [UInt8] { try writer.end() }
 }

@@ -27,28 +27,29 @@ struct S3Client {
 
     /// Verifies that the bucket exists.
     func check() async throws {
-        let answer = try await send("HEAD", "")
+        let response = try await send("HEAD", "")
         // A user with write access may lack permission for this request. A redirect indicates
         // another region.
-        if answer.status < 300 || answer.status == 403 { return }
-        let region = answer.header("x-amz-bucket-region").map { "; its s3.region is \($0)" } ?? ""
+        if response.status < 300 || response.status == 403 { return }
+        let region = response.header("x-amz-bucket-region").map { "; its s3.region is \($0)" } ?? ""
         let reason =
-            "the request for bucket \(settings.bucket) failed with status \(answer.status)\(region)"
-        guard answer.status < 500 else { throw RetriableError(reason) }
+            "the request for bucket \(settings.bucket) failed with status "
+            + "\(response.status)\(region)"
+        guard response.status < 500 else { throw RetriableError(reason) }
         throw RunFailure("\(reason); check s3.bucket.name, s3.region and store.url")
     }
 
     /// Writes an object in one request.
     func put(_ key: String, _ body: [UInt8]) async throws {
-        let answer = try await send("PUT", key, headers: objectHeaders, body: body)
-        guard answer.status == 200 else { throw S3Answer.failure(answer, "PUT \(key)") }
+        let response = try await send("PUT", key, headers: objectHeaders, body: body)
+        guard response.status == 200 else { throw S3Response.failure(response, "PUT \(key)") }
     }
 
     /// Starts a multipart upload and returns its id.
     func begin(_ key: String) async throws -> String {
-        let answer = try await send("POST", key, [("uploads", "")], headers: objectHeaders)
-        guard answer.status == 200, let id = S3Answer(answer.body).element("UploadId") else {
-            throw S3Answer.failure(answer, "cannot upload \(key)")
+        let response = try await send("POST", key, [("uploads", "")], headers: objectHeaders)
+        guard response.status == 200, let id = S3Response(response.body).element("UploadId") else {
+            throw S3Response.failure(response, "cannot upload \(key)")
         }
         return id
     }
@@ -56,9 +57,9 @@ struct S3Client {
     /// Uploads a part (numbered from 1) and returns its ETag, which `complete` needs.
     func put(_ key: String, part: Int, of upload: String, _ body: [UInt8]) async throws -> String {
         let query = [("partNumber", String(part)), ("uploadId", upload)]
-        let answer = try await send("PUT", key, query, headers: encryption, body: body)
-        guard answer.status == 200, let tag = answer.header("etag") else {
-            throw S3Answer.failure(answer, "cannot upload part \(part) of \(key)")
+        let response = try await send("PUT", key, query, headers: encryption, body: body)
+        guard response.status == 200, let tag = response.header("etag") else {
+            throw S3Response.failure(response, "cannot upload part \(part) of \(key)")
         }
         return tag
     }
@@ -69,9 +70,9 @@ struct S3Client {
             "<Part><PartNumber>\(index + 1)</PartNumber><ETag>\(tag)</ETag></Part>"
         }
         let body = "<CompleteMultipartUpload>\(list.joined())</CompleteMultipartUpload>"
-        let answer = try await send("POST", key, [("uploadId", upload)], body: Array(body.utf8))
-        let code = S3Answer(answer.body).errorCode
-        if answer.status == 200, code == nil { return }
+        let response = try await send("POST", key, [("uploadId", upload)], body: Array(body.utf8))
+        let code = S3Response(response.body).errorCode
+        if response.status == 200, code == nil { return }
         if code == "NoSuchUpload" {
             // An earlier request may have completed the upload and lost its response.
             let found = try await send("HEAD", key)
@@ -79,14 +80,14 @@ struct S3Client {
                 return
             }
         }
-        throw S3Answer.failure(answer, "cannot complete the multipart upload of \(key)")
+        throw S3Response.failure(response, "cannot complete the multipart upload of \(key)")
     }
 
     /// Aborts a multipart upload, whose parts would otherwise be billed indefinitely.
     func abort(_ key: String, _ upload: String) async throws {
-        let answer = try await send("DELETE", key, [("uploadId", upload)])
-        guard answer.status < 300 || answer.status == 404 else {
-            throw S3Answer.failure(answer, "cannot complete the multipart upload of \(key)")
+        let response = try await send("DELETE", key, [("uploadId", upload)])
+        guard response.status < 300 || response.status == 404 else {
+            throw S3Response.failure(response, "cannot complete the multipart upload of \(key)")
         }
     }
 
@@ -99,11 +100,11 @@ struct S3Client {
     ) async throws -> (objects: [StoredObject], next: String?) {
         var query = [("list-type", "2"), ("prefix", prefix)]
         if let token { query.append(("continuation-token", token)) }
-        let answer = try await send("GET", "", query)
-        guard answer.status == 200 else {
-            throw S3Answer.failure(answer, "cannot list the objects under \(prefix)")
+        let response = try await send("GET", "", query)
+        guard response.status == 200 else {
+            throw S3Response.failure(response, "cannot list the objects under \(prefix)")
         }
-        let found = S3Answer(answer.body)
+        let found = S3Response(response.body)
         let objects = found.elements("Contents").compactMap { StoredObject($0) }
         return (objects, found.element("NextContinuationToken"))
     }
@@ -114,13 +115,13 @@ struct S3Client {
         let headers =
             encryption.map { ($0.name, $0.value) }
             + [("if-match", object.tag), ("range", bytes)]
-        let answer = try await send("GET", object.key, headers: headers)
-        switch answer.status {
-        case 200, 206: return answer.body
+        let response = try await send("GET", object.key, headers: headers)
+        switch response.status {
+        case 200, 206: return response.body
         case 404, 412:
             throw RetriableError(
                 "the object \(object.key) was deleted or modified while it was being read")
-        default: throw S3Answer.failure(answer, "GET \(object.key)")
+        default: throw S3Response.failure(response, "GET \(object.key)")
         }
     }
 
@@ -129,7 +130,7 @@ struct S3Client {
     private func send(
         _ method: String, _ key: String, _ query: [(String, String)] = [],
         headers: [(String, String)] = [], body: [UInt8] = []
-    ) async throws -> HTTPCalls.Answer {
+    ) async throws -> HTTPCalls.Reply {
         var request = S3Request(method: method, host: address.host, path: address.path(key))
         request.query = query.map { (name: $0, value: $1) }
         request.headers = headers.map { (name: $0, value: $1) }
@@ -192,8 +193,8 @@ struct S3Address {
                 throw SettingError("store.url", url, "expected a URL such as http://host:port")
             }
             self.scheme = scheme
-            let isUsual = parts.port == nil || parts.port == (scheme == "http" ? 80 : 443)
-            server = isUsual ? name : "\(name):\(parts.port ?? 0)"
+            let isDefaultPort = parts.port == nil || parts.port == (scheme == "http" ? 80 : 443)
+            server = isDefaultPort ? name : "\(name):\(parts.port ?? 0)"
             folder = parts.path
             while folder.hasSuffix("/") { folder.removeLast() }
         } else {

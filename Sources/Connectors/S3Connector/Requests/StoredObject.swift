@@ -8,7 +8,7 @@ struct StoredObject: Sendable {
 
     /// Returns nil if the entry is not an object, such as the directory markers that some tools
     /// create.
-    init?(_ entry: S3Answer) {
+    init?(_ entry: S3Response) {
         guard let key = entry.element("Key"), !key.hasSuffix("/"),
             let size = entry.element("Size").flatMap({ Int($0) }),
             let tag = entry.element("ETag")

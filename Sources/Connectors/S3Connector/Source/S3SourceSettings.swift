@@ -19,8 +19,8 @@ public struct S3SourceSettings: ConnectorSettings, BucketSettings {
     var format: String
     var bytesExtension: String
     var hasSchemas: Bool
-    var topicsFolder: String
-    var folderDelimiter: String
+    var topicsDirectory: String
+    var directoryDelimiter: String
     var filePattern: String
     var topicPatterns: [String]?
 
@@ -56,8 +56,8 @@ public struct S3SourceSettings: ConnectorSettings, BucketSettings {
         case format = "format.class"
         case bytesExtension = "format.bytearray.extension"
         case hasSchemas = "format.json.schema.enable"
-        case topicsFolder = "topics.dir"
-        case folderDelimiter = "directory.delim"
+        case topicsDirectory = "topics.dir"
+        case directoryDelimiter = "directory.delim"
         case filePattern = "filename.regex"
         case topicPatterns = "topic.regex.list"
         case batchSize = "record.batch.max.size"

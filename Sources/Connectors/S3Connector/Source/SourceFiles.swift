@@ -25,8 +25,8 @@ struct SourceFiles {
     init(_ settings: S3SourceSettings, fileExtension: String) throws(SettingError) {
         self.settings = settings
         self.fileExtension = fileExtension
-        let folder = settings.topicsFolder
-        prefix = folder.isEmpty ? "" : folder + settings.folderDelimiter
+        let folder = settings.topicsDirectory
+        prefix = folder.isEmpty ? "" : folder + settings.directoryDelimiter
         _ = try Self.pattern(settings.filePattern, of: "filename.regex")
         if isGeneric, try topicPatterns().isEmpty {
             throw SettingError(
@@ -88,8 +88,8 @@ struct SourceFiles {
     ) -> SourceFile? {
         let path = object.key.dropFirst(prefix.count)
         let isOfFormat = [fileExtension, fileExtension + ".gz"].contains { path.hasSuffix($0) }
-        guard isOfFormat, let topicEnd = path.firstRange(of: settings.folderDelimiter),
-            let nameStart = path.ranges(of: settings.folderDelimiter).last?.upperBound,
+        guard isOfFormat, let topicEnd = path.firstRange(of: settings.directoryDelimiter),
+            let nameStart = path.ranges(of: settings.directoryDelimiter).last?.upperBound,
             let parts = pattern.groups(in: String(path[nameStart...])),
             parts.count > 2, let partition = parts[2].flatMap({ Int32($0) })
         else { return nil }
@@ -97,7 +97,7 @@ struct SourceFiles {
         var place: ConnectMap = ["folder": .string(folder)]
         // Time- and field-based directories hold files of several partitions, each of which needs
         // its own offset.
-        if !folder.contains("partition=\(partition)\(settings.folderDelimiter)") {
+        if !folder.contains("partition=\(partition)\(settings.directoryDelimiter)") {
             place["partition"] = .int64(Int64(partition))
         }
         return SourceFile(

@@ -8,16 +8,16 @@ struct ByteCursor {
     /// The file offset of `bytes`.
     let origin: Int
     /// Whether `bytes` are a decompressed page, of which only the start has a file position.
-    private let isUnpacked: Bool
+    private let isDecompressed: Bool
 
-    init(_ bytes: [UInt8], origin: Int, isUnpacked: Bool = false) {
-        (self.bytes, self.origin, self.isUnpacked) = (bytes, origin, isUnpacked)
+    init(_ bytes: [UInt8], origin: Int, isDecompressed: Bool = false) {
+        (self.bytes, self.origin, self.isDecompressed) = (bytes, origin, isDecompressed)
         (position, end) = (0, bytes.count)
     }
 
     /// Creates a cursor over part of another one, preserving positions.
     init(_ whole: ByteCursor, _ part: Range<Int>) {
-        (bytes, origin, isUnpacked) = (whole.bytes, whole.origin, whole.isUnpacked)
+        (bytes, origin, isDecompressed) = (whole.bytes, whole.origin, whole.isDecompressed)
         (position, end) = (part.lowerBound, part.upperBound)
     }
 
@@ -25,24 +25,24 @@ struct ByteCursor {
     var count: Int { end - position }
 
     /// The file offset of the next byte.
-    var place: Int { isUnpacked ? origin : origin + position }
+    var fileOffset: Int { isDecompressed ? origin : origin + position }
 
     /// Returns an error with the file position. For errors within a page, the page's reader adds
     /// the position.
-    func damaged(_ what: String) -> DataError {
-        DataError(isUnpacked ? what : "\(what) at byte \(place)")
+    func corrupt(_ what: String) -> DataError {
+        DataError(isDecompressed ? what : "\(what) at byte \(fileOffset)")
     }
 
     mutating func take(_ count: Int) throws(DataError) -> ArraySlice<UInt8> {
         guard count >= 0, count <= self.count else {
-            throw damaged("expected \(count) bytes, but only \(self.count) remain")
+            throw corrupt("expected \(count) bytes, but only \(self.count) remain")
         }
         position += count
         return bytes[position - count..<position]
     }
 
     mutating func byte() throws(DataError) -> UInt8 {
-        guard position < end else { throw damaged("unexpected end of data") }
+        guard position < end else { throw corrupt("unexpected end of data") }
         position += 1
         return bytes[position - 1]
     }
@@ -66,7 +66,7 @@ struct ByteCursor {
             number |= UInt64(byte & 0x7f) << UInt64(shift)
             if byte < 0x80 { return number }
         }
-        throw damaged("a varint is too long")
+        throw corrupt("a varint is too long")
     }
 
     /// Reads a signed zigzag varint.
@@ -79,7 +79,7 @@ struct ByteCursor {
     mutating func number(in allowed: ClosedRange<Int>) throws(DataError) -> Int {
         let number = try variable()
         guard let fitting = Int(exactly: number), allowed.contains(fitting) else {
-            throw damaged(
+            throw corrupt(
                 "the count \(number) is outside the range \(allowed.lowerBound) to "
                     + "\(allowed.upperBound)"
             )

@@ -13,7 +13,7 @@ extension RLEBitPacking {
             let header = try cursor.variable()
             let missing = count - numbers.count
             if header & 1 == 0 {
-                guard header > 0 else { throw cursor.damaged("an RLE run has length zero") }
+                guard header > 0 else { throw cursor.corrupt("an RLE run has length zero") }
                 let bytes = try cursor.take((width + 7) / 8)
                 let number = bytes.reversed().reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
                 let length = min(Int(clamping: header >> 1), missing)
@@ -21,7 +21,7 @@ extension RLEBitPacking {
             } else {
                 // A bit-packed run has groups of eight; ignore the padding in the last one.
                 let groups = min(Int(clamping: header >> 1), (missing + 7) / 8)
-                guard groups > 0 else { throw cursor.damaged("a bit-packed run has length zero") }
+                guard groups > 0 else { throw cursor.corrupt("a bit-packed run has length zero") }
                 let bytes = try cursor.take(groups * width)
                 numbers += unpack(bytes, width: width, count: min(groups * 8, missing)).map {
                     UInt32(truncatingIfNeeded: $0)
@@ -56,7 +56,7 @@ extension RLEBitPacking {
         var last = try cursor.zigZag()
         let partSize = blockSize / parts
         guard partSize % 8 == 0, partSize > 0 else {
-            throw cursor.damaged("invalid miniblock size \(partSize) in delta-encoded data")
+            throw cursor.corrupt("invalid miniblock size \(partSize) in delta-encoded data")
         }
         var numbers = count > 0 ? [last] : []
         while numbers.count < count {
@@ -64,7 +64,7 @@ extension RLEBitPacking {
             // Miniblocks after the last number are omitted.
             for width in try cursor.take(parts) where numbers.count < count {
                 guard width <= 64 else {
-                    throw cursor.damaged("invalid bit width \(width) in delta-encoded data")
+                    throw cursor.corrupt("invalid bit width \(width) in delta-encoded data")
                 }
                 let bytes = try cursor.take(partSize / 8 * Int(width))
                 let missing = count - numbers.count

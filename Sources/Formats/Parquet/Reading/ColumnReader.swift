@@ -41,7 +41,7 @@ struct ColumnReader {
     /// Consumes and returns the next value, which is null if it is not defined.
     mutating func take() throws(DataError) -> ParquetValue {
         guard let levels = try levels() else {
-            throw cursor.damaged("column \(column.path.joined(separator: ".")) has too few values")
+            throw cursor.corrupt("column \(column.path.joined(separator: ".")) has too few values")
         }
         next += 1
         guard levels.definition == column.definition else { return .null }
@@ -52,34 +52,36 @@ struct ColumnReader {
     // MARK: Pages
 
     private mutating func readPage() throws(DataError) {
-        let place = cursor.place
+        let fileOffset = cursor.fileOffset
         let header = try ThriftValue(&cursor)
-        guard let size = header.number(2), let packedSize = header.number(3),
+        guard let size = header.number(2), let compressedSize = header.number(3),
             (0...Self.sizeLimit).contains(size)
-        else { throw DataError("the page at byte \(place) has a missing or invalid size") }
-        let page = Array(try cursor.take(packedSize))
+        else { throw DataError("the page at byte \(fileOffset) has a missing or invalid size") }
+        let page = Array(try cursor.take(compressedSize))
         do {
             switch header.number(1) {
-            case 0: try readValues(page, size, header[5], place)
-            case 2: try readDictionary(page, size, header[7], place)
-            case 3: try readNewValues(page, size, header[8], place)
+            case 0: try readValues(page, size, header[5], fileOffset)
+            case 2: try readDictionary(page, size, header[7], fileOffset)
+            case 3: try readDataPageV2(page, size, header[8], fileOffset)
             default: break
             }
         } catch {
             let name = column.path.joined(separator: ".")
-            throw DataError("cannot read the page of column \(name) at byte \(place): \(error)")
+            throw DataError(
+                "cannot read the page of column \(name) at byte \(fileOffset): \(error)")
         }
     }
 
-    private func unpacked(_ page: [UInt8], _ size: Int, _ place: Int) throws -> ByteCursor {
+    private func decompressed(_ page: [UInt8], _ size: Int, _ fileOffset: Int) throws -> ByteCursor
+    {
         let plain = try PageDecompression.unpack(page, codec: codec, size: size)
-        return ByteCursor(plain, origin: place, isUnpacked: true)
+        return ByteCursor(plain, origin: fileOffset, isDecompressed: true)
     }
 
     private mutating func readDictionary(
-        _ page: [UInt8], _ size: Int, _ header: ThriftValue?, _ place: Int
+        _ page: [UInt8], _ size: Int, _ header: ThriftValue?, _ fileOffset: Int
     ) throws {
-        var content = try unpacked(page, size, place)
+        var content = try decompressed(page, size, fileOffset)
         let count = header?.number(1) ?? 0
         guard (0...Self.countLimit).contains(count) else { throw tooMany(count) }
         dictionary = try PageValues(type: column.type).read(
@@ -89,17 +91,17 @@ struct ColumnReader {
     /// Reads a version 1 data page, in which the levels and then the values are compressed
     /// together.
     private mutating func readValues(
-        _ page: [UInt8], _ size: Int, _ header: ThriftValue?, _ place: Int
+        _ page: [UInt8], _ size: Int, _ header: ThriftValue?, _ fileOffset: Int
     ) throws {
         let count = try begin(header)
-        var content = try unpacked(page, size, place)
+        var content = try decompressed(page, size, fileOffset)
         func levels(_ largest: Int, _ encoding: Int?) throws -> [UInt32] {
             guard largest > 0 else { return [] }
             guard encoding == 3 else {
-                throw content.damaged("the level encoding \(encoding ?? -1) is not supported")
+                throw content.corrupt("the level encoding \(encoding ?? -1) is not supported")
             }
             let bytes = try content.take(Int(try content.fixed(UInt32.self)))
-            var part = ByteCursor(Array(bytes), origin: place, isUnpacked: true)
+            var part = ByteCursor(Array(bytes), origin: fileOffset, isDecompressed: true)
             return try RLEBitPacking.decode(
                 &part, width: RLEBitPacking.width(largest), count: count)
         }
@@ -110,15 +112,16 @@ struct ColumnReader {
 
     /// Reads a version 2 data page, whose levels are uncompressed and have their sizes in the
     /// header.
-    private mutating func readNewValues(
-        _ page: [UInt8], _ size: Int, _ header: ThriftValue?, _ place: Int
+    private mutating func readDataPageV2(
+        _ page: [UInt8], _ size: Int, _ header: ThriftValue?, _ fileOffset: Int
     ) throws {
         let count = try begin(header)
         let repetitionSize = header?.number(6) ?? 0
         let definitionSize = header?.number(5) ?? 0
-        var front = ByteCursor(page, origin: place, isUnpacked: true)
+        var front = ByteCursor(page, origin: fileOffset, isDecompressed: true)
         func levels(_ largest: Int, _ size: Int) throws -> [UInt32] {
-            var part = ByteCursor(Array(try front.take(size)), origin: place, isUnpacked: true)
+            var part = ByteCursor(
+                Array(try front.take(size)), origin: fileOffset, isDecompressed: true)
             guard largest > 0 else { return [] }
             return try RLEBitPacking.decode(
                 &part, width: RLEBitPacking.width(largest), count: count)
@@ -129,8 +132,8 @@ struct ColumnReader {
         let restSize = size - repetitionSize - definitionSize
         var content =
             header?.number(7) == 0
-            ? ByteCursor(rest, origin: place, isUnpacked: true)
-            : try unpacked(rest, max(0, restSize), place)
+            ? ByteCursor(rest, origin: fileOffset, isDecompressed: true)
+            : try decompressed(rest, max(0, restSize), fileOffset)
         try finish(&content, count, encoding: header?.number(4))
     }
 
@@ -147,11 +150,11 @@ struct ColumnReader {
     ) throws(DataError) {
         let present = UInt32(column.definition)
         let valueCount = definitions.isEmpty ? count : definitions.count { $0 == present }
-        guard let encoding else { throw content.damaged("the page header specifies no encoding") }
+        guard let encoding else { throw content.corrupt("the page header specifies no encoding") }
         values = try PageValues(type: column.type).read(
             &content, count: valueCount, encoding: encoding, dictionary: dictionary)
         guard values.count == valueCount else {
-            throw content.damaged("the page has fewer values than its header declares")
+            throw content.corrupt("the page has fewer values than its header declares")
         }
         self.count = count
     }

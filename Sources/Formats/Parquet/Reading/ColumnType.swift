@@ -2,7 +2,7 @@ import KafkaText
 
 /// A column's physical type and the logical type that annotates it.
 struct ColumnType {
-    private enum Meaning {
+    private enum TypeAnnotation {
         case plain, text, uuid, date
         /// The associated value is the number of units per millisecond.
         case time(Int64)
@@ -14,7 +14,7 @@ struct ColumnType {
     let storage: PhysicalType
     /// The length of a `fixedBytes` value.
     let length: Int
-    private let meaning: Meaning
+    private let meaning: TypeAnnotation
 
     /// - Parameter element: a column in the schema of the file.
     init(_ element: ThriftValue) throws(DataError) {
@@ -30,7 +30,7 @@ struct ColumnType {
         meaning = Self.meaning(element, storage)
     }
 
-    private static func meaning(_ element: ThriftValue, _ storage: PhysicalType) -> Meaning {
+    private static func meaning(_ element: ThriftValue, _ storage: PhysicalType) -> TypeAnnotation {
         let isText = storage == .bytes
         if storage == .int96 { return .timestamp(1) }
         if let (kind, details) = element[10]?.choice {
@@ -70,7 +70,7 @@ struct ColumnType {
     }
 
     /// Maps an integer type. Unsigned integers are widened to the next signed type.
-    private static func integer(_ bits: Int, isSigned: Bool) -> Meaning {
+    private static func integer(_ bits: Int, isSigned: Bool) -> TypeAnnotation {
         switch (bits, isSigned) {
         case (8, true): .integer(.int8, isSigned: true)
         case (8, false), (16, true): .integer(.int16, isSigned: isSigned)

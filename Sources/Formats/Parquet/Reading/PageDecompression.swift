@@ -61,23 +61,23 @@ enum PageDecompression {
             var length = Int(short)
             guard short == 15 else { return length }
             while true {
-                guard let byte = rest.popFirst() else { throw damaged }
+                guard let byte = rest.popFirst() else { throw corrupt }
                 length += Int(byte)
                 if byte < 255 { return length }
             }
         }
         while let token = rest.popFirst() {
             let literals = try length(token >> 4)
-            guard literals <= rest.count, literals <= size - plain.count else { throw damaged }
+            guard literals <= rest.count, literals <= size - plain.count else { throw corrupt }
             plain += rest.prefix(literals)
             rest = rest.dropFirst(literals)
             // The last sequence has only literals.
             if rest.isEmpty { break }
-            guard let low = rest.popFirst(), let high = rest.popFirst() else { throw damaged }
+            guard let low = rest.popFirst(), let high = rest.popFirst() else { throw corrupt }
             let distance = Int(high) << 8 | Int(low)
             let count = try length(token & 15) + 4
             guard distance > 0, distance <= plain.count, count <= size - plain.count else {
-                throw damaged
+                throw corrupt
             }
             // Copy byte by byte, because a match may overlap its own output.
             for _ in 0..<count { plain.append(plain[plain.count - distance]) }
@@ -85,5 +85,5 @@ enum PageDecompression {
         return plain
     }
 
-    private static let damaged = DataError("the page contains invalid LZ4 data")
+    private static let corrupt = DataError("the page contains invalid LZ4 data")
 }

@@ -15,7 +15,7 @@ struct PageValues {
         guard count > 0 else { return [] }
         switch (encoding, type.storage) {
         case (0, _): return try plain(&cursor, count: count)
-        case (2, _), (8, _): return try places(&cursor, count: count, dictionary)
+        case (2, _), (8, _): return try indexes(&cursor, count: count, dictionary)
         case (3, .boolean):
             _ = try cursor.take(4)
             let bits = try RLEBitPacking.decode(&cursor, width: 1, count: count)
@@ -24,7 +24,7 @@ struct PageValues {
         case (6, .bytes): return try texts(&cursor, count: count).map { type.value($0) }
         case (7, .bytes), (7, .fixedBytes): return try frontCoded(&cursor, count: count)
         case (9, _): return try split(&cursor, count: count)
-        default: throw cursor.damaged("the value encoding \(encoding) is not supported")
+        default: throw cursor.corrupt("the value encoding \(encoding) is not supported")
         }
     }
 
@@ -69,23 +69,23 @@ struct PageValues {
         return values
     }
 
-    private func places(
+    private func indexes(
         _ cursor: inout ByteCursor, count: Int, _ dictionary: [ParquetValue]?
     ) throws(DataError) -> [ParquetValue] {
         guard let dictionary else {
-            throw cursor.damaged("the page is dictionary-encoded, but the column has no dictionary")
+            throw cursor.corrupt("the page is dictionary-encoded, but the column has no dictionary")
         }
         let width = Int(try cursor.byte())
         guard width <= 32 else {
-            throw cursor.damaged("invalid bit width \(width) for dictionary indices")
+            throw cursor.corrupt("invalid bit width \(width) for dictionary indices")
         }
         var values: [ParquetValue] = []
         values.reserveCapacity(count)
-        for place in try RLEBitPacking.decode(&cursor, width: width, count: count) {
-            guard place < dictionary.count else {
-                throw cursor.damaged("dictionary index \(place) is out of range")
+        for index in try RLEBitPacking.decode(&cursor, width: width, count: count) {
+            guard index < dictionary.count else {
+                throw cursor.corrupt("dictionary index \(index) is out of range")
             }
-            values.append(dictionary[Int(place)])
+            values.append(dictionary[Int(index)])
         }
         return values
     }
@@ -113,12 +113,12 @@ struct PageValues {
         var (last, size): ([UInt8], Int) = ([], 0)
         for (length, rest) in zip(shared, try texts(&cursor, count: count)) {
             guard length >= 0, length <= last.count else {
-                throw cursor.damaged("a string's shared prefix is longer than the previous string")
+                throw cursor.corrupt("a string's shared prefix is longer than the previous string")
             }
             last = Array(last.prefix(Int(length))) + rest
             size += last.count
             guard size <= Self.textLimit else {
-                throw cursor.damaged(
+                throw cursor.corrupt(
                     "the strings of the page exceed the limit of \(Self.textLimit) bytes")
             }
             values.append(type.value(last[...]))
@@ -135,10 +135,10 @@ struct PageValues {
         case .int32, .float: length = 4
         case .int64, .double: length = 8
         case .fixedBytes: length = type.length
-        default: throw cursor.damaged("BYTE_STREAM_SPLIT is not valid for this column type")
+        default: throw cursor.corrupt("BYTE_STREAM_SPLIT is not valid for this column type")
         }
         guard count <= cursor.count / length else {
-            throw cursor.damaged("the page has fewer values than its header declares")
+            throw cursor.corrupt("the page has fewer values than its header declares")
         }
         let bytes = try cursor.take(count * length)
         var joined: [UInt8] = []
@@ -146,7 +146,7 @@ struct PageValues {
         for index in 0..<count {
             for part in 0..<length { joined.append(bytes[bytes.startIndex + part * count + index]) }
         }
-        var plain = ByteCursor(joined, origin: cursor.place, isUnpacked: true)
+        var plain = ByteCursor(joined, origin: cursor.fileOffset, isDecompressed: true)
         return try self.plain(&plain, count: count)
     }
 }

@@ -122,7 +122,7 @@ package struct ParquetReader {
             guard columns.count == schema.columns.count, let rowCount = group.number(3),
                 rowCount >= 0
             else {
-                throw cursor.damaged(
+                throw cursor.corrupt(
                     "a row group has the wrong number of columns or an invalid row count")
             }
             var chunks: [Chunk] = []
@@ -146,12 +146,12 @@ package struct ParquetReader {
         }
         guard let length = data.number(7), let first = data.number(9), let codec = data.number(4),
             let count = data.number(5), count >= 0
-        else { throw cursor.damaged("the metadata of column \(name) is incomplete") }
+        else { throw cursor.corrupt("the metadata of column \(name) is incomplete") }
         // Some writers set the dictionary offset to 0 if there is no dictionary.
         let start = data.number(11).flatMap { $0 > 0 ? min($0, first) : nil } ?? first
         guard start >= 4, length >= 0, length <= size - 12, start <= size - 8 - length
         else {
-            throw cursor.damaged(
+            throw cursor.corrupt(
                 "column \(name) has an invalid location (offset \(start), length \(length)) in the "
                     + "footer ending"
             )

@@ -17,7 +17,7 @@ struct ParquetSchema {
     let name: String?
 
     /// The placeholder names that writers give to unnamed records.
-    private static let emptyNames: Set<String> = [
+    private static let placeholderNames: Set<String> = [
         "schema", "root", "m", "spark_schema", "duckdb_schema", "arrow_schema", "hive_schema",
         "ConnectDefault",
     ]
@@ -30,7 +30,7 @@ struct ParquetSchema {
         var reader = Reader(rest: elements[...])
         let root = try reader.element()
         let fields = try reader.children(of: root, path: [], definition: 0, repetition: 0, depth: 0)
-        name = root.text(4).flatMap { Self.emptyNames.contains($0) ? nil : $0 }
+        name = root.text(4).flatMap { Self.placeholderNames.contains($0) ? nil : $0 }
         record = Self.group(fields, Level(definition: 0, repetition: 0))
         columns = reader.columns
         guard reader.rest.isEmpty else {

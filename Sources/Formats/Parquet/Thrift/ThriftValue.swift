@@ -48,7 +48,7 @@ indirect enum ThriftValue {
         _ cursor: inout ByteCursor, depth: Int
     ) throws(DataError) -> ThriftValue {
         guard depth < depthLimit else {
-            throw cursor.damaged("Thrift structs are nested too deeply")
+            throw cursor.corrupt("Thrift structs are nested too deeply")
         }
         var fields: [Int: ThriftValue] = [:]
         var last = 0
@@ -81,7 +81,7 @@ indirect enum ThriftValue {
         case 13: _ = try cursor.take(16)
         case 11:
             guard depth < depthLimit else {
-                throw cursor.damaged("Thrift maps are nested too deeply")
+                throw cursor.corrupt("Thrift maps are nested too deeply")
             }
             let count = try cursor.number(in: 0...cursor.count)
             guard count > 0 else { return .other }
@@ -90,7 +90,7 @@ indirect enum ThriftValue {
                 _ = try read(kinds >> 4, &cursor, depth: depth + 1)
                 _ = try read(kinds & 15, &cursor, depth: depth + 1)
             }
-        default: throw cursor.damaged("unknown Thrift type \(kind)")
+        default: throw cursor.corrupt("unknown Thrift type \(kind)")
         }
         return .other
     }
@@ -98,7 +98,7 @@ indirect enum ThriftValue {
     private static func readList(
         _ cursor: inout ByteCursor, depth: Int
     ) throws(DataError) -> [ThriftValue] {
-        guard depth < depthLimit else { throw cursor.damaged("Thrift lists are nested too deeply") }
+        guard depth < depthLimit else { throw cursor.corrupt("Thrift lists are nested too deeply") }
         let header = try cursor.byte()
         // Each element takes at least one byte.
         let count = header < 0xf0 ? Int(header >> 4) : try cursor.number(in: 0...cursor.count)

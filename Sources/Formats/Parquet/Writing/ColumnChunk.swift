@@ -12,7 +12,7 @@ struct ColumnChunk {
         /// The size of the dictionary page at the start of the chunk; nil without a dictionary.
         let dictionarySize: Int?
         let missingCount: Int
-        let bounds: (least: [UInt8], greatest: [UInt8])?
+        let bounds: (minimum: [UInt8], maximum: [UInt8])?
     }
 
     /// The values buffered for the next page.
@@ -23,11 +23,11 @@ struct ColumnChunk {
         /// The PLAIN-encoded values; Booleans take one byte each.
         var plain: [UInt8] = []
         /// The dictionary indices, used instead of `plain`.
-        var places: [UInt32] = []
-        /// The size that the strings in `places` would have in `plain`.
+        var indexes: [UInt32] = []
+        /// The size that the strings in `indexes` would have in `plain`.
         var textSize = 0
 
-        var size: Int { plain.count + places.count * 4 + count * 4 }
+        var size: Int { plain.count + indexes.count * 4 + count * 4 }
     }
 
     private let column: ParquetLayout.Column
@@ -80,8 +80,8 @@ struct ColumnChunk {
     }
 
     private mutating func append(_ bytes: [UInt8]) {
-        if usesDictionary, let place = dictionary?.place(of: bytes) {
-            page.places.append(place)
+        if usesDictionary, let index = dictionary?.index(of: bytes) {
+            page.indexes.append(index)
             page.textSize += 4 + bytes.count
         } else {
             page.plain.append(text: bytes)
@@ -101,7 +101,7 @@ struct ColumnChunk {
         guard page.count > 0 else { return }
         defer { page = Page() }
         if usesDictionary, pages.isEmpty, !isDictionaryWorthwhile {
-            page.plain = page.places.flatMap { dictionary?.plain(at: $0) ?? [] }
+            page.plain = page.indexes.flatMap { dictionary?.plain(at: $0) ?? [] }
             (dictionary, usesDictionary) = (nil, false)
         }
         var content: [UInt8] = []
@@ -110,7 +110,7 @@ struct ColumnChunk {
         if usesDictionary, let dictionary {
             let width = max(1, RLEBitPacking.width(dictionary.count - 1))
             content.append(UInt8(width))
-            content += RLEBitPacking.encode(page.places, width: width)
+            content += RLEBitPacking.encode(page.indexes, width: width)
         } else if column.storage == .boolean {
             content += Self.bits(page.plain)
         } else {
@@ -133,7 +133,7 @@ struct ColumnChunk {
     private var isDictionaryWorthwhile: Bool {
         guard let dictionary else { return false }
         let width = RLEBitPacking.width(max(1, dictionary.count - 1))
-        return dictionary.plain.count + page.places.count * width / 8 < page.textSize
+        return dictionary.plain.count + page.indexes.count * width / 8 < page.textSize
     }
 
     private func appendLevels(_ levels: [UInt16], _ largest: Int, to content: inout [UInt8]) {
@@ -187,7 +187,7 @@ struct ColumnChunk {
         return (front + pages, summary)
     }
 
-    private var numberBounds: (least: [UInt8], greatest: [UInt8])? {
+    private var numberBounds: (minimum: [UInt8], maximum: [UInt8])? {
         guard let numbers else { return nil }
         func bytes(_ number: Int64) -> [UInt8] {
             var bytes: [UInt8] = []

@@ -42,9 +42,9 @@ struct ParquetFooter {
             defer { position += chunk.size }
             return (position: position, chunk: chunk)
         }
-        writer.structures(1, chunks) { one, place in
-            one.int64(2, place.position)
-            one.structure(3) { write(place.chunk, at: place.position, to: &$0) }
+        writer.structures(1, chunks) { one, location in
+            one.int64(2, location.position)
+            one.structure(3) { write(location.chunk, at: location.position, to: &$0) }
         }
         writer.int64(2, group.chunks.reduce(0) { $0 + $1.plainSize })
         writer.int64(3, group.rowCount)
@@ -67,8 +67,8 @@ struct ParquetFooter {
         writer.structure(12) { statistics in
             statistics.int64(3, chunk.missingCount)
             guard let bounds = chunk.bounds else { return }
-            statistics.binary(5, bounds.greatest)
-            statistics.binary(6, bounds.least)
+            statistics.binary(5, bounds.maximum)
+            statistics.binary(6, bounds.minimum)
         }
     }
 }

@@ -2,7 +2,7 @@
 struct StringDictionary {
     /// The index of each string, keyed by bytes so that canonically equivalent strings stay
     /// distinct.
-    private var places: [[UInt8]: UInt32] = [:]
+    private var indexes: [[UInt8]: UInt32] = [:]
     /// The start of each entry in `plain`, followed by the end of the last.
     private var starts = [0]
     /// All entries, each with a length prefix.
@@ -11,31 +11,31 @@ struct StringDictionary {
     /// The size in bytes at which the dictionary is full.
     private static let limit = 1 << 20
 
-    var count: Int { places.count }
+    var count: Int { indexes.count }
     var isFull: Bool { plain.count >= Self.limit }
 
     /// Returns the index of a string, adding it if it is new.
-    mutating func place(of text: [UInt8]) -> UInt32 {
-        if let place = places[text] { return place }
-        let place = UInt32(places.count)
-        places[text] = place
+    mutating func index(of text: [UInt8]) -> UInt32 {
+        if let index = indexes[text] { return index }
+        let index = UInt32(indexes.count)
+        indexes[text] = index
         plain.append(text: text)
         starts.append(plain.count)
-        return place
+        return index
     }
 
     /// Returns an entry with its length prefix.
-    func plain(at place: UInt32) -> ArraySlice<UInt8> {
-        plain[starts[Int(place)]..<starts[Int(place) + 1]]
+    func plain(at index: UInt32) -> ArraySlice<UInt8> {
+        plain[starts[Int(index)]..<starts[Int(index) + 1]]
     }
 
     /// The minimum and maximum entries in byte order; nil if either is too long to be useful.
-    var bounds: (least: [UInt8], greatest: [UInt8])? {
-        guard let least = places.keys.min(by: { $0.lexicographicallyPrecedes($1) }),
-            let greatest = places.keys.max(by: { $0.lexicographicallyPrecedes($1) }),
-            least.count <= 128, greatest.count <= 128
+    var bounds: (minimum: [UInt8], maximum: [UInt8])? {
+        guard let minimum = indexes.keys.min(by: { $0.lexicographicallyPrecedes($1) }),
+            let maximum = indexes.keys.max(by: { $0.lexicographicallyPrecedes($1) }),
+            minimum.count <= 128, maximum.count <= 128
         else { return nil }
-        return (least, greatest)
+        return (minimum, maximum)
     }
 }
 

@@ -1,7 +1,7 @@
 import KafkaRecords
 
 /// How a block of records is compressed and framed in a file.
-enum Packing {
+enum BlockFormat {
     /// Uncompressed and unframed.
     case plain
     /// Members of a gzip file; a nil level means the default.

@@ -4,7 +4,7 @@ import MartletConnect
 
 /// Performs the connection handshake: protocol headers, SASL authentication and the exchange of
 /// `open` frames.
-struct AMQPLogin {
+struct AMQPHandshake {
     let connection: ByteConnection
     let address: ServerAddress
     let server: JMSServer
@@ -19,7 +19,7 @@ struct AMQPLogin {
     /// Authenticates with SASL: PLAIN if a user is configured, otherwise ANONYMOUS or EXTERNAL (the
     /// TLS certificate).
     mutating func authenticate() async throws {
-        do { try await agree(on: .login) } catch let error as ConnectionFailure {
+        do { try await negotiate(on: .login) } catch let error as ConnectionFailure {
             // A server for another protocol may simply wait for more bytes.
             throw RetriableError(
                 "\(server.keys.url): \(error); check that port \(address.port) is the server's "
@@ -48,7 +48,7 @@ struct AMQPLogin {
                 "\(server.keys.username)=\(name): the server rejected the username or "
                     + server.keys.password)
         }
-        try await agree(on: .messages)
+        try await negotiate(on: .messages)
     }
 
     /// Opens the connection.
@@ -62,7 +62,7 @@ struct AMQPLogin {
         fill(&open)
         send(.open(open))
         switch try await next() {
-        case .open(let answer)?: return answer
+        case .open(let response)?: return response
         case .close(let failure)?:
             throw RunFailure(
                 "\(server.keys.url): \(address) rejected the connection: "
@@ -81,11 +81,11 @@ struct AMQPLogin {
     }
 
     /// Sends a protocol header and waits for the server to echo it.
-    private mutating func agree(on header: ProtocolHeader) async throws {
+    private mutating func negotiate(on header: ProtocolHeader) async throws {
         connection.write(header.encoded)
-        let answer = try await piece()
-        guard answer != .header(header) else { return }
-        guard case .header(.other(let version)) = answer else { throw unexpected }
+        let response = try await piece()
+        guard response != .header(header) else { return }
+        guard case .header(.other(let version)) = response else { throw unexpected }
         throw RunFailure(
             "\(server.keys.url): port \(address.port) of \(address.host) uses AMQP \(version), not "
                 + "AMQP 1.0; on RabbitMQ, enable the plugin rabbitmq_amqp1_0"

@@ -1,5 +1,5 @@
 /// A bounded cache that is cleared when full, on the assumption that keys then do not recur.
-struct RecentItems<Key: Hashable & Sendable, Value: Sendable>: Sendable {
+struct BoundedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     /// The most recently used entry.
     private(set) var last: (key: Key, value: Value)?
     private var items: [Key: Value] = [:]

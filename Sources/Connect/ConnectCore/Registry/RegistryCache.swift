@@ -3,7 +3,7 @@ import KafkaConfig
 import SchemaLanguages
 
 /// Tracks a converter's schema registry lookups and caches their results.
-struct RegistryLink: Sendable {
+struct RegistryCache: Sendable {
     /// The schema to write data with.
     struct Target: Sendable {
         let id: Int32
@@ -28,8 +28,8 @@ struct RegistryLink: Sendable {
     private let subjects: RegistryKeys.SubjectNames
     /// Whether data is read with its subject's latest schema instead of the writer's schema.
     let readsLatest: Bool
-    private var targets = RecentItems<NewSchema, Target>(limit: limit)
-    private var latestSchemas = RecentItems<UTF8Key, ParsedSchema>(limit: limit)
+    private var targets = BoundedCache<NewSchema, Target>(limit: limit)
+    private var latestSchemas = BoundedCache<UTF8Key, ParsedSchema>(limit: limit)
     private var lookup: SchemaLookup?
     /// The schema whose write triggered the pending lookup of the latest schema.
     private var wanted: NewSchema?
@@ -40,7 +40,7 @@ struct RegistryLink: Sendable {
     init(
         _ properties: [String: String], _ config: PluginConfig, _ language: SchemaLanguage
     ) throws(ConfigError) {
-        try RegistryKeys.refuseMissing(properties)
+        try RegistryKeys.rejectUnsupported(properties)
         self.language = language
         isKey = config.text("converter.type") == "key"
         registers = config.flag("auto.register.schemas")
@@ -84,21 +84,21 @@ struct RegistryLink: Sendable {
         if let target = targets[new] { return target }
         if readsLatest, !registers {
             wanted = new
-            throw ask(.latest(subject: subject))
+            throw requestLookup(.latest(subject: subject))
         }
-        throw ask(.id(new))
+        throw requestLookup(.id(new))
     }
 
     /// Returns a subject's latest schema. Throws until the lookup has completed.
     mutating func latest(under subject: String) throws(DataError) -> ParsedSchema {
         if let schema = latestSchemas[UTF8Key(subject)] { return schema }
         wanted = nil
-        throw ask(.latest(subject: subject))
+        throw requestLookup(.latest(subject: subject))
     }
 
     /// Records a pending lookup, and returns the error that aborts the conversion.
-    mutating func ask(_ question: SchemaLookup.Question) -> DataError {
-        lookup = SchemaLookup(registry: address, question: question)
+    mutating func requestLookup(_ query: SchemaLookup.Query) -> DataError {
+        lookup = SchemaLookup(registry: address, query: query)
         return DataError("the conversion requires a schema registry lookup that has not completed")
     }
 
@@ -110,11 +110,11 @@ struct RegistryLink: Sendable {
     ///
     /// - Returns: the schema fetched by id, for the converter to cache, or nil for other lookups.
     /// - Throws: `DataError` for a schema that is invalid or incompatible with the data.
-    mutating func learn(
-        _ lookup: SchemaLookup, _ answer: SchemaAnswer
+    mutating func applyLookup(
+        _ lookup: SchemaLookup, _ answer: SchemaLookupResult
     ) throws(DataError) -> (id: Int32, source: Source)? {
         guard lookup.registry == address else { return nil }
-        switch lookup.question {
+        switch lookup.query {
         case .schema(let id, _):
             return (id, Source(schema: try parse(answer), versions: answer.versions))
         case .id(let new):
@@ -129,7 +129,7 @@ struct RegistryLink: Sendable {
         return nil
     }
 
-    private func parse(_ answer: SchemaAnswer) throws(DataError) -> ParsedSchema {
+    private func parse(_ answer: SchemaLookupResult) throws(DataError) -> ParsedSchema {
         try ParsedSchema(
             language, answer.text,
             imports: answer.imports.map { SchemaImport(name: $0.name, text: $0.text) },

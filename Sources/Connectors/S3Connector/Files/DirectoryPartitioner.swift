@@ -2,7 +2,7 @@ import KafkaText
 import MartletConnect
 
 /// Chooses the directory of each record (`partitioner.class`).
-struct Folders {
+struct DirectoryPartitioner {
     enum Kind: String, CaseIterable {
         case partition = "DefaultPartitioner"
         case field = "FieldPartitioner"
@@ -33,7 +33,7 @@ struct Folders {
 
     /// - Throws: `SettingError` for the first key with an invalid value.
     init(_ settings: S3Settings) throws(SettingError) {
-        delimiter = settings.folderDelimiter
+        delimiter = settings.directoryDelimiter
         guard let kind = Kind(name: settings.partitioner) else {
             throw SettingError(
                 "partitioner.class", settings.partitioner,
@@ -102,7 +102,7 @@ struct Folders {
     ///
     /// - Parameter time: the record's timestamp.
     /// - Throws: `DataError` if the value lacks the partitioning field.
-    mutating func folder(_ record: SinkRecord, time: Int64) throws(DataError) -> String {
+    mutating func directory(_ record: SinkRecord, time: Int64) throws(DataError) -> String {
         switch rule {
         case .partition: return "partition=\(record.originalPartition)"
         case .fields(let fields):

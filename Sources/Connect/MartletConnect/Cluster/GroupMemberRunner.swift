@@ -7,8 +7,8 @@ import NIOPosix
 import Synchronization
 
 /// Runs a `ConnectMember` on an event loop and delivers its assignments.
-final class GroupLink: Sendable {
-    private final class Departure: Sendable {
+final class GroupMemberRunner: Sendable {
+    private final class LeaveState: Sendable {
         struct State {
             var hasLeft = false
             var waiter: CheckedContinuation<Void, Never>?
@@ -23,7 +23,7 @@ final class GroupLink: Sendable {
         }
     }
 
-    private let departure = Departure()
+    private let departure = LeaveState()
     private let loop: ClientLoop<ConnectMember>
 
     /// - Parameter tell: called with each assignment, in order.
@@ -54,9 +54,9 @@ final class GroupLink: Sendable {
 
     /// Passes the config topic's contents and read offset to the member. The first call joins the
     /// group.
-    func know(_ catalog: ClusterCatalog) {
+    func updateCatalog(_ catalog: ClusterCatalog) {
         loop.enter { member, _ in
-            member.know(catalog)
+            member.updateCatalog(catalog)
             return ((), true)
         }
     }

@@ -2,7 +2,7 @@ import KafkaText
 
 /// Converts a Connect schema to a JSON Schema with the same members as Confluent's converter, in
 /// the same Java `HashMap` order.
-struct JSONSchemaForm {
+struct JSONSchemaGenerator {
     private let settings: JSONSchemaSettings
 
     private typealias Members = [(name: String, value: JSONValue)]
@@ -11,7 +11,7 @@ struct JSONSchemaForm {
     static func text(
         _ schema: ConnectSchema, _ settings: JSONSchemaSettings
     ) throws(DataError) -> String {
-        try JSONSchemaForm(settings: settings).part(schema, index: nil).description
+        try JSONSchemaGenerator(settings: settings).part(schema, index: nil).description
     }
 
     /// - Parameters:
@@ -71,7 +71,7 @@ struct JSONSchemaForm {
             connectType = nil
         }
         return Self.object(
-            type + (try texts(schema)) + place + notes(schema, connectType) + rest)
+            type + (try texts(schema)) + place + connectProperties(schema, connectType) + rest)
     }
 
     private static func properties(_ members: Members) -> JSONValue {
@@ -91,7 +91,7 @@ struct JSONSchemaForm {
     }
 
     /// Returns the `connect.*` properties for information that JSON Schema has no keyword for.
-    private func notes(_ schema: ConnectSchema, _ type: String?) -> Members {
+    private func connectProperties(_ schema: ConnectSchema, _ type: String?) -> Members {
         var members: Members = []
         if let version = schema.version { members.append(("connect.version", .integer(version))) }
         if let type { members.append(("connect.type", .string(type))) }

@@ -1,5 +1,5 @@
 /// The configured representation of each type that has several.
-struct ValueForms: Sendable {
+struct HandlingModes: Sendable {
     enum Decimals: String, CaseIterable, Codable, Sendable { case precise, double, string }
     enum Times: String, CaseIterable, Codable, Sendable {
         case adaptive

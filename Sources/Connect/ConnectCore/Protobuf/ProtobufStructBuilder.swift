@@ -2,13 +2,13 @@ import KafkaText
 import SchemaLanguages
 
 /// Converts Protobuf message types to Connect schemas, as Confluent's converter does.
-struct ProtobufStructMaker {
+struct ProtobufStructBuilder {
     private let types: ProtobufTypes
     private let settings: ProtobufSettings
     /// The stack of messages being converted, outermost first.
     private var open: [String] = []
     /// The messages already converted, with the schema of their first use.
-    private var made: [String: (structs: ProtobufStructs, schema: ConnectSchema)] = [:]
+    private var generated: [String: (structs: ProtobufStructs, schema: ConnectSchema)] = [:]
     private var budget = SchemaBudget()
 
     init(_ schema: ProtobufSchema, _ settings: ProtobufSettings) {
@@ -29,8 +29,8 @@ struct ProtobufStructMaker {
             builder.version = version
             return (.wrapped(scalar), builder.unchecked)
         }
-        let (structs, made) = try structure(message)
-        var builder = made
+        let (structs, generated) = try structure(message)
+        var builder = generated
         builder.version = version
         return (.message(structs), try budget.admit(builder.unchecked))
     }
@@ -69,9 +69,9 @@ struct ProtobufStructMaker {
             fields += members
         }
         for field in message.fields {
-            let made = try self.field(field, in: name, union: nil)
-            builder.field(made.name, made.schema)
-            fields.append(made)
+            let generated = try self.field(field, in: name, union: nil)
+            builder.field(generated.name, generated.schema)
+            fields.append(generated)
         }
         return (ProtobufStructs(fields), builder)
     }
@@ -119,9 +119,9 @@ struct ProtobufStructMaker {
         let schema = try budget.admit(builder.unchecked)
         if case .message(let structs) = node, !isList,
             let name = types.resolve(field.type, in: scope),
-            made[name] == nil
+            generated[name] == nil
         {
-            made[name] = (structs, schema)
+            generated[name] = (structs, schema)
         }
         return ProtobufStructs.Field(
             number: field.number, name: field.name, node: node, schema: schema, isList: isList,
@@ -185,7 +185,7 @@ struct ProtobufStructMaker {
                 node = .wrapped(scalar)
                 builder = Self.builder(scalar)
                 builder.parameters = []
-            } else if let known = made[name] {
+            } else if let known = generated[name] {
                 node = .message(known.structs)
                 builder = SchemaBuilder(known.schema)
             } else {
@@ -194,7 +194,7 @@ struct ProtobufStructMaker {
                 builder = own
                 if field.label == .repeated {
                     builder.isOptional = true
-                    made[name] = (structs, builder.unchecked)
+                    generated[name] = (structs, builder.unchecked)
                 }
             }
         }

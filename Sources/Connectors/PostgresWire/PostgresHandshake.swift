@@ -2,7 +2,7 @@ public import KafkaSecurity
 
 /// The startup and authentication state machine. It takes the server's messages and returns the
 /// responses to send.
-public struct PostgresLogin: Sendable {
+public struct PostgresHandshake: Sendable {
     public enum Step: Sendable, Equatable {
         case wait
         case send([UInt8])

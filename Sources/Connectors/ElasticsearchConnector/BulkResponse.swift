@@ -14,16 +14,16 @@ enum BulkOutcome: Equatable {
 }
 
 /// Parses `_bulk` responses, which have status 200 even if every action failed.
-enum BulkAnswer {
+enum BulkResponse {
     /// Returns the outcome of each action, in request order.
     ///
     /// - Throws: `DataError` if the response does not match the actions.
     static func outcomes(
         _ body: [UInt8], of items: ArraySlice<BulkItem>
     ) throws(DataError) -> [BulkOutcome] {
-        let answer = try JSONValue(parsing: body)
-        if answer["errors"]?.boolean == false { return items.map { _ in .done } }
-        guard let answers = answer["items"]?.array, answers.count == items.count else {
+        let response = try JSONValue(parsing: body)
+        if response["errors"]?.boolean == false { return items.map { _ in .done } }
+        guard let answers = response["items"]?.array, answers.count == items.count else {
             throw DataError(
                 "the bulk response does not have one item for each of the \(items.count) actions")
         }
@@ -43,9 +43,9 @@ enum BulkAnswer {
         return outcomes
     }
 
-    private static func outcome(_ item: BulkItem, _ answer: JSONValue?) -> BulkOutcome {
-        let status = answer?["status"]?.integer ?? 0
-        let error = answer?["error"]
+    private static func outcome(_ item: BulkItem, _ response: JSONValue?) -> BulkOutcome {
+        let status = response?["status"]?.integer ?? 0
+        let error = response?["error"]
         let type = error?["type"]?.string ?? ""
         let cause = error?["caused_by"]?["reason"]?.string.map { ": \($0)" } ?? ""
         let reason = "\(status) \(type): \(error?["reason"]?.string ?? "")\(cause)"

@@ -3,8 +3,8 @@
 /// A message is acknowledged once it is in Kafka, in arrival order, as the protocol requires. A QoS
 /// 2 message is remembered by id until the server releases it, so it is not delivered again even
 /// after a reconnection.
-struct Receipts {
-    enum Answer: Equatable {
+struct PendingAcknowledgements {
+    enum Reply: Equatable {
         /// The message is new.
         case deliver
         /// The message is already in Kafka; send this acknowledgement.
@@ -31,7 +31,7 @@ struct Receipts {
         if !hasSession { unreleased = [] }
     }
 
-    mutating func receive(_ message: MQTTMessage) -> Answer {
+    mutating func receive(_ message: MQTTMessage) -> Reply {
         guard message.qos > 0 else { return .deliver }
         if message.qos == 2 {
             if unreleased.contains(message.id) {

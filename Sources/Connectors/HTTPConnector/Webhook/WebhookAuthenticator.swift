@@ -1,5 +1,5 @@
 /// Authenticates webhook requests (`auth.*`).
-struct SenderCheck {
+struct WebhookAuthenticator {
     /// The accepted `Authorization` and `X-API-Key` values, one of which must match. If empty, all
     /// requests are allowed.
     private let allowed: [(header: String, value: [UInt8])]

@@ -1,12 +1,12 @@
 import Synchronization
 
 /// A first-in, first-out mutex for async tasks.
-final class Turns: Sendable {
+final class AsyncMutex: Sendable {
     private struct State {
-        var isTaken = false
+        var isLocked = false
         var waiters: [CheckedContinuation<Void, Never>] = []
         /// A callback that prompts the current holder to release the mutex soon.
-        var hurry: (@Sendable () -> Void)?
+        var requestRelease: (@Sendable () -> Void)?
     }
     private let state = Mutex(State())
 
@@ -19,24 +19,25 @@ final class Turns: Sendable {
 
     private func begin() async {
         await withCheckedContinuation { continuation in
-            let (isFree, hurry) = state.withLock { state -> (Bool, (@Sendable () -> Void)?) in
-                guard state.isTaken else {
-                    state.isTaken = true
+            let (isFree, requestRelease) = state.withLock {
+                state -> (Bool, (@Sendable () -> Void)?) in
+                guard state.isLocked else {
+                    state.isLocked = true
                     return (true, nil)
                 }
                 state.waiters.append(continuation)
-                return (false, state.hurry)
+                return (false, state.requestRelease)
             }
             if isFree { continuation.resume() }
-            hurry?()
+            requestRelease?()
         }
     }
 
     private func end() {
         let next = state.withLock { state -> CheckedContinuation<Void, Never>? in
-            state.hurry = nil
+            state.requestRelease = nil
             guard !state.waiters.isEmpty else {
-                state.isTaken = false
+                state.isLocked = false
                 return nil
             }
             return state.waiters.removeFirst()
@@ -44,13 +45,13 @@ final class Turns: Sendable {
         next?.resume()
     }
 
-    /// Registers `hurry` to be called when another task waits for the mutex, immediately if one
-    /// already does. The caller must hold the mutex.
-    func whenAwaited(_ hurry: @escaping @Sendable () -> Void) {
+    /// Registers `requestRelease` to be called when another task waits for the mutex, immediately
+    /// if one already does. The caller must hold the mutex.
+    func onContention(_ requestRelease: @escaping @Sendable () -> Void) {
         let isAwaited = state.withLock { state in
-            state.hurry = hurry
+            state.requestRelease = requestRelease
             return !state.waiters.isEmpty
         }
-        if isAwaited { hurry() }
+        if isAwaited { requestRelease() }
     }
 }

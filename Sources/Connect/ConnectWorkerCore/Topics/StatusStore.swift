@@ -1,9 +1,9 @@
 public import KafkaText
 
 /// The statuses of all connectors and tasks in a group, read from `status.storage.topic`.
-public struct StatusBoard: Sendable {
-    public private(set) var connectors = UTF8Dictionary<PlacedStatus>()
-    public private(set) var tasks: [TaskID: PlacedStatus] = [:]
+public struct StatusStore: Sendable {
+    public private(set) var connectors = UTF8Dictionary<AssignedStatus>()
+    public private(set) var tasks: [TaskID: AssignedStatus] = [:]
     /// The active topics of each connector.
     private var topics = UTF8Dictionary<UTF8Set>()
 
@@ -49,7 +49,7 @@ public struct StatusBoard: Sendable {
     }
 
     /// Returns tombstones for the statuses of connectors and tasks that are not in `all`.
-    func leftovers(of all: WorkerShare) -> [StatusRecord] {
+    func leftovers(of all: WorkSet) -> [StatusRecord] {
         connectors.keys.filter { !all.connectors.contains($0) }.sortedByBytes()
             .map { .connector($0, nil) }
             + tasks.keys.filter { !all.tasks.contains($0) }.sorted().map { .task($0, nil) }
@@ -61,11 +61,11 @@ public struct StatusBoard: Sendable {
 
 /// The statuses of a connector and its tasks, with their workers.
 public struct ConnectorStatus: Sendable {
-    public var connector: PlacedStatus
+    public var connector: AssignedStatus
     /// The task statuses, sorted by task number.
-    public var tasks: [(number: Int, status: PlacedStatus)]
+    public var tasks: [(number: Int, status: AssignedStatus)]
 
-    public init(connector: PlacedStatus, tasks: [(number: Int, status: PlacedStatus)]) {
+    public init(connector: AssignedStatus, tasks: [(number: Int, status: AssignedStatus)]) {
         self.connector = connector
         self.tasks = tasks
     }
@@ -74,7 +74,7 @@ public struct ConnectorStatus: Sendable {
     public func restartPlan(
         includesTasks: Bool, onlyFailed: Bool
     ) -> (connector: Bool, tasks: [Int]) {
-        let isWanted = { (placed: PlacedStatus) in !onlyFailed || placed.status.state == .failed }
+        let isWanted = { (placed: AssignedStatus) in !onlyFailed || placed.status.state == .failed }
         return (
             isWanted(connector),
             includesTasks ? tasks.filter { isWanted($0.status) }.map(\.number) : []
@@ -82,8 +82,8 @@ public struct ConnectorStatus: Sendable {
     }
 }
 
-extension PlacedStatus {
-    fileprivate func isLate(after known: PlacedStatus?) -> Bool {
+extension AssignedStatus {
+    fileprivate func isLate(after known: AssignedStatus?) -> Bool {
         guard let known, known.workerID != workerID else { return false }
         return switch status.state {
         case .unassigned: known.status.state == .running && known.generation >= generation

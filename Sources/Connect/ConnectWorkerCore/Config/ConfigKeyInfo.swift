@@ -7,7 +7,7 @@ public enum ConnectorKind: String, Sendable {
 }
 
 /// A config key with the metadata that a user interface needs to lay out a form.
-public struct ShownKey: Sendable {
+public struct ConfigKeyInfo: Sendable {
     /// The width of the input field. Raw values are Kafka's.
     public enum Width: String, Sendable {
         case none = "NONE"

@@ -1,7 +1,7 @@
 import KafkaText
 
 /// Converts a Connect schema to an Avro schema, as Confluent's Avro converter does.
-package struct AvroForm {
+package struct AvroSchemaGenerator {
     static let namespace = "io.confluent.connect.avro"
     static let unnamed = namespace + ".ConnectDefault"
     /// The name of structs that represent a union.
@@ -15,7 +15,7 @@ package struct AvroForm {
     /// - Throws: `DataError` for a name that Avro does not allow.
     package static func text(_ schema: ConnectSchema?) throws(DataError) -> String {
         guard let schema else { return anything }
-        var form = AvroForm()
+        var form = AvroSchemaGenerator()
         return try form.type(schema, in: "").description
     }
 

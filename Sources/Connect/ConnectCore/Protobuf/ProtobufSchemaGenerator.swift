@@ -2,9 +2,9 @@ import KafkaText
 import SchemaLanguages
 
 /// Converts a Connect schema to a Protobuf file, as Confluent's converter does.
-struct ProtobufForm {
+struct ProtobufSchemaGenerator {
     /// The schema text to register, and the plan for encoding data.
-    struct Made: Sendable {
+    struct GeneratedSchema: Sendable {
         let text: String
         /// The message's full name.
         let name: String
@@ -21,10 +21,10 @@ struct ProtobufForm {
     /// - Throws: `DataError` for a type or name that Protobuf does not support.
     static func make(
         _ schema: ConnectSchema, _ settings: ProtobufSettings
-    ) throws(DataError) -> Made {
-        var form = ProtobufForm(settings: settings)
+    ) throws(DataError) -> GeneratedSchema {
+        var form = ProtobufSchemaGenerator(settings: settings)
         if schema.type == .struct { return try form.file(schema) }
-        guard let scalar = ProtobufForm.scalar(schema), schema.logicalType == nil else {
+        guard let scalar = ProtobufSchemaGenerator.scalar(schema), schema.logicalType == nil else {
             throw DataError(
                 "cannot convert the top-level schema \(schema) to a Protobuf message; wrap the "
                     + "value in a struct with the HoistField transform"
@@ -35,9 +35,9 @@ struct ProtobufForm {
 
     private init(settings: ProtobufSettings) { self.settings = settings }
 
-    private static func wrapper(_ scalar: ProtobufScalar) -> Made {
+    private static func wrapper(_ scalar: ProtobufScalar) -> GeneratedSchema {
         let index = ProtobufNames.wrappers.firstIndex { $0.type == scalar } ?? 0
-        return Made(
+        return GeneratedSchema(
             text: WrappersFile.text, name: ProtobufNames.wrapper(of: scalar) ?? "",
             indexes: [index], plan: .wrapped(scalar))
     }
@@ -46,7 +46,7 @@ struct ProtobufForm {
 
     private func checked(_ name: String, _ what: String) throws(DataError) -> String {
         let name = settings.scrubsNames ? ProtobufNames.scrubbed(name) : name
-        guard AvroForm.isName(name) else {
+        guard AvroSchemaGenerator.isName(name) else {
             throw DataError(
                 "the name \(name) of \(what) is not valid in Protobuf; set "
                     + "scrub.invalid.names=true to replace invalid characters"
@@ -68,7 +68,7 @@ struct ProtobufForm {
 
     // MARK: Messages
 
-    private mutating func file(_ schema: ConnectSchema) throws(DataError) -> Made {
+    private mutating func file(_ schema: ConnectSchema) throws(DataError) -> GeneratedSchema {
         var names: [String] = []
         for part in fullName(schema).split(separator: ".", omittingEmptySubsequences: false) {
             names.append(try checked(String(part), "\(schema)"))
@@ -84,7 +84,7 @@ struct ProtobufForm {
         do throws(DataError) { _ = try ProtobufSchema(text) } catch {
             throw DataError("cannot convert the schema \(schema) to a Protobuf message: \(error)")
         }
-        return Made(
+        return GeneratedSchema(
             text: text, name: (names + [message.name]).joined(separator: "."), indexes: [0],
             plan: .message(parts))
     }
@@ -146,9 +146,9 @@ struct ProtobufForm {
                 )
             }
             let name = try checked(field.name, "a field of a union")
-            let made = try type(of: field.schema, name, in: &message, isMember: true)
-            oneof.fields.append(ProtobufField(nil, made.name, name, number, made.options))
-            members.append(.init(number: number, plan: made.plan, hasPresence: true))
+            let generated = try type(of: field.schema, name, in: &message, isMember: true)
+            oneof.fields.append(ProtobufField(nil, generated.name, name, number, generated.options))
+            members.append(.init(number: number, plan: generated.plan, hasPresence: true))
         }
         message.oneofs.append(oneof)
         return .init(number: 0, plan: .union(members), hasPresence: true)
@@ -161,14 +161,15 @@ struct ProtobufForm {
     ) throws(DataError) -> ProtobufPlan.Part {
         let isList = schema.type == .array
         let element = isList ? schema.valueSchema ?? .string : schema
-        let made = try type(of: element, name, in: &message)
+        let generated = try type(of: element, name, in: &message)
         let isOptional = settings.hasOptionals && schema.isOptional && !isInMap
         let label: ProtobufField.Label? =
             isList || schema.type == .map ? .repeated : isOptional ? .optional : nil
         message.fields.append(
-            ProtobufField(label, made.name, name, number, made.options))
+            ProtobufField(label, generated.name, name, number, generated.options))
         return .init(
-            number: number, plan: isList ? .list(made.plan) : made.plan, hasPresence: isOptional)
+            number: number, plan: isList ? .list(generated.plan) : generated.plan,
+            hasPresence: isOptional)
     }
 
     // MARK: Types
@@ -323,7 +324,7 @@ struct ProtobufForm {
         _ schema: ConnectSchema, _ type: String, in message: inout ProtobufMessage
     ) throws(DataError) -> Typed {
         let prefix = settings.enumParameter + "."
-        var made = ProtobufEnum(try typeName(schema))
+        var generated = ProtobufEnum(try typeName(schema))
         var numbers: [String: Int] = [:]
         for parameter in schema.parameters where parameter.name.hasPrefix(prefix) {
             let name = String(parameter.name.dropFirst(prefix.count))
@@ -333,10 +334,12 @@ struct ProtobufForm {
                         + "\(parameter.value)"
                 )
             }
-            made.constants.append(.init(name, number))
+            generated.constants.append(.init(name, number))
             numbers[name] = number
         }
-        if !message.enums.contains(where: { $0.name == made.name }) { message.enums.append(made) }
+        if !message.enums.contains(where: { $0.name == generated.name }) {
+            message.enums.append(generated)
+        }
         return (type, [], .enumeration(numbers))
     }
 }

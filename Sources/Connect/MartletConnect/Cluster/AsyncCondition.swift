@@ -1,7 +1,7 @@
 import Synchronization
 
 /// An async condition variable: waiters recheck their condition after each announced change.
-final class Changes: Sendable {
+final class AsyncCondition: Sendable {
     private struct State {
         var last = 0
         var waiters: [Int: AsyncStream<Void>.Continuation] = [:]

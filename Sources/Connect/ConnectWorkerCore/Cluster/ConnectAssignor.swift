@@ -7,41 +7,41 @@ internal import ClientCore
 /// it has stopped. A lost worker's work stays unassigned for up to
 /// `scheduled.rebalance.max.delay.ms`. If a worker returns with the same URL, it gets that work
 /// back immediately; otherwise others get it after the delay.
-struct ShareAssignor {
+struct ConnectAssignor {
     struct Worker {
         let id: String
         let url: String
         /// The worker's connectors and tasks.
-        var share: WorkerShare
+        var share: WorkSet
     }
 
     struct Plan {
-        var given: [String: WorkerShare] = [:]
-        var revoked: [String: WorkerShare] = [:]
+        var given: [String: WorkSet] = [:]
+        var revoked: [String: WorkSet] = [:]
         /// The work left unassigned until its worker returns or the delay expires.
-        var waiting = WorkerShare()
+        var waiting = WorkSet()
         var delay = Duration.zero
     }
 
-    let longestDelay: Duration
+    let maxDelay: Duration
     /// The workers and their assignments after the last plan.
     private(set) var workers: [Worker] = []
     /// The assignments of lost workers, by URL.
-    private var lost: [String: WorkerShare] = [:]
+    private var lost: [String: WorkSet] = [:]
     private var waitsUntil: ClientInstant?
 
-    init(longestDelay: Duration) { self.longestDelay = longestDelay }
+    init(maxDelay: Duration) { self.maxDelay = maxDelay }
 
     /// Resets the state, which may be stale after another worker has been the leader.
-    mutating func forget() { self = ShareAssignor(longestDelay: longestDelay) }
+    mutating func forget() { self = ConnectAssignor(maxDelay: maxDelay) }
 
     /// - Parameters:
     ///   - all: all configured connectors and tasks.
     mutating func assign(
-        _ members: [Worker], all: WorkerShare, now: ClientInstant
+        _ members: [Worker], all: WorkSet, now: ClientInstant
     ) -> Plan {
-        let held = members.reduce(into: WorkerShare()) { $0.formUnion($1.share) }
-        noteLost(members, held: held, all: all)
+        let held = members.reduce(into: WorkSet()) { $0.formUnion($1.share) }
+        recordLostWork(members, held: held, all: all)
         var plan = Plan()
         var next = members.sorted { $0.id < $1.id }
         for index in next.indices {
@@ -55,7 +55,7 @@ struct ShareAssignor {
             }
         }
         waitForLost(&plan, now)
-        let given = plan.given.values.reduce(into: WorkerShare()) { $0.formUnion($1) }
+        let given = plan.given.values.reduce(into: WorkSet()) { $0.formUnion($1) }
         assign(
             all.subtracting(held).subtracting(plan.waiting).subtracting(given), to: &next, &plan)
         if plan.waiting.isEmpty { balance(&next, held: members, &plan) }
@@ -64,18 +64,18 @@ struct ShareAssignor {
     }
 
     /// Returns the work that more than one worker claims.
-    private func doubles(_ members: [Worker]) -> WorkerShare {
-        var seen = WorkerShare()
-        return members.reduce(into: WorkerShare()) { doubles, member in
+    private func doubles(_ members: [Worker]) -> WorkSet {
+        var seen = WorkSet()
+        return members.reduce(into: WorkSet()) { doubles, member in
             doubles.formUnion(member.share.intersection(seen))
             seen.formUnion(member.share)
         }
     }
 
-    private mutating func noteLost(_ members: [Worker], held: WorkerShare, all: WorkerShare) {
+    private mutating func recordLostWork(_ members: [Worker], held: WorkSet, all: WorkSet) {
         let present = Set(members.map(\.id))
         for worker in workers where !present.contains(worker.id) {
-            lost[worker.url, default: WorkerShare()].formUnion(worker.share)
+            lost[worker.url, default: WorkSet()].formUnion(worker.share)
         }
         lost = lost.mapValues { $0.intersection(all).subtracting(held) }.filter { !$1.isEmpty }
     }
@@ -85,41 +85,41 @@ struct ShareAssignor {
             waitsUntil = nil
             return
         }
-        let end = waitsUntil ?? now + longestDelay
+        let end = waitsUntil ?? now + maxDelay
         guard now < end else {
             lost = [:]
             waitsUntil = nil
             return
         }
         waitsUntil = end
-        plan.waiting = lost.values.reduce(into: WorkerShare()) { $0.formUnion($1) }
+        plan.waiting = lost.values.reduce(into: WorkSet()) { $0.formUnion($1) }
         plan.delay = end - now
     }
 
-    private func give(_ share: WorkerShare, to worker: inout Worker, _ plan: inout Plan) {
+    private func give(_ share: WorkSet, to worker: inout Worker, _ plan: inout Plan) {
         worker.share.formUnion(share)
-        plan.given[worker.id, default: WorkerShare()].formUnion(share)
+        plan.given[worker.id, default: WorkSet()].formUnion(share)
     }
 
-    private func revoke(_ share: WorkerShare, from worker: inout Worker, _ plan: inout Plan) {
+    private func revoke(_ share: WorkSet, from worker: inout Worker, _ plan: inout Plan) {
         guard !share.isEmpty else { return }
         worker.share.subtract(share)
-        plan.revoked[worker.id, default: WorkerShare()].formUnion(share)
+        plan.revoked[worker.id, default: WorkSet()].formUnion(share)
     }
 
     /// Assigns each connector and task to the worker that has the fewest.
-    private func assign(_ share: WorkerShare, to next: inout [Worker], _ plan: inout Plan) {
+    private func assign(_ share: WorkSet, to next: inout [Worker], _ plan: inout Plan) {
         for name in share.connectors.sortedByBytes() {
             let place = next.indices.min {
                 next[$0].share.connectors.count < next[$1].share.connectors.count
             }
-            if let place { give(WorkerShare(connectors: [name]), to: &next[place], &plan) }
+            if let place { give(WorkSet(connectors: [name]), to: &next[place], &plan) }
         }
         for task in share.tasks.sorted() {
             let place = next.indices.min {
                 next[$0].share.tasks.count < next[$1].share.tasks.count
             }
-            if let place { give(WorkerShare(tasks: [task]), to: &next[place], &plan) }
+            if let place { give(WorkSet(tasks: [task]), to: &next[place], &plan) }
         }
     }
 
@@ -127,14 +127,14 @@ struct ShareAssignor {
     private func balance(_ next: inout [Worker], held: [Worker], _ plan: inout Plan) {
         let old = Dictionary(held.map { ($0.id, $0.share) }, uniquingKeysWith: { $1 })
         for (index, count) in surplus(next.map(\.share.connectors.count)) {
-            let own = next[index].share.intersection(old[next[index].id] ?? WorkerShare())
+            let own = next[index].share.intersection(old[next[index].id] ?? WorkSet())
                 .connectors
-            let share = WorkerShare(connectors: UTF8Set(own.sortedByBytes().suffix(count)))
+            let share = WorkSet(connectors: UTF8Set(own.sortedByBytes().suffix(count)))
             revoke(share, from: &next[index], &plan)
         }
         for (index, count) in surplus(next.map(\.share.tasks.count)) {
             let own = next[index].share.tasks.intersection(old[next[index].id]?.tasks ?? [])
-            revoke(WorkerShare(tasks: Set(own.sorted().suffix(count))), from: &next[index], &plan)
+            revoke(WorkSet(tasks: Set(own.sorted().suffix(count))), from: &next[index], &plan)
         }
     }
 

@@ -1,7 +1,7 @@
 import MartletConnect
 
 /// The XML body of an S3 response.
-struct S3Answer {
+struct S3Response {
     private let text: String
 
     init(_ body: [UInt8]) { text = String(decoding: body, as: UTF8.self) }
@@ -9,13 +9,13 @@ struct S3Answer {
     private init(text: String) { self.text = text }
 
     /// Returns the content of every element with the given name.
-    func elements(_ name: String) -> [S3Answer] {
-        var found: [S3Answer] = []
+    func elements(_ name: String) -> [S3Response] {
+        var found: [S3Response] = []
         var rest = text[...]
         while let start = rest.firstRange(of: "<\(name)>"),
             let end = rest[start.upperBound...].firstRange(of: "</\(name)>")
         {
-            found.append(S3Answer(text: String(rest[start.upperBound..<end.lowerBound])))
+            found.append(S3Response(text: String(rest[start.upperBound..<end.lowerBound])))
             rest = rest[end.upperBound...]
         }
         return found
@@ -54,22 +54,22 @@ struct S3Answer {
     /// Maps a failed response to a retriable or fatal task error.
     ///
     /// - Parameter what: describes the request in the error message.
-    static func failure(_ answer: HTTPCalls.Answer, _ what: String) -> any Error {
-        let found = S3Answer(answer.body)
+    static func failure(_ response: HTTPCalls.Reply, _ what: String) -> any Error {
+        let found = S3Response(response.body)
         let code = found.errorCode ?? ""
-        let reason = "\(what): \(answer.status) \(code) \(found.element("Message") ?? "")"
+        let reason = "\(what): \(response.status) \(code) \(found.element("Message") ?? "")"
         let passes = [
             "InternalError", "SlowDown", "ServiceUnavailable", "RequestTimeout",
             "OperationAborted", "ExpiredToken", "TokenRefreshRequired", "ThrottlingException",
         ]
-        if answer.status >= 500 || answer.status == 429 || passes.contains(code) {
+        if response.status >= 500 || response.status == 429 || passes.contains(code) {
             return RetriableError(reason)
         }
         switch code {
         case "NoSuchBucket": return RunFailure("\(reason); check s3.bucket.name")
         case "AuthorizationHeaderMalformed", "PermanentRedirect":
             let region =
-                found.element("Region") ?? answer.header("x-amz-bucket-region") ?? "another"
+                found.element("Region") ?? response.header("x-amz-bucket-region") ?? "another"
             return RunFailure("\(reason); the bucket's s3.region is \(region)")
         default: return RunFailure(reason)
         }
