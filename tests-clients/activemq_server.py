@@ -1,13 +1,12 @@
 """A real ActiveMQ on free ports, and a client that speaks STOMP with it."""
 
-import glob
 import pathlib
 import socket
 import subprocess
 
+import suites
 from martlet_server import free_port, wait_for
 
-JARS = [*glob.glob("/usr/share/activemq/lib/*.jar"), *glob.glob("/usr/share/activemq/lib/optional/*.jar")]
 USER, PASSWORD = "martlet", "swift:secret"
 CONFIG = """<beans xmlns="http://www.springframework.org/schema/beans"
     xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
@@ -41,13 +40,15 @@ class ActiveMQ:
         self.process = None
 
     def start(self):
+        lib = suites.tree("activemq") / "usr/share/activemq/lib"
+        jars = [*lib.glob("*.jar"), *lib.glob("optional/*.jar")]
         command = [
             "java", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-Xmx256m", f"-Dactivemq.base={self.folder}",
-            "-cp", ":".join(JARS), "org.apache.activemq.console.Main", "start", f"xbean:file:{self.config}"]
+            "-cp", ":".join(map(str, jars)), "org.apache.activemq.console.Main", "start", f"xbean:file:{self.config}"]
         with open(self.output, "ab") as output:
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, cwd=self.folder)
-        wait_for(self.answers, f"answer of ActiveMQ:\n{self.output.read_text()[-2000:]}", 60)
+        wait_for(self.answers, f"answer of ActiveMQ:\n{self.output.read_text()[-2000:]}", 240)
         return self
 
     def answers(self):

@@ -1,6 +1,5 @@
 import itertools
 import os
-import subprocess
 import sys
 
 import pytest
@@ -8,26 +7,16 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from cluster import Cluster
 from connect_worker import ConnectWorker
-from martlet_server import BINARY, ROOT, Server
+from java_programs import Java
+from martlet_server import BINARY, Server
 
+pytest_plugins = ["selection"]
 names = itertools.count(1)
 
 # The clients are installed without bytecode. Container images often forbid writing it, and then
 # every worker and every client process would compile them again, which takes seconds each time.
 sys.dont_write_bytecode = False
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
-
-
-def pytest_configure(config):
-    config.addinivalue_line("markers", "slow: minutes long; run by hand with -m slow")
-    config.addinivalue_line("markers", "timing: asserts an upper bound on real time; `make bench`")
-
-
-def pytest_collection_modifyitems(config, items):
-    """Deselects the tests with a bound on real time unless `-m` names their marker."""
-    if "timing" not in config.option.markexpr:
-        config.hook.pytest_deselected(items=[one for one in items if one.get_closest_marker("timing")])
-        items[:] = [one for one in items if not one.get_closest_marker("timing")]
 
 
 def pytest_sessionstart(session):
@@ -118,26 +107,6 @@ def worker(tmp_path, server, worker_properties):
         worker.stop()
 
 
-class Java:
-    """The programs of tests-clients/java, compiled once."""
-
-    def __init__(self, classes):
-        self.path = f"{classes}:{ROOT}/.build/java/*"
-        sources = sorted(str(path) for path in (ROOT / "tests-clients/java").glob("*.java"))
-        subprocess.run(["javac", "-cp", self.path, "-d", classes, *sources], check=True)
-
-    def command(self, program):
-        return ["java", "-Xshare:auto", "-XX:TieredStopAtLevel=1",
-                "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", self.path, program]
-
-    def __call__(self, program, *arguments, timeout=120):
-        """Runs a program to its end: java("ReadTopic", *arguments) -> its output."""
-        command = [*self.command(program), *map(str, arguments)]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=timeout)
-        assert done.returncode == 0, done.stdout[-2000:] + done.stderr[-4000:]
-        return done.stdout
-
-
 @pytest.fixture(scope="session")
-def java(tmp_path_factory):
-    return Java(tmp_path_factory.mktemp("classes"))
+def java():
+    return Java()

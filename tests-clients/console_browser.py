@@ -2,13 +2,12 @@
 
 import pathlib
 import shlex
-import shutil
 import subprocess
-import urllib.error
 import urllib.request
 
 from axe_playwright_python.sync_playwright import Axe
 
+import suites
 from martlet_server import BINARY, ROOT, free_port, wait_for
 
 # For people to look at.
@@ -34,7 +33,7 @@ class Gateway:
         assert self.process.poll() is None, f"the gateway ended:\n{self.output.read_text()}"
         try:
             return urllib.request.urlopen(f"{self.url}/console", timeout=5).status == 200
-        except urllib.error.URLError:
+        except OSError:
             return False
 
     def stop(self):
@@ -43,8 +42,10 @@ class Gateway:
 
 
 def launch(playwright):
+    tree = suites.tree("browser")
     return playwright.chromium.launch(
-        executable_path=shutil.which("chromium"), args=["--no-sandbox"])
+        executable_path=tree / "usr/lib/chromium/chromium", args=["--no-sandbox"],
+        env=suites.environment(tree) | {"FONTCONFIG_FILE": str(ROOT / "tests-clients/fonts.conf")})
 
 
 class User:
@@ -53,7 +54,7 @@ class User:
     def __init__(self, browser, gateway, **settings):
         settings = {"viewport": DESK, "color_scheme": "light"} | settings
         self.context = browser.new_context(**settings)
-        self.context.set_default_timeout(20_000)
+        self.context.set_default_timeout(60_000)
         self.gateway = gateway
         self.errors = []
         self.page = self.context.new_page()

@@ -38,13 +38,15 @@ def free_port():
 
 def wait_for(condition, what, seconds=30.0, interval=0.002):
     """Polls until the condition holds and returns its value; fails with `what` after the time."""
-    deadline = time.monotonic() + seconds
+    begun = time.monotonic()
+    deadline = begun + seconds
     while True:
         value = condition()
         if value:
             return value
         assert time.monotonic() < deadline, f"no {what} within {seconds} s"
-        time.sleep(interval)
+        # Polls less often as the wait grows: many conditions cost more CPU than what they await.
+        time.sleep(max(interval, min(0.1, (time.monotonic() - begun) / 20)))
 
 
 def cpu_seconds(pid):

@@ -1,11 +1,11 @@
 """A real Prometheus (Debian's package) that scrapes nodes of a test."""
 
 import json
-import shutil
 import subprocess
 import urllib.parse
 import urllib.request
 
+import suites
 from martlet_server import free_port, wait_for
 
 
@@ -23,8 +23,7 @@ class Prometheus:
     """Scrapes `ports` every second; the targets have the label `instance` of their address."""
 
     def __init__(self, folder, ports, rules=None, path="/metrics", labels=None):
-        binary = shutil.which("prometheus")
-        assert binary, "prometheus is not installed: run scripts/install-clients"
+        binary = suites.tree("prometheus") / "usr/bin/prometheus"
         self.port = free_port()
         folder.mkdir(parents=True, exist_ok=True)
         targets = ", ".join(f'"127.0.0.1:{port}"' for port in ports)

@@ -1,18 +1,15 @@
 """A real RabbitMQ that speaks AMQP 1.0, on free ports."""
 
-import glob
-import os
 import pathlib
 import subprocess
 
 import proton
 import proton.reactor
 import qpid
+import suites
 from martlet_server import free_port, wait_for
 
 USER, PASSWORD = "martlet", "swift:secret"
-# Debian's `rabbitmq-server` changes its user; this is what it runs.
-SCRIPTS = next(iter(sorted(glob.glob("/usr/lib/rabbitmq/lib/rabbitmq_server-*/sbin"))), "")
 CONFIG = """listeners.tcp.local = 127.0.0.1:{port}
 default_user = {user}
 default_pass = {password}
@@ -37,7 +34,14 @@ class RabbitMQ:
         self.output = self.folder / "rabbitmq.out"
         (self.folder / "rabbitmq.conf").write_text(CONFIG.format(port=self.port, user=USER, password=PASSWORD))
         (self.folder / "enabled_plugins").write_text("[rabbitmq_amqp1_0].\n")
-        self.environment = os.environ | {
+        tree = suites.tree("rabbitmq")
+        # Debian's `rabbitmq-server` changes its user; this is what it runs.
+        self.scripts = next(tree.glob("usr/lib/rabbitmq/lib/rabbitmq_server-*/sbin"))
+        self.environment = suites.environment(tree) | {
+            "ERL_ROOTDIR": str(tree / "usr/lib/erlang"), "SYS_PREFIX": str(self.folder),
+            "RABBITMQ_PLUGINS_DIR": str(self.scripts.parent / "plugins"),
+            # By default Erlang's idle schedulers spin.
+            "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "+sbwt none +sbwtdcpu none +sbwtdio none",
             "HOME": str(self.folder), "RABBITMQ_NODENAME": f"test{self.port}@localhost",
             "RABBITMQ_CONFIG_FILE": str(self.folder / "rabbitmq.conf"),
             "RABBITMQ_ENABLED_PLUGINS_FILE": str(self.folder / "enabled_plugins"),
@@ -57,7 +61,7 @@ class RabbitMQ:
                 env=self.environment)
 
     def start(self):
-        self.process = self.spawn([f"{SCRIPTS}/rabbitmq-server"])
+        self.process = self.spawn([f"{self.scripts}/rabbitmq-server"])
         wait_for(self.answers, "answer of RabbitMQ", 240)
         return self
 

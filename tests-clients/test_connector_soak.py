@@ -222,7 +222,7 @@ def test_pgbench(server, worker, postgres):
     """The log that piled up while the worker was away is freed, and quiet tables never hold it."""
     postgres.sql("postgres", "CREATE DATABASE bench")
     login = ["-h", "127.0.0.1", "-p", str(postgres.port), "-U", "postgres", "bench"]
-    environment = os.environ | {"PGPASSWORD": PASSWORD}
+    environment = postgres.environment | {"PGPASSWORD": PASSWORD}
     subprocess.run(["pgbench", "-i", "-q", *login], env=environment, check=True, capture_output=True)
     postgres.sql("bench", "CREATE TABLE quiet (id int PRIMARY KEY)")
     busy = test_postgres.source(postgres, "bench", "bench", **{"table.exclude.list": "public.quiet"})
@@ -386,6 +386,7 @@ def test_amqp_sink_and_source(server, worker, rabbitmq):
     complete(from_topic(server, back, lambda one: int(json.loads(one.value())["text"])), "AMQP sink and source", worker)
 
 
+@pytest.mark.mosquitto
 def test_mqtt_source(server, worker, tmp_path):
     mosquitto, name = test_mqtt.Mosquitto(tmp_path, is_persistent=True).start(), topic(server, "readings")
     config = test_mqtt.source("soak", mosquitto, "soak", name, mqtt_clean_session_enabled="false")

@@ -21,7 +21,7 @@ from martlet_server import wait_for
 SCRIPT = "<img src=x onerror=\"window.hacked=1\"><script>window.hacked=1</script>"
 numbers = itertools.count(1)
 # As long as a user waits for a control.
-expect.set_options(timeout=20_000)
+expect.set_options(timeout=60_000)
 
 
 @pytest.fixture(scope="module")

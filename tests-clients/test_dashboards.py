@@ -122,6 +122,7 @@ def without_data(prometheus, name, variables):
     return rest()
 
 
+@pytest.mark.prometheus
 def test_strimzi(busy_cluster, tmp_path):
     cluster, ports = busy_cluster
     labels = {
@@ -140,6 +141,7 @@ def test_strimzi(busy_cluster, tmp_path):
         prometheus.close()
 
 
+@pytest.mark.prometheus
 def test_confluent(busy_cluster, tmp_path):
     cluster, ports = busy_cluster
     labels = {"env": "test", "cluster_name": "birds"}

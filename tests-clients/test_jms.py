@@ -138,6 +138,7 @@ def test_durable_subscription_with_selector(activemq, worker, server, new_topic)
     assert {value["text"] for value in values(server, topic)} == {"first", "while away"}
 
 
+@pytest.mark.activemq
 def test_task_outlives_its_server(tmp_path, worker, server, new_topic):
     activemq = ActiveMQ(tmp_path / "activemq").start()
     topic, other = new_topic(), new_topic()

@@ -1,11 +1,11 @@
 """Clients with tickets of a Kerberos server, which the test runs."""
 
-import os
 import subprocess
 import textwrap
 
 import pytest
 import readers
+import suites
 from martlet_server import free_port, wait_for
 
 REALM = "BIRDS.EXAMPLE"
@@ -17,6 +17,7 @@ class KerberosServer:
     def __init__(self, folder):
         self.folder = folder
         port = free_port()
+        tree = suites.tree("kerberos")
         (folder / "krb5.conf").write_text(textwrap.dedent(f"""
             [libdefaults]
                 default_realm = {REALM}
@@ -37,17 +38,21 @@ class KerberosServer:
                     database_name = {folder}/principal
                     key_stash_file = {folder}/stash
                 }}
+            [dbmodules]
+                db_module_dir = {suites.libraries(tree)}/krb5/plugins/kdb
             [logging]
                 kdc = FILE:{folder}/kdc.log
             """))
         self.settings = {"KRB5_CONFIG": str(folder / "krb5.conf"), "KRB5_KDC_PROFILE": str(folder / "kdc.conf"),
-                         "KRB5CCNAME": f"FILE:{folder}/tickets", "KRB5RCACHENAME": f"dfl:{folder}/replays"}
+                         "KRB5CCNAME": f"FILE:{folder}/tickets", "KRB5RCACHENAME": f"dfl:{folder}/replays",
+                         "SASL_PATH": f"{suites.libraries(tree)}/sasl2"}
+        self.environment = suites.environment(tree) | self.settings
         self.run("kdb5_util", "create", "-s", "-r", REALM, "-P", "word")
         for name in ("alice", "kafka/localhost"):
             self.run("kadmin.local", "addprinc", "-randkey", name)
             self.run("kadmin.local", "ktadd", "-k", self.keytab(name), name)
         self.process = subprocess.Popen(
-            ["/usr/sbin/krb5kdc", "-n"], env=os.environ | self.settings, cwd=folder,
+            ["krb5kdc", "-n"], env=self.environment, cwd=folder,
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         wait_for(self.has_ticket, "a ticket")
 
@@ -55,12 +60,12 @@ class KerberosServer:
         return str(self.folder / f"{name.split('/')[0]}.keytab")
 
     def run(self, program, *arguments):
-        subprocess.run([f"/usr/sbin/{program}", *arguments], env=os.environ | self.settings, check=True,
+        subprocess.run([program, *arguments], env=self.environment, check=True,
                        capture_output=True, cwd=self.folder)
 
     def has_ticket(self):
         return subprocess.run(["kinit", "-k", "-t", self.keytab("alice"), "alice"], capture_output=True,
-                              env=os.environ | self.settings, check=False).returncode == 0
+                              env=self.environment, check=False).returncode == 0
 
 
 @pytest.fixture

@@ -10,6 +10,7 @@ import time
 import confluent_kafka
 import confluent_kafka.admin
 import pytest
+import suites
 import wire
 from martlet_server import BINARY, ROOT, free_port, wait_for
 from opentelemetry.proto.collector.metrics.v1 import metrics_service_pb2
@@ -101,13 +102,18 @@ def test_formats_and_names(watched):
     assert status == 400 and "strimzi, confluent" in text
 
 
+def promtool():
+    return suites.tree("prometheus") / "usr/bin/promtool"
+
+
+@pytest.mark.prometheus
 def test_promtool_finds_nothing_wrong(watched):
     node, port = watched
     produce(node.bootstrap, 'events', 10)
     consume(node.bootstrap, 'readers "and" \\ writers', "events", 10)
     for path in ["/metrics", "/metrics?names=confluent", "/metrics/clients"]:
         done = subprocess.run(
-            ["promtool", "check", "metrics"], input=get(port, path)[2], check=False, text=True,
+            [promtool(), "check", "metrics"], input=get(port, path)[2], check=False, text=True,
             capture_output=True)
         # 3: it has opinions on names, which are Kafka's here.
         assert done.returncode in (0, 3), done.stderr[-2000:]
@@ -235,9 +241,10 @@ def test_lag_in_seconds(new_cluster, new_prometheus, timed):
 
 # MARK: What the repository has for Prometheus and Grafana
 
+@pytest.mark.prometheus
 def test_rules_are_valid():
     done = subprocess.run(
-        ["promtool", "check", "rules", MONITORING / "alerts.yml"], check=False,
+        [promtool(), "check", "rules", MONITORING / "alerts.yml"], check=False,
         capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
 

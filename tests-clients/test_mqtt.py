@@ -9,6 +9,7 @@ import subprocess
 import confluent_kafka
 import pytest
 import readers
+import suites
 from certificates import Authority
 from martlet_server import free_port, wait_for
 
@@ -26,7 +27,8 @@ class Mosquitto:
         authority.sign("server")
         self.trusted = authority.path("ca.pem")
         passwords = self.folder / "passwords"
-        subprocess.run(["mosquitto_passwd", "-b", "-c", passwords, USER, PASSWORD], check=True)
+        self.environment = suites.environment(suites.tree("mosquitto"))
+        subprocess.run(["mosquitto_passwd", "-b", "-c", passwords, USER, PASSWORD], check=True, env=self.environment)
         self.config = self.folder / "mosquitto.conf"
         self.config.write_text(
             f"user root\nmax_queued_messages 0\nallow_anonymous false\npassword_file {passwords}\n"
@@ -39,7 +41,8 @@ class Mosquitto:
     def start(self):
         with open(self.folder / "mosquitto.out", "ab") as output:
             self.process = subprocess.Popen(
-                ["mosquitto", "-c", self.config], stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+                ["mosquitto", "-c", self.config], stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                env=self.environment)
         wait_for(lambda: self.publish("test", "", check=False).returncode == 0, "answer of Mosquitto")
         return self
 
@@ -48,7 +51,7 @@ class Mosquitto:
         command = ["mosquitto_pub", "-h", "127.0.0.1", "-p", str(self.port), "-u", USER, "-P", PASSWORD]
         return subprocess.run(
             [*command, "-t", topic, "-q", str(qos), "-l"], input="".join(f"{line}\n" for line in lines),
-            text=True, capture_output=True, check=check, timeout=60)
+            text=True, capture_output=True, check=check, timeout=60, env=self.environment)
 
     def save(self):
         """Has it write its sessions and their messages to a new file."""
@@ -165,6 +168,7 @@ def test_tasks_share_a_subscription(mosquitto, worker, server, new_topic):
     assert worker.states("shared") == ["RUNNING"] * 3
 
 
+@pytest.mark.mosquitto
 def test_task_outlives_its_server(tmp_path, worker, server, new_topic):
     topic = new_topic()
     mosquitto = Mosquitto(tmp_path).start()
