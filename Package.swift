@@ -354,6 +354,7 @@ let testTargets: [Target] = [
             "TestSupport",
         ]),
     tests("Connectors/AMQPWire", ["AMQPWire"]),
+    tests("Connectors/ConnectorNetwork", ["ConnectorNetwork", "NIOCore"]),
     tests("Connectors/ElasticsearchConnector", ["ElasticsearchConnector", "MartletConnect"]),
     tests("Connectors/HTTPConnector", ["HTTPConnector", "KafkaText", "MartletConnect"]),
     tests("Connectors/JMSConnector", ["AMQPWire", "JMSConnector", "MartletConnect"]),
