@@ -243,6 +243,13 @@ import Testing
         #expect(ConfigResourceType(rawValue: 3).description == "UNKNOWN")
     }
 
+    @Test(arguments: [("99", false), ("100", true), ("3600000", true), ("3600001", false)])
+    func limitsClientMetricsInterval(value: String, isValid: Bool) throws {
+        var cluster = try TestCluster()
+        let result = try change(&cluster, .init(.clientMetrics, "m"), [("interval.ms", 0, value)])
+        #expect(result.errorCode == (isValid ? 0 : KafkaError.invalidRequest.rawValue))
+    }
+
     @Test func aSubscriptionIsDescribed() throws {
         var cluster = try TestCluster()
         _ = try change(&cluster, .init(.clientMetrics, "m"), [("interval.ms", 0, "1000")])

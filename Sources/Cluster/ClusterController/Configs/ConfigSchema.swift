@@ -33,6 +33,12 @@ enum ConfigSchema {
                     .invalidRequest, "Unknown client metrics configuration: \(key)")
             }
             let parsed = try parse(value, as: definition)
+            if key == "interval.ms", let ms = parsed.number, !(100...3_600_000).contains(ms) {
+                throw .init(
+                    .invalidRequest,
+                    "Invalid value \(ms) for interval.ms, interval must be between 100 and "
+                        + "3600000 (1 hour)")
+            }
             guard key == "match", case .list(let patterns) = parsed else { continue }
             for pattern in patterns where !isMatchPattern(pattern) {
                 throw .init(.invalidConfig, "Illegal client matching pattern: \(pattern)")
