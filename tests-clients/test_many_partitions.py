@@ -44,7 +44,7 @@ def directories(node):
 def troubles(cluster):
     """Lines that tell of elections and of brokers that were fenced."""
     return [line for node in cluster.nodes for line in node.output.read_text().splitlines()
-            if "asks for votes" in line or "is fenced" in line]
+            if "started an election" in line or "fenced broker" in line]
 
 
 def test_many_partitions_do_not_hold_up_the_quorum(new_cluster, timed):

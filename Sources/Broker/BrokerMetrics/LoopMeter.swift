@@ -11,11 +11,11 @@ public final class LoopMeter {
     private var handled = 0
     private var arrival: Int64 = 0
     private var now: Int64 = 0
-    private var minuteBegan: Int64 = 0
+    private var minuteStart: Int64 = 0
     private static let minute: Int64 = 60_000_000_000
     /// The maximum size of `leaving`. At this size the times are recorded even if `sent` is never
     /// called.
-    static let mostLeaving = 1024
+    static let maxUnsent = 1024
 
     /// Creates a meter with no measurements.
     public init() {}
@@ -75,10 +75,10 @@ public final class LoopMeter {
         _ kind: RequestKind, version: Int16, now: Int64
     ) -> RequestTimes {
         read(now: now)
-        let place = counted.place(of: kind)
-        let weight = counted.requests[place].nextWeight
-        counted.requests[place].count(version: Int(version))
-        isInstantWanted = counted.requests[place].nextWeight > 0
+        let index = counted.place(of: kind)
+        let weight = counted.requests[index].nextWeight
+        counted.requests[index].count(version: Int(version))
+        isInstantWanted = counted.requests[index].nextWeight > 0
         return RequestTimes(
             kind: kind, version: version, weight: weight, arrived: arrival, begun: now)
     }
@@ -97,7 +97,7 @@ public final class LoopMeter {
     /// Records that a request's response is being sent, or that the request completed without one.
     public func leave(_ request: RequestTimes) {
         guard request.isTimed else { return }
-        if leaving.count >= Self.mostLeaving { sent(now: now) }
+        if leaving.count >= Self.maxUnsent { sent(now: now) }
         leaving.append(request)
         isInstantWanted = true
         if request.answered == 0 { leaving[leaving.count - 1].answered = now }
@@ -118,8 +118,8 @@ public final class LoopMeter {
 
     /// Rotates the one-minute percentile window if that is due.
     public func turn(now: Int64) {
-        guard now - minuteBegan >= Self.minute else { return }
-        minuteBegan = now
+        guard now - minuteStart >= Self.minute else { return }
+        minuteStart = now
         for index in counted.requests.indices { counted.requests[index].turn() }
     }
 

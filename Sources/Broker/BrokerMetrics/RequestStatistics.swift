@@ -13,9 +13,9 @@ public struct RequestStatistics: Sendable {
     private var responseQueue = PhaseTimes()
     private var responseSend = PhaseTimes()
     private var total = PhaseTimes()
-    /// Up to `timedEach` requests per minute are all timed. Beyond that, one in `sampled` is timed
+    /// Up to `timingInterval` requests per minute are all timed. Beyond that, one in `sampled` is timed
     /// and weighted accordingly.
-    static let timedEach = 8192
+    static let timingInterval = 8192
     static let sampled = 8
 
     /// The total number of requests received.
@@ -47,7 +47,7 @@ public struct RequestStatistics: Sendable {
 
     /// The sampling weight of the next request; 0 if it need not be timed.
     var nextWeight: UInt8 {
-        guard recent.current >= Self.timedEach else { return 1 }
+        guard recent.current >= Self.timingInterval else { return 1 }
         return recent.current % Self.sampled == 0 ? UInt8(Self.sampled) : 0
     }
 

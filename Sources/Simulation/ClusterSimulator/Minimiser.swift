@@ -14,7 +14,7 @@ public struct Minimiser {
     /// - Parameters:
     ///   - run: runs a world, with a planted bug if needed.
     /// - Returns: the smallest failing world found; `nil` if the initial one passes.
-    public static func least(
+    public static func minimise(
         _ options: SimulationOptions, runs: Int = 400,
         run: @escaping (SimulationOptions) -> Simulation.Outcome
     ) -> Simulation.Outcome? {
@@ -48,7 +48,7 @@ public struct Minimiser {
     private mutating func dropParts() {
         for part in SimulatedPart.allCases.reversed() where least.options.has(part) {
             var options = least.options
-            options.leaveOut(part)
+            options.exclude(part)
             _ = fails(options)
         }
     }

@@ -30,7 +30,7 @@ public struct Simulation {
         return 60 + skew + session
     }
     /// The interval between checks of whether the work has finished, in ns of virtual time.
-    static let lookNs: Int64 = 20_000_000
+    static let checkIntervalNs: Int64 = 20_000_000
 
     #if DEBUG || PLANTED_BUGS
         /// Runs a world with a planted bug.
@@ -77,7 +77,7 @@ public struct Simulation {
         let settleSeconds = settleSeconds(of: options)
         let end = healing + settleSeconds * 1_000_000_000
         while world.scheduler.now < end, !(scenario.isSettled && world.checker.isConverged) {
-            let look = min(end, world.scheduler.now + lookNs)
+            let look = min(end, world.scheduler.now + checkIntervalNs)
             while world.scheduler.runNext(upTo: look) {}
         }
         if !scenario.isSettled {

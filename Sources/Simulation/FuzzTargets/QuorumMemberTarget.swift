@@ -91,9 +91,9 @@ private struct MemberRun {
 
     /// Makes both peers grant every pending vote request.
     private mutating func grant() {
-        let asked = pending
+        let requested = pending
         pending = []
-        for request in asked {
+        for request in requested {
             guard let vote = request.message as? VoteRequest,
                 let partition = vote.topics.first?.partitions.first
             else { continue }
@@ -201,7 +201,7 @@ private struct MemberRun {
         for effect in member.takeEffects() {
             switch effect {
             case .send(let request): pending.append(request)
-            case .answer(let ticket, let response): noteVote(response, asked[ticket])
+            case .answer(let ticket, let response): recordVote(response, asked[ticket])
             case .committed(let batches):
                 for batch in batches {
                     require(
@@ -224,7 +224,7 @@ private struct MemberRun {
     }
 
     /// Checks that the member grants only one vote per epoch, even across restarts.
-    private mutating func noteVote(
+    private mutating func recordVote(
         _ response: any KafkaResponse, _ asked: VoteRequest.PartitionData?
     ) {
         guard let vote = response as? VoteResponse,
@@ -272,26 +272,26 @@ extension MemberRun {
         _ input: inout FuzzInput, _ kind: UInt8, _ epoch: LeaderEpoch, _ end: Offset
     ) -> (QuorumMessage, Int16)? {
         let node = Int32(input.byte() % 4)
-        let asked = epoch.rawValue + Int32(input.byte() % 3)
+        let requested = epoch.rawValue + Int32(input.byte() % 3)
         let topic = "__cluster_metadata"
         if kind == 9 {
             let partition = VoteRequest.PartitionData(
-                replicaEpoch: asked, replicaID: node, lastOffsetEpoch: max(0, asked - 1),
+                replicaEpoch: requested, replicaID: node, lastOffsetEpoch: max(0, requested - 1),
                 lastOffset: end.rawValue + Int64(input.byte() % 2), preVote: input.byte() % 4 == 0)
             return (.vote(.init(topics: [.init(topicName: topic, partitions: [partition])])), 2)
         }
         if kind == 10 {
             let partition = BeginQuorumEpochRequest.PartitionData(
-                leaderID: node, leaderEpoch: asked)
+                leaderID: node, leaderEpoch: requested)
             let request = BeginQuorumEpochRequest(
                 topics: [.init(topicName: topic, partitions: [partition])],
                 leaderEndpoints: [.init(name: "C", host: "n\(node)", port: 9)])
             return (.beginQuorumEpoch(request), 1)
         }
         var partition = FetchRequest.FetchPartition()
-        partition.currentLeaderEpoch = asked
+        partition.currentLeaderEpoch = requested
         partition.fetchOffset = max(0, end.rawValue - Int64(input.byte() % 4))
-        partition.lastFetchedEpoch = max(0, asked - Int32(input.byte() % 2))
+        partition.lastFetchedEpoch = max(0, requested - Int32(input.byte() % 2))
         var request = FetchRequest()
         request.replicaState.replicaID = node
         request.maxWaitMs = Int32(input.byte())

@@ -25,8 +25,8 @@ private func fuzzSasl(_ bytes: RawSpan) {
     require(!first.isEmpty, "the client's first SASL message is empty")
     for _ in 0..<4 {
         let challenge = input.piece()
-        guard let step = try? client.take(challenge), case .send(let answer) = step else { return }
-        let text = String(decoding: answer, as: UTF8.self)
+        guard let step = try? client.take(challenge), case .send(let response) = step else { return }
+        let text = String(decoding: response, as: UTF8.self)
         require(!text.contains(password), "the password was sent in clear text")
         if case .scram = credentials {
             require(text.hasPrefix("c=biws,r=nonce"), "the client's proof is for a different nonce")

@@ -24,7 +24,7 @@ extension HistoryChecker {
     private mutating func findLost() {
         let placed = acknowledged()
         var covered = [Bool](repeating: false, count: writes.count)
-        var told: Set<Int> = []
+        var reported: Set<Int> = []
         for session in sessions {
             let id = PartitionID(topic: session.place.topic, partition: session.place.partition)
             let first = max(session.start, partitions[id]?.deletedBefore ?? 0)
@@ -33,13 +33,13 @@ extension HistoryChecker {
                 let isPast = offset >= session.position
                 guard !isPast || wasAcknowledged(number, before: session.endLine) else { continue }
                 while let next = delivered.first, next < offset { delivered.removeFirst() }
-                let isThere = delivered.first == offset
+                let isPresent = delivered.first == offset
                 covered[number] = true
-                if isThere || !mustSee(number, session) { continue }
+                if isPresent || !mustSee(number, session) { continue }
                 if session.isCommitted, writes[number].missedLine == nil {
                     writes[number].missedLine = session.endLine ?? session.positionLine
                 }
-                guard isDue(number, session), told.insert(number).inserted else { continue }
+                guard isDue(number, session), reported.insert(number).inserted else { continue }
                 report.add(
                     .lost,
                     "'\(values[number])' was acknowledged at offset \(offset) of "

@@ -23,16 +23,16 @@ struct MarkReport {
     }
 
     /// Prints the marks, rarest last. Returns whether all were reached.
-    func tell() -> Bool {
+    func printReport() -> Bool {
         let order = Mark.allCases.sorted {
             (seeds[$1] ?? 0, reached[$1] ?? 0, $0.rawValue)
                 < (seeds[$0] ?? 0, reached[$0] ?? 0, $1.rawValue)
         }
         for mark in order {
-            say("mark \(mark.rawValue): \(reached[mark] ?? 0) times in \(seeds[mark] ?? 0) seeds")
+            printLine("mark \(mark.rawValue): \(reached[mark] ?? 0) times in \(seeds[mark] ?? 0) seeds")
         }
         let missing = order.filter { reached[$0] == nil }
-        say("\(Mark.allCases.count) marks, \(missing.count) not reached")
+        printLine("\(Mark.allCases.count) marks, \(missing.count) not reached")
         return missing.isEmpty
     }
 }

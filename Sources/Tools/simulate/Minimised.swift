@@ -7,18 +7,18 @@ enum Minimised {
     static func run(_ seeds: AnySequence<UInt64>, _ way: Way) -> Int32 {
         var hasFailed = false
         for seed in seeds {
-            let least = Minimiser.least(way.options(seed)) { Simulation.run($0) }
-            guard let least else {
-                say("# seed \(seed) has no violation")
+            let minimum = Minimiser.minimise(way.options(seed)) { Simulation.run($0) }
+            guard let minimum else {
+                printLine("# seed \(seed) has no violation")
                 continue
             }
             hasFailed = true
-            say("simulate \(least.options.arguments)")
-            say("# \(least.options.summary)")
-            for violation in least.violations { say("# VIOLATION: \(violation)") }
-            say("# \(least.faults) of \(least.dueFaults) scheduled faults were injected")
-            _ = Simulation.run(least.options) { line in
-                if Self.isTold(line) { say("# \(line)") }
+            printLine("simulate \(minimum.options.arguments)")
+            printLine("# \(minimum.options.summary)")
+            for violation in minimum.violations { printLine("# VIOLATION: \(violation)") }
+            printLine("# \(minimum.faults) of \(minimum.dueFaults) scheduled faults were injected")
+            _ = Simulation.run(minimum.options) { line in
+                if Self.isRelevant(line) { printLine("# \(line)") }
             }
         }
         return hasFailed ? 1 : 0
@@ -26,7 +26,7 @@ enum Minimised {
 
     /// Returns whether a trace line helps explain the failure: faults, and node actions and log
     /// messages.
-    private static func isTold(_ line: String) -> Bool {
+    private static func isRelevant(_ line: String) -> Bool {
         let text = line.drop { $0 != " " }.dropFirst()
         return [
             "fault", "crash", "node", "halt", "network", "healed", "VIOLATION",

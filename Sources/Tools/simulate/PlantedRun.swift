@@ -26,7 +26,7 @@ struct PlantedRun {
             return try names.split(separator: ",").map { name in
                 guard let bug = PlantedBug(rawValue: String(name)) else {
                     let all = PlantedBug.allCases.map(\.rawValue).joined(separator: ", ")
-                    throw Misuse("unknown planted bug '\(name)'; valid names are \(all)")
+                    throw UsageError("unknown planted bug '\(name)'; valid names are \(all)")
                 }
                 return bug
             }
@@ -54,13 +54,13 @@ struct PlantedRun {
         /// Searches for the bug, and prints the median and maximum number of seeds needed to find
         /// it.
         private func find(_ bug: PlantedBug) -> Bool {
-            let begun = Date()
+            let start = Date()
             let way = way(of: bug)
             var tries: [Int] = []
             var total = 0
             var first = ""
             for seed in seeds {
-                if let minutes, Date().timeIntervalSince(begun) > Double(minutes) * 60 { break }
+                if let minutes, Date().timeIntervalSince(start) > Double(minutes) * 60 { break }
                 total += 1
                 let outcome = Simulation.run(way.options(seed), planted: bug)
                 // Ignore a seed that also fails without the planted bug.
@@ -71,19 +71,19 @@ struct PlantedRun {
                 tries.append(total - tries.reduce(0, +))
                 if tries.count == times { break }
             }
-            guard let most = tries.max() else {
-                say("\(bug.rawValue): NOT FOUND in \(total) seeds")
+            guard let maximum = tries.max() else {
+                printLine("\(bug.rawValue): NOT FOUND in \(total) seeds")
                 return false
             }
             let median = tries.sorted()[tries.count / 2]
-            say(
+            printLine(
                 "\(bug.rawValue): found \(tries.count) times in \(total) seeds; seeds needed: "
-                    + "median \(median), maximum \(most); \(first)")
+                    + "median \(median), maximum \(maximum); \(first)")
             return true
         }
     #else
         func run(_ names: String) throws -> Bool {
-            throw Misuse("this build has no planted bugs; use make planted")
+            throw UsageError("this build has no planted bugs; use make planted")
         }
     #endif
 }

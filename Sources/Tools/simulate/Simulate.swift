@@ -37,7 +37,7 @@ import Foundation
             return try run.run(planted) ? 0 : 1
         }
         if arguments.minimises { return Minimised.run(arguments.seeds, arguments.way) }
-        let begun = Date()
+        let start = Date()
         let queue = SeedQueue(arguments.seeds, minutes: arguments.minutes)
         let ended = DispatchSemaphore(value: 0)
         let way = arguments.way
@@ -52,12 +52,12 @@ import Foundation
         }
         for _ in 0..<arguments.jobs { ended.wait() }
         let total = queue.totals
-        say(total.summary(seconds: Date().timeIntervalSince(begun)))
+        printLine(total.summary(seconds: Date().timeIntervalSince(start)))
         if let lack = total.lack(of: way.shape) {
-            say("NOT ENOUGH: \(lack)")
+            printLine("NOT ENOUGH: \(lack)")
             return 1
         }
-        let isWhole = arguments.tellsMarks ? total.marks.tell() : true
+        let isWhole = arguments.reportsMarks ? total.marks.printReport() : true
         return total.violated == 0 && isWhole ? 0 : 1
     }
 
@@ -65,13 +65,13 @@ import Foundation
     private static func run(_ seed: UInt64, _ way: Way) -> Simulation.Outcome {
         let options = way.options(seed)
         let outcome = Simulation.run(
-            options, dump: way.dump, print: way.isTraced ? { say($0) } : nil)
-        if way.isTraced || way.isVerbose { say(line(outcome)) }
+            options, dump: way.dump, print: way.isTraced ? { printLine($0) } : nil)
+        if way.isTraced || way.isVerbose { printLine(line(outcome)) }
         for violation in outcome.violations {
-            say("VIOLATION seed \(seed): \(violation)")
+            printLine("VIOLATION seed \(seed): \(violation)")
         }
         if !outcome.violations.isEmpty {
-            say(
+            printLine(
                 "  \(options.summary)\n  replay:   simulate \(options.arguments) --trace\n  "
                     + "minimise: simulate \(options.arguments) --minimise")
         }
@@ -86,7 +86,7 @@ import Foundation
 }
 
 /// Writes a line unbuffered, so that findings are not lost if a long run is killed.
-func say(_ line: String) { FileHandle.standardOutput.write(Data((line + "\n").utf8)) }
+func printLine(_ line: String) { FileHandle.standardOutput.write(Data((line + "\n").utf8)) }
 
 /// The settings for running a seed and reporting on it.
 struct Way: Sendable {
@@ -104,7 +104,7 @@ struct Way: Sendable {
         var options = SimulationOptions(
             seed: seed, shape: shape, hasOperators: hasOperators,
             hasSwiftClients: hasSwiftClients)
-        for part in without { options.leaveOut(part) }
+        for part in without { options.exclude(part) }
         options.faults = faults
         return options
     }
@@ -145,8 +145,8 @@ private struct Totals {
     /// runs.
     var hash: UInt64 = 0
     /// The minimum counts of any one seed.
-    var leastOperations = Int.max
-    var leastFaults = Int.max
+    var minOperations = Int.max
+    var minFaults = Int.max
     /// The number of seeds with fewer operations or faults than a short simulation should have,
     /// which indicates a long stall.
     var lean = 0
@@ -160,10 +160,10 @@ private struct Totals {
         events += outcome.events
         virtualSeconds += Double(outcome.virtualTime) / 1e9
         hash &+= (outcome.seed ^ outcome.traceHash) &* 0x0000_0100_0000_01B3
-        leastOperations = min(leastOperations, outcome.operations)
-        leastFaults = min(leastFaults, outcome.faults)
-        if outcome.operations < SimulatedShape.leastOperations
-            || outcome.faults < SimulatedShape.leastFaults
+        minOperations = min(minOperations, outcome.operations)
+        minFaults = min(minFaults, outcome.faults)
+        if outcome.operations < SimulatedShape.minOperations
+            || outcome.faults < SimulatedShape.minFaults
         {
             lean += 1
         }
@@ -174,14 +174,14 @@ private struct Totals {
     /// most one seed, or one in a hundred, did.
     func lack(of shape: SimulatedShape) -> String? {
         guard shape == .short, lean > max(1, seeds / 100) else { return nil }
-        return "\(lean) of \(seeds) seeds had fewer than \(SimulatedShape.leastOperations) "
-            + "operations or \(SimulatedShape.leastFaults) faults"
+        return "\(lean) of \(seeds) seeds had fewer than \(SimulatedShape.minOperations) "
+            + "operations or \(SimulatedShape.minFaults) faults"
     }
 
     func summary(seconds: Double) -> String {
         let rate = Double(seeds) / max(seconds, 0.001) * 60
         return "\(seeds) seeds, \(violated) with violations; \(operations) operations "
-            + "(\(leastOperations) or more each), \(faults) faults (\(leastFaults) or more), "
+            + "(\(minOperations) or more each), \(faults) faults (\(minFaults) or more), "
             + "\(events) events; \(Int(virtualSeconds / 3600)) virtual hours in "
             + "\(Int(seconds)) s: \(Int(rate)) seeds a minute, "
             + "\(Int(virtualSeconds / max(seconds, 0.001))) times real time; trace "
@@ -200,7 +200,7 @@ private struct Arguments {
     /// Whether to search for a minimal failing simulation.
     var minimises = false
     /// Whether to report how often rare paths were reached.
-    var tellsMarks = false
+    var reportsMarks = false
     /// How many times a planted bug must be found.
     var times = 1
 
@@ -210,12 +210,12 @@ private struct Arguments {
         seeds = AnySequence((0...).lazy.map { first &+ UInt64($0) })
         var iterator = words.makeIterator()
         func value(_ flag: String) throws -> String {
-            guard let value = iterator.next() else { throw Misuse("\(flag) requires a value") }
+            guard let value = iterator.next() else { throw UsageError("\(flag) requires a value") }
             return value
         }
         func count(_ flag: String, atMost most: Int = .max) throws -> Int {
             guard let count = Int(try value(flag)), 1...most ~= count else {
-                throw Misuse(
+                throw UsageError(
                     "\(flag) requires a number "
                         + "\(most == .max ? "of at least 1" : "from 1 to \(most)")")
             }
@@ -226,7 +226,7 @@ private struct Arguments {
             switch word {
             case "--seed":
                 guard let seed = UInt64(try value(word)) else {
-                    throw Misuse("--seed requires a number")
+                    throw UsageError("--seed requires a number")
                 }
                 seeds = AnySequence(CollectionOfOne(seed))
                 isBounded = true
@@ -234,7 +234,7 @@ private struct Arguments {
                 let text = try value(word)
                 let ends = text.split(separator: ".").compactMap { UInt64($0) }
                 guard ends.count == 2, ends[0] <= ends[1] else {
-                    throw Misuse("--seeds requires a range such as 1...1000, got '\(text)'")
+                    throw UsageError("--seeds requires a range such as 1...1000, got '\(text)'")
                 }
                 seeds = AnySequence(ends[0]...ends[1])
                 isBounded = true
@@ -243,20 +243,20 @@ private struct Arguments {
                 isBounded = true
             case "--marks":
                 guard MarkReport.isCounted else {
-                    throw Misuse("this build does not count marks; use make marks")
+                    throw UsageError("this build does not count marks; use make marks")
                 }
-                tellsMarks = true
+                reportsMarks = true
             case "--planted": planted = try value(word)
             case "--times": times = try count(word)
             case "--without":
                 guard let parts = SimulatedPart.list(try value(word)) else {
                     let all = SimulatedPart.allCases.map(\.rawValue).joined(separator: ",")
-                    throw Misuse("--without requires a comma-separated list of: \(all)")
+                    throw UsageError("--without requires a comma-separated list of: \(all)")
                 }
                 way.without = parts
             case "--faults":
                 guard let numbers = SimulationOptions.faults(try value(word)) else {
-                    throw Misuse("--faults requires fault numbers such as 3,9, or none")
+                    throw UsageError("--faults requires fault numbers such as 3,9, or none")
                 }
                 way.faults = numbers
             case "--minimise": minimises = true
@@ -269,16 +269,16 @@ private struct Arguments {
             case "--streams": way.shape = .streams
             case "--short": way.shape = .short
             case "--jobs": jobs = try count(word, atMost: 256)
-            default: throw Misuse("unknown argument '\(word)'")
+            default: throw UsageError("unknown argument '\(word)'")
             }
         }
         guard isBounded else {
-            throw Misuse("specify what to run with --minutes, --seeds or --seed")
+            throw UsageError("specify what to run with --minutes, --seeds or --seed")
         }
     }
 }
 
-struct Misuse: Error, CustomStringConvertible {
+struct UsageError: Error, CustomStringConvertible {
     let description: String
     init(_ description: String) { self.description = description }
 }

@@ -17,7 +17,7 @@ import Testing
     }
 
     /// Decodes an export as a client push, which checks that the encoder and the decoder agree.
-    @Test func writtenMetricsAreRead() throws {
+    @Test func parsesEncodedMetrics() throws {
         var labels = LabelTable()
         labels.add([("topic", "a \"b\", c=\\d\ne")])
         labels.add([])
@@ -44,7 +44,7 @@ import Testing
                 """)
     }
 
-    @Test func manySamplesComeInSeveralBodies() throws {
+    @Test func splitsManySamplesIntoSeveralBodies() throws {
         var labels = LabelTable()
         for number in 0..<12_000 { labels.add([("n", "\(number)")]) }
         let family = MetricFamily(MetricName("a"), .gauge, "A.", labels, Array(0..<12_000))
@@ -55,7 +55,7 @@ import Testing
         #expect(counts == [5000, 5000, 2000])
     }
 
-    @Test func anythingShortOfAMessageIsRefused() throws {
+    @Test func rejectsTruncatedMessage() throws {
         let family = MetricFamily(MetricName("a"), .gauge, "A.", 1)
         let origin = OTLPMetrics.Origin(attributes: [("a", "b")], startMs: 0, nowMs: 0)
         let whole = try #require(OTLPMetrics([family], .strimzi, of: origin).first { _ in true })
@@ -99,7 +99,7 @@ import Testing
         store.families(now: now).first?.labels.count ?? 0
     }
 
-    @Test func clientsAreForgotten() {
+    @Test func expiresClients() {
         var store = ClientMetricsStore()
         store.take(metrics(1), of: "a", now: 0, keptMs: 100)
         store.take(metrics(1), of: "b", now: 50, keptMs: 100)
@@ -109,12 +109,12 @@ import Testing
         #expect(clients(store, now: 160) == 0)
     }
 
-    @Test func theFirstMakeRoom() {
+    @Test func evictsOldestClients() {
         var store = ClientMetricsStore()
         let each = ClientMetrics.pointLimit
-        let most = ClientMetricsStore.pointLimit / each
+        let maximum = ClientMetricsStore.pointLimit / each
         let push = metrics(each)
-        for number in 0...most { store.take(push, of: "\(number)", now: 0, keptMs: 100) }
+        for number in 0...maximum { store.take(push, of: "\(number)", now: 0, keptMs: 100) }
         #expect(store.pointCount == ClientMetricsStore.pointLimit)
     }
 }

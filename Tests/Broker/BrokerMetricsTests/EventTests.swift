@@ -9,7 +9,7 @@ import Testing
         .fetchFailed(leader: 3, partitions: 12, reason: "refused")
     ).words
 
-    @Test func anEventSaysWhatHappened() {
+    @Test func eventHasMessageAndFields() {
         #expect(event.text == "fetch from broker 3 failed (12 partitions), retrying: refused")
         #expect(event.name == "fetch-failed" && event.level == .warn)
         #expect(event.component == .replication)
@@ -22,7 +22,7 @@ import Testing
     }
 
     /// The event gives the cause, the effect and the remedy, and has machine-readable fields.
-    @Test func whatRecoverySetsAsideIsNamed() {
+    @Test func recoveryEventNamesSetAsideFiles() {
         let event = NodeEvent.recovery(
             .logEndSetAside(
                 path: "/d/t-0", end: Offset(7), files: 2, bytes: 300, kept: "/d/t-0/set-aside-7")
@@ -56,14 +56,14 @@ import Testing
     }
 
     @Test(arguments: [(EventLevel.info, true), (.warn, true), (.error, false)])
-    func whatMattersLessIsLeftOut(level: EventLevel, isWritten: Bool) {
+    func filtersEventsBelowLevel(level: EventLevel, isWritten: Bool) {
         var filter = EventFilter()
         #expect((filter.admit(event, EventLevels(level), now: 0) != nil) == isWritten)
     }
 
     /// Covers the limit and events beyond it. The first event of the next minute reports the number
     /// suppressed.
-    @Test func floodsAreCut() {
+    @Test func rateLimitsRepeatedEvents() {
         var filter = EventFilter()
         let levels = EventLevels()
         for _ in 0..<event.linesPerMinute {

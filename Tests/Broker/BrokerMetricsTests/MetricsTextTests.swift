@@ -20,7 +20,7 @@ import Testing
             return labels
         }(), [12, 7])
 
-    @Test func plainText() {
+    @Test func writesPrometheusText() {
         #expect(
             text([messages]) == """
                 # HELP kafka_server_brokertopicmetrics_messagesin_total Records.
@@ -32,7 +32,7 @@ import Testing
     }
 
     /// OpenMetrics omits the `_total` suffix from a counter's family name.
-    @Test func openMetrics() {
+    @Test func writesOpenMetrics() {
         #expect(
             text([messages], .openMetrics) == """
                 # HELP kafka_server_brokertopicmetrics_messagesin Records.
@@ -51,7 +51,7 @@ import Testing
                 """))
     }
 
-    @Test func summaries() {
+    @Test func writesSummaries() {
         var labels = LabelTable()
         labels.add([("request", "Produce")])
         let family = MetricFamily(
@@ -76,7 +76,7 @@ import Testing
 
     /// A metric without samples is omitted entirely, because Prometheus does not accept a header
     /// alone.
-    @Test func emptyFamiliesAreLeftOut() {
+    @Test func omitsEmptyFamilies() {
         let none = MetricFamily(MetricName("a"), .gauge, "None.", LabelTable(), [Int]())
         #expect(text([none]) == "")
         #expect(text([none], .openMetrics) == "# EOF\n")
@@ -86,19 +86,19 @@ import Testing
         (0.0, "0"), (-0.5, "-0.5"), (1e21, "1e+21"), (.nan, "NaN"), (.infinity, "+Inf"),
         (-.infinity, "-Inf"), (-12, "-12"),
     ])
-    func numbers(value: Double, expected: String) {
+    func formatsNumbers(value: Double, expected: String) {
         #expect(
             text([MetricFamily(MetricName("a"), .gauge, "A.", value)]).hasSuffix("a \(expected)\n"))
     }
 
     @Test(arguments: [Int.min, -1, 0, 9, 10, Int.max])
-    func wholeNumbers(value: Int) {
+    func formatsIntegers(value: Int) {
         #expect(
             text([MetricFamily(MetricName("a"), .gauge, "A.", value)]).hasSuffix("a \(value)\n"))
     }
 
     /// A chunk ends with the sample that fills it, regardless of the number of samples.
-    @Test func piecesAreSmall() {
+    @Test func limitsChunkSize() {
         var labels = LabelTable()
         for partition in 0..<10_000 { labels.add([("partition", "\(partition)")]) }
         let family = MetricFamily(
@@ -111,7 +111,7 @@ import Testing
         #expect(lines.last == "kafka_log_log_size{partition=\"9999\"} 9999")
     }
 
-    @Test func aHeadThatFillsAPieceIsWrittenOnce() {
+    @Test func writesChunkFillingHeaderOnce() {
         let help = String(repeating: "x", count: MetricsText.pieceBytes)
         let family = MetricFamily(MetricName("a"), .gauge, help, 1)
         let pieces = Array(MetricsText([family], .text, .strimzi).prefix(5))
@@ -156,7 +156,7 @@ import Testing
             "kafka_controller_kafkacontroller_activecontrollercount"
         ),
     ])
-    func names(name: MetricName, strimzi: String, confluent: String) {
+    func derivesMetricNames(name: MetricName, strimzi: String, confluent: String) {
         #expect(name.text(.strimzi) == strimzi)
         #expect(name.text(.confluent) == confluent)
     }

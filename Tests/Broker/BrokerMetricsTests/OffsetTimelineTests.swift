@@ -4,7 +4,7 @@ import Testing
 
 /// Tests estimating a record's write time from samples of the log end offset.
 @Suite struct OffsetTimelineTests {
-    @Test func steadyFlowIsAssumedBetweenLooks() {
+    @Test func interpolatesBetweenSamples() {
         var timeline = OffsetTimeline()
         timeline.note(end: 100, wallMs: 1_000)
         timeline.note(end: 200, wallMs: 2_000)
@@ -16,7 +16,7 @@ import Testing
     }
 
     /// A record written after an idle period is not dated within that period.
-    @Test func aPauseIsKnownByItsEnds() {
+    @Test func detectsPauseBetweenSamples() {
         var timeline = OffsetTimeline()
         for second in 0...600 { timeline.note(end: 10, wallMs: Int64(second) * 1_000) }
         timeline.note(end: 11, wallMs: 601_000)
@@ -25,7 +25,7 @@ import Testing
     }
 
     /// A day of samples fits within the limit, and large lags stay accurate to a few percent.
-    @Test func oldLooksAreThinned() throws {
+    @Test func thinsOldSamples() throws {
         var timeline = OffsetTimeline()
         for second in 0..<86_400 {
             timeline.note(end: Int64(second) * 7, wallMs: Int64(second) * 1_000)
@@ -37,7 +37,7 @@ import Testing
         }
     }
 
-    @Test func truncationForgetsWhatIsGone() {
+    @Test func truncationDropsLaterSamples() {
         var timeline = OffsetTimeline()
         for second in 0..<10 {
             timeline.note(end: Int64(second) * 10, wallMs: Int64(second) * 1_000)

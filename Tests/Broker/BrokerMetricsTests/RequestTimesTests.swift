@@ -27,7 +27,7 @@ private let millisecond: Int64 = 1_000_000
     }
 
     /// A request waits for the disk and then for the response to an earlier request.
-    @Test func waitingIsToldFromWork() throws {
+    @Test func separatesWaitTimeFromWorkTime() throws {
         let meter = LoopMeter()
         meter.arrived(now: 10 * millisecond)
         var request: RequestTimes? = meter.begin(
@@ -47,8 +47,8 @@ private let millisecond: Int64 = 1_000_000
 
     /// If the caller never reports responses as sent, their times are still recorded and only a
     /// bounded number is retained.
-    @Test(arguments: [(LoopMeter.mostLeaving, 0.0), (LoopMeter.mostLeaving + 1, 1024.0)])
-    func answersAreNotKeptForEver(answers: Int, added: Double) {
+    @Test(arguments: [(LoopMeter.maxUnsent, 0.0), (LoopMeter.maxUnsent + 1, 1024.0)])
+    func limitsUnsentResponses(answers: Int, added: Double) {
         let meter = LoopMeter()
         meter.arrived(now: 0)
         for _ in 0..<answers {
@@ -81,9 +81,9 @@ private let millisecond: Int64 = 1_000_000
 
     /// In a busy minute only a sample of the requests is timed. Sums and percentiles are
     /// unaffected.
-    @Test func ofManyRequestsAPartIsTimed() {
+    @Test func samplesTimingUnderLoad() {
         var statistics = RequestStatistics()
-        let count = 4 * RequestStatistics.timedEach
+        let count = 4 * RequestStatistics.timingInterval
         var timed = 0
         for number in 0..<count {
             var request = RequestTimes(
@@ -101,8 +101,8 @@ private let millisecond: Int64 = 1_000_000
         #expect(abs(statistics.milliseconds(in: .remote, at: [0.51])[0] - 5) < 0.05)
         #expect(statistics.totalMilliseconds(in: .remote) == Double(count / 2 * 5))
         #expect(statistics.count == count)
-        let sampled = 3 * RequestStatistics.timedEach / RequestStatistics.sampled
-        #expect(timed == RequestStatistics.timedEach + sampled)
+        let sampled = 3 * RequestStatistics.timingInterval / RequestStatistics.sampled
+        #expect(timed == RequestStatistics.timingInterval + sampled)
     }
 
     @Test func percentilesForgetAfterTwoMinutes() {
@@ -122,7 +122,7 @@ private let millisecond: Int64 = 1_000_000
         #expect(meter.metrics[produce]?.count == 1)
     }
 
-    @Test func loopsAreAddedUp() {
+    @Test func sumsLoops() {
         var total = LoopMetrics()
         for loop in 1...3 {
             let meter = LoopMeter()

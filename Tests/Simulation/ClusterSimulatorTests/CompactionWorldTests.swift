@@ -6,7 +6,7 @@ import Testing
 /// Tests compaction in simulated worlds.
 @Suite struct CompactionWorldTests {
     @Test(arguments: [SimulatedShape.any, .alone, .short], [false, true])
-    func everyWorldCompacts(shape: SimulatedShape, hasClients: Bool) {
+    func everySimulationCompacts(shape: SimulatedShape, hasClients: Bool) {
         for seed in 1...50 {
             let options = SimulationOptions(
                 seed: UInt64(seed), shape: shape, hasSwiftClients: hasClients)
@@ -18,7 +18,7 @@ import Testing
     /// Seed 2352 kills a node during a cleaner round in which later logs grew while earlier ones
     /// were cleaned. A recovery that mistakes their offset gaps for data loss deletes acknowledged
     /// records.
-    @Test func aWorldFindsGapsThatAreTakenForLosses() {
+    @Test func detectsPlantedUnexplainedGap() {
         let options = SimulationOptions(seed: 2352, shape: .alone)
         #expect(Simulation.run(options).violations == [])
         #expect(Simulation.run(options, planted: .unexplainedGap).violations != [])
@@ -26,7 +26,7 @@ import Testing
 
     /// As in Apache Kafka, a replica that is offline for longer than `delete.retention.ms` misses
     /// expired markers and tombstones, so a transaction stays open in its log.
-    @Test func noReplicaIsAwayUntilMarkersExpire() throws {
+    @Test func markersOutliveReplicaOutages() throws {
         for seed in 1...200 {
             let options = SimulationOptions(seed: UInt64(seed))
             let plan = try #require(options.cleaning)

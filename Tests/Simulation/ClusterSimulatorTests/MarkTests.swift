@@ -3,7 +3,7 @@ import KafkaWire
 import Testing
 
 @Suite struct MarkTests {
-    @Test func marksAreCountedForTheSimulationThatRuns() {
+    @Test func countsMarksPerSimulation() {
         let counts = MarkCounts()
         var evaluated = 0
         func holds() -> Bool {
@@ -23,7 +23,7 @@ import Testing
         #expect(evaluated == 1)
     }
 
-    @Test func aSimulationTellsWhatItReached() {
+    @Test func reportsReachedMarks() {
         let outcome = Simulation.run(SimulationOptions(seed: 2))
         #expect(outcome.marks.count > 20)
     }

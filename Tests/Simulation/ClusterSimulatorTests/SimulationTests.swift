@@ -2,7 +2,7 @@ import ClusterSimulator
 import Testing
 
 @Suite struct SimulationTests {
-    @Test(arguments: 1...3) func seedsHoldAndRepeat(seed: Int) {
+    @Test(arguments: 1...3) func seedsPassAndAreDeterministic(seed: Int) {
         let options = SimulationOptions(seed: UInt64(seed))
         let first = Simulation.run(options)
         #expect(first.violations == [])
@@ -11,7 +11,7 @@ import Testing
     }
 
     /// The production client against the production node.
-    @Test(arguments: 1...2) func swiftClientsGetWhatTheyArePromised(seed: Int) {
+    @Test(arguments: 1...2) func swiftClientGuaranteesHold(seed: Int) {
         let options = SimulationOptions(
             seed: UInt64(seed), shape: .alone, hasSwiftClients: true)
         #expect(SimulationOptions(arguments: options.arguments)?.hasSwiftClients == true)

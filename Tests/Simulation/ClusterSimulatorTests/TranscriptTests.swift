@@ -14,7 +14,7 @@ import Testing
         return (files ?? []).filter { $0.pathExtension == "txt" }.sorted { $0.path < $1.path }
     }()
 
-    @Test(arguments: transcripts) func whatOnceFailedHolds(file: URL) throws {
+    @Test(arguments: transcripts) func formerFailuresPass(file: URL) throws {
         let text = try String(contentsOf: file, encoding: .utf8)
         let command = try #require(text.split(separator: "\n").first { !$0.hasPrefix("#") })
         let words = try #require(command.split(separator: " ", maxSplits: 1).last)
@@ -22,11 +22,11 @@ import Testing
         #expect(Simulation.run(options).violations == [])
     }
 
-    @Test func aWorldIsWhatItsArgumentsSay() throws {
+    @Test func parsesArgumentsIntoOptions() throws {
         var options = SimulationOptions(seed: 7, shape: .short)
-        options.leaveOut(.crash)
-        options.leaveOut(.crash)
-        options.leaveOut(.churn)
+        options.exclude(.crash)
+        options.exclude(.crash)
+        options.exclude(.churn)
         options.faults = [9, 3]
         #expect(options.arguments == "--seed 7 --short --without crash,churn --faults 3,9")
         let again = try #require(SimulationOptions(arguments: options.arguments))
@@ -36,7 +36,7 @@ import Testing
         #expect(SimulationOptions(arguments: "--short") == nil)
     }
 
-    @Test func theLeastWorldStillFails() throws {
+    @Test func minimisedSimulationStillFails() throws {
         func world(_ seed: UInt64) -> SimulationOptions {
             var options = SimulationOptions(seed: seed, shape: .alone)
             options.seconds = 15
@@ -47,13 +47,13 @@ import Testing
         }
         let first = try #require(
             (1...20).lazy.map { run(world($0)) }.first { !$0.violations.isEmpty })
-        let least = try #require(Minimiser.least(first.options, runs: 10, run: run))
-        #expect(!least.violations.isEmpty)
-        #expect(least.options.arguments.contains("--without"))
-        var options = try #require(SimulationOptions(arguments: least.options.arguments))
+        let minimum = try #require(Minimiser.minimise(first.options, runs: 10, run: run))
+        #expect(!minimum.violations.isEmpty)
+        #expect(minimum.options.arguments.contains("--without"))
+        var options = try #require(SimulationOptions(arguments: minimum.options.arguments))
         options.seconds = 15
         let replay = run(options)
-        #expect(replay.traceHash == least.traceHash)
-        #expect(replay.violations == least.violations)
+        #expect(replay.traceHash == minimum.traceHash)
+        #expect(replay.violations == minimum.violations)
     }
 }

@@ -8,7 +8,7 @@ import Testing
 /// A failing target traps, which ends the test run. To run it on a single input, use `scripts/fuzz
 /// TARGET FILE`.
 @Suite struct CorpusTests {
-    @Test func everyTargetHasACorpusAndTheOtherWayRound() throws {
+    @Test func targetsAndCorporaMatch() throws {
         let names = FuzzTarget.all.map(\.name)
         #expect(Set(names).count == names.count)
         #expect(try Corpus.names() == names.sorted())
@@ -18,7 +18,7 @@ import Testing
     }
 
     @Test(arguments: FuzzTarget.all.map(\.name))
-    func aTargetTakesItsCorpus(_ name: String) throws {
+    func targetPassesItsCorpus(_ name: String) throws {
         let target = try #require(FuzzTarget.named(name))
         for input in try Corpus.inputs(of: name) { take(input, target) }
     }
@@ -26,7 +26,7 @@ import Testing
     private static let seeds = Result { try Seeds.all() }
 
     @Test(arguments: FuzzTarget.all.map(\.name))
-    func aTargetTakesItsSeeds(_ name: String) throws {
+    func targetPassesItsSeeds(_ name: String) throws {
         let target = try #require(FuzzTarget.named(name))
         let seeds = try #require(try Self.seeds.get()[name])
         for seed in seeds { take(seed, target) }

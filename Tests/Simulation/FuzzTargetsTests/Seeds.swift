@@ -295,11 +295,11 @@ enum Seeds {
     /// Returns seeds in which the broker first responds normally and then replays responses that
     /// Kafka wrote.
     private static func clients(flags: [UInt8], answering name: String) throws -> [[UInt8]] {
-        let answers = try Golden.all.filter { $0.name == name && $0.isFull }
+        let responses = try Golden.all.filter { $0.name == name && $0.isFull }
         return flags.flatMap { flag in
-            answers.suffix(2).map { answer in
-                [flag, 1, 0, 0, 3, 200, 0, 0, 3, 200, 0xF0] + piece(answer.bytes)
-                    + [3, 200, 0xF0] + piece(answer.bytes)
+            responses.suffix(2).map { response in
+                [flag, 1, 0, 0, 3, 200, 0, 0, 3, 200, 0xF0] + piece(response.bytes)
+                    + [3, 200, 0xF0] + piece(response.bytes)
             }
         }
     }

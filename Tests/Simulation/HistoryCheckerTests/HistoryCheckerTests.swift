@@ -48,27 +48,27 @@ import Testing
         .acked(value: "a", partition: 0, offset: 0), .acked(value: "b", partition: 0, offset: 1),
     ]
 
-    @Test func aTransactionBeginsOnce() throws {
+    @Test func rejectsTransactionThatBeginsTwice() throws {
         let fault = #expect(throws: HistoryFault.self) {
             try check([.begin(transaction: "x"), .begin(transaction: "x")])
         }
         #expect(fault?.text == "the transaction 'x' began twice")
     }
 
-    @Test func aGoodHistoryHasNoAnomaly() throws {
+    @Test func validHistoryHasNoAnomaly() throws {
         let report = try check(
             sent + [seek(), read("a", 0), read("b", 1), .position(place(), offset: 2, isEnd: true)])
         #expect(report.anomalies == [])
         #expect(report.acknowledged == 2 && report.reads == 2 && report.unread == 0)
     }
 
-    @Test func aRecordThatAReaderSkipsIsLost() throws {
+    @Test func detectsSkippedRecordAsLost() throws {
         let report = try check(sent + [seek(), read("b", 1)])
         #expect(report.anomalies.map(\.kind) == [.lost])
         #expect(report.anomalies.first?.lines == [1, 3, 6])
     }
 
-    @Test func aRecordPastTheEndIsLostIfItWasAcknowledgedBefore() throws {
+    @Test func detectsAcknowledgedRecordPastEndAsLost() throws {
         let end = HistoryEvent.position(place(), offset: 1, isEnd: true)
         #expect(try kinds(sent + [seek(), read("a", 0), end]) == [.lost])
         let late = [sent[0], sent[1], sent[2], seek(), read("a", 0), end, sent[3]]
@@ -79,7 +79,7 @@ import Testing
         #expect(try kinds(sent + [deleted, seek(), read("b", 1)]) == [])
     }
 
-    @Test func aRecordAtTwoOffsetsIsDuplicated() throws {
+    @Test func detectsDuplicatedRecord() throws {
         #expect(
             try kinds(sent + [seek(), read("a", 0), read("b", 1), read("a", 2)]).contains(
                 .duplicated))
@@ -87,7 +87,7 @@ import Testing
         #expect(try kinds([plain, acked("x", 0), seek(), read("x", 0), read("x", 1)]) == [])
     }
 
-    @Test func aReaderThatGetsARecordAgainOrGoesBack() throws {
+    @Test func detectsRepeatedOrBackwardRead() throws {
         #expect(
             try kinds(sent + [seek(), read("a", 0), read("a", 0), read("b", 1)]) == [.duplicated])
         #expect(
@@ -95,7 +95,7 @@ import Testing
         #expect(try kinds(sent + [seek(), read("a", 0), read("b", 1), seek(), read("a", 0)]) == [])
     }
 
-    @Test func recordsOfAProducerInAnotherOrder() throws {
+    @Test func detectsReorderedRecords() throws {
         let swapped = [
             sent[0], sent[1], acked("a", 1), acked("b", 0), seek(), read("b", 0), read("a", 1),
         ]
@@ -104,18 +104,18 @@ import Testing
         #expect(try kinds(two) == [])
     }
 
-    @Test func anOffsetWithTwoValues() throws {
+    @Test func detectsOffsetWithTwoValues() throws {
         let other = [
             produce("x", by: "q"), HistoryEvent.acked(value: "x", partition: 0, offset: 1),
         ]
         #expect(try kinds(sent + other).contains(.diverged))
     }
 
-    @Test func aRecordThatNobodySent() throws {
+    @Test func detectsRecordThatWasNeverSent() throws {
         #expect(try kinds([seek(), read("ghost", 0)]) == [.phantom])
     }
 
-    @Test func recordsOfAbortedAndOpenTransactionsAreNotForReadersOfCommittedOnes() throws {
+    @Test func detectsReadOfAbortedOrOpenTransaction() throws {
         func history(_ end: [HistoryEvent], committed: Bool) -> [HistoryEvent] {
             [.begin(transaction: "T"), produce("a", "T"), acked("a", 0)] + end
                 + [seek(committed: committed), read("a", 0)]
@@ -141,17 +141,17 @@ import Testing
         ] + end + [seek(committed: true), seek(1, committed: true), read("a", 0)] + last
     }
 
-    @Test func aTransactionOfWhichAPartIsMissingIsTorn() throws {
-        let asked = [HistoryEvent.end(transaction: "T", commits: true)]
+    @Test func detectsPartiallyVisibleTransaction() throws {
+        let requested = [HistoryEvent.end(transaction: "T", commits: true)]
         let passed = [HistoryEvent.position(place(1), offset: 2, isEnd: false)]
-        #expect(try kinds(half(asked, passed)) == [.tornTransaction])
-        #expect(try kinds(half(asked, [read("b", 0, 1)])) == [])
-        #expect(try kinds(half(asked, [])) == [])
-        let done = asked + [HistoryEvent.ended(transaction: "T", commits: true)]
+        #expect(try kinds(half(requested, passed)) == [.tornTransaction])
+        #expect(try kinds(half(requested, [read("b", 0, 1)])) == [])
+        #expect(try kinds(half(requested, [])) == [])
+        let done = requested + [HistoryEvent.ended(transaction: "T", commits: true)]
         #expect(try kinds(half(done, passed)) == [.lost, .tornTransaction])
     }
 
-    @Test func transactionsThatReadEachOthersRecords() throws {
+    @Test func detectsReadCycleBetweenTransactions() throws {
         func history(_ second: String?) -> [HistoryEvent] {
             [
                 .begin(transaction: "T"), .begin(transaction: "U"), produce("a", "T", by: "p"),
@@ -167,7 +167,7 @@ import Testing
         #expect(try kinds(history(nil)) == [])
     }
 
-    @Test func committedOffsets() throws {
+    @Test func checksCommittedOffsets() throws {
         let place = HistoryEvent.GroupPlace(group: "g", topic: "t", partition: 0)
         func step(
             _ step: HistoryEvent.OffsetStep, _ offset: Int64, _ transaction: String? = nil
@@ -188,14 +188,14 @@ import Testing
         #expect(try kinds(transaction + [step(.fetched, -1)]) == [.lostOffset])
     }
 
-    @Test func aHistoryThatContradictsItselfIsRefused() throws {
+    @Test func rejectsInconsistentHistory() throws {
         #expect(throws: HistoryFault.self) { try check([acked("a", 0)]) }
         #expect(throws: HistoryFault.self) { try check([produce("a"), produce("a")]) }
         #expect(throws: HistoryFault.self) { try check([produce("a", "T")]) }
         #expect(throws: HistoryFault.self) { try check([read("a", 0)]) }
     }
 
-    @Test func ofManyAnomaliesSomeAreKept() throws {
+    @Test func limitsReportedAnomalies() throws {
         let ghosts = (0..<Int64(250)).map { read("ghost-\($0)", $0) }
         let report = try check([seek()] + ghosts)
         #expect(report.counts == [.phantom: 250])

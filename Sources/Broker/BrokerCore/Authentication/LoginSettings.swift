@@ -47,7 +47,7 @@ extension LoginRules {
 
 /// The accounts of one listener. PLAIN users are in the configuration; SCRAM users and delegation
 /// tokens are in the metadata.
-struct LoginAccounts: SaslAccounts {
+struct ClusterAccounts: SaslAccounts {
     let rules: LoginRules
     let controller: Controller
     let now: Int64

@@ -15,7 +15,7 @@ final class ConnectionCore {
     /// The permissions already granted to the client.
     var grants = Grants()
     /// The SASL authentication state; `nil` if the listener does not use SASL.
-    let login: ConnectionLogin?
+    let login: SaslAuthenticator?
     /// The software name and version that the client reported (ApiVersions 3 and later).
     var software: (name: String, version: String)?
     /// The broker that sends its heartbeats over this connection.
@@ -32,7 +32,7 @@ final class ConnectionCore {
 
     init(
         id: ConnectionID, listener: String, serves: APIListeners, requester: Requester,
-        login: ConnectionLogin? = nil
+        login: SaslAuthenticator? = nil
     ) {
         self.id = id
         self.listener = listener
@@ -82,9 +82,9 @@ final class ConnectionCore {
             return
         }
         ready[slot] = .some(response)
-        while let answer = ready.removeValue(forKey: nextToSend) {
+        while let result = ready.removeValue(forKey: nextToSend) {
             nextToSend += 1
-            if let answer { leave(answer) }
+            if let result { leave(result) }
         }
     }
 }

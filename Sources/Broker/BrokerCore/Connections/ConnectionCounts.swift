@@ -77,9 +77,9 @@ struct EventRate {
     }
 
     private mutating func fill(_ rate: Int, _ nowNs: Int64) {
-        let most = Double(rate)
+        let maximum = Double(rate)
         let passed = Double(max(0, nowNs - lastNs)) / 1e9
-        left = min(most, (left ?? most) + passed * most)
+        left = min(maximum, (left ?? maximum) + passed * maximum)
         lastNs = max(lastNs, nowNs)
     }
 }
@@ -146,15 +146,15 @@ public struct ConnectionCounts {
     private mutating func addressPause(
         _ address: String, _ limits: ConnectionLimits, _ nowNs: Int64
     ) -> Int64? {
-        let most = limits.addressRate(address)
-        guard most < .max else { return nil }
+        let maximum = limits.addressRate(address)
+        guard maximum < .max else { return nil }
         if addressRates.count >= Self.ratedAddresses, addressRates[address] == nil {
             addressRates = addressRates.filter { nowNs - $0.value.lastNs < 1_000_000_000 }
         }
-        if let pause = addressRates[address, default: EventRate()].pauseNs(most, nowNs) {
+        if let pause = addressRates[address, default: EventRate()].pauseNs(maximum, nowNs) {
             return pause
         }
-        addressRates[address, default: EventRate()].use(most, nowNs)
+        addressRates[address, default: EventRate()].use(maximum, nowNs)
         return nil
     }
 

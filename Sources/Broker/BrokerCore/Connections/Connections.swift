@@ -98,10 +98,10 @@ struct Connections {
 
     /// Starts a SASL exchange with the named mechanism.
     ///
-    /// - Throws: `LoginRefusal` if the mechanism is not enabled or differs from the session's.
+    /// - Throws: `AuthenticationFailure` if the mechanism is not enabled or differs from the session's.
     mutating func startExchange(
-        _ login: ConnectionLogin, mechanism: String, isBare: Bool
-    ) throws(LoginRefusal) {
+        _ login: SaslAuthenticator, mechanism: String, isBare: Bool
+    ) throws(AuthenticationFailure) {
         try login.begin(mechanism, isBare: isBare, &nonces)
     }
 

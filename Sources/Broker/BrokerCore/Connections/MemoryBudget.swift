@@ -4,7 +4,7 @@
 /// A connection that holds at most `smallBytes` is always read. Once the total reaches the limit,
 /// only one of the other connections, the *favoured* one, is read. A frame of any size can
 /// therefore complete, be served and release its memory, and the total stays below the limit plus
-/// one frame. A favoured connection that makes no progress for `patienceMs` is closed. Below the
+/// one frame. A favoured connection that makes no progress for `stallTimeoutMs` is closed. Below the
 /// limit, all connections are read again.
 ///
 /// Invariants: a paused connection is not the favoured one; while any connection is paused, one is
@@ -20,7 +20,7 @@ public struct MemoryBudget {
     /// The bytes that each connection may always hold.
     public static let smallBytes = 65_536
     /// How long the favoured connection may go without progress.
-    public static let patienceMs: Int64 = 5000
+    public static let stallTimeoutMs: Int64 = 5000
 
     /// The limit in bytes.
     public let limit: Int
@@ -64,7 +64,7 @@ public struct MemoryBudget {
 
     /// Closes the favoured connection if it has stalled for too long. Call this periodically.
     public mutating func check(now: Int64) -> [Order] {
-        guard let favoured, now - lastProgress > Self.patienceMs * 1_000_000 else { return [] }
+        guard let favoured, now - lastProgress > Self.stallTimeoutMs * 1_000_000 else { return [] }
         lastProgress = now
         return [.close(favoured)]
     }

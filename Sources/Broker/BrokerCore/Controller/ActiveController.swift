@@ -28,7 +28,7 @@ final class ActiveController {
         let required: Offset
         let request: any ControllerRequest
         let message: any KafkaMessage
-        let sink: AnswerSink
+        let sink: ResponseSink
     }
 
     /// Makes decisions against the metadata, including all appended records.
@@ -81,7 +81,7 @@ final class ActiveController {
 
     /// Computes a decision, writes its records and returns its response. If the write to the
     /// metadata log fails, the response carries the error.
-    func decide<Response: RefusableResponse>(
+    func decide<Response: RejectableResponse>(
         _ decision: (Controller, inout SplitMix64) -> Decision<Response>
     ) -> Response {
         let decided = decision(decider, &random)
@@ -116,7 +116,7 @@ final class ActiveController {
             return .notController
         } catch {
             report(.controller(.metadataNotWritten(what: "a metadata change", reason: "\(error)")))
-            guard error.isOfDisk else { return .unknownServerError }
+            guard error.isDiskError else { return .unknownServerError }
             fault = error
             return .kafkaStorageError
         }
@@ -132,7 +132,7 @@ final class ActiveController {
         }
         changes.append(Change(lastOffset: lastOffset, image: image, delta: delta))
         if !delta.isEmpty { mayGrowTopics = true }
-        timers.noteWritten(clock().monotonicMs)
+        timers.recordWrite(clock().monotonicMs)
         return .none
     }
 
@@ -153,10 +153,10 @@ final class ActiveController {
 
     /// Handles `request` and holds its response for `sink` until all records appended so far are
     /// committed.
-    func answer(
-        _ request: any ControllerRequest, _ context: DecisionContext, for sink: AnswerSink
+    func respond(
+        _ request: any ControllerRequest, _ context: DecisionContext, for sink: ResponseSink
     ) {
-        let message = request.answer(by: self, context)
+        let message = request.response(by: self, context)
         held.append(Held(required: endOffset, request: request, message: message, sink: sink))
     }
 
@@ -168,9 +168,9 @@ final class ActiveController {
     }
 
     /// Removes and returns the next response that may be sent.
-    func nextAnswer(
+    func nextResponse(
         at highWatermark: Offset
-    ) -> (sink: AnswerSink, message: any KafkaMessage)? {
+    ) -> (sink: ResponseSink, message: any KafkaMessage)? {
         guard let first = held.first, first.required <= highWatermark else { return nil }
         held.removeFirst()
         return (first.sink, first.message)
@@ -178,13 +178,13 @@ final class ActiveController {
 
     /// Fails all pending requests. It is unknown whether their changes will be committed, or the
     /// changes on which a rejection was based.
-    func resign(_ error: KafkaError) -> [(sink: AnswerSink, message: any KafkaMessage)] {
-        var refused: [(sink: AnswerSink, message: any KafkaMessage)] = []
+    func resign(_ error: KafkaError) -> [(sink: ResponseSink, message: any KafkaMessage)] {
+        var rejected: [(sink: ResponseSink, message: any KafkaMessage)] = []
         while let next = held.first {
             sometimes(.answerLostWithLeadership)
             held.removeFirst()
-            refused.append((next.sink, next.request.refusal(error)))
+            rejected.append((next.sink, next.request.errorResponse(error)))
         }
-        return refused
+        return rejected
     }
 }

@@ -5,54 +5,54 @@ import MetadataQuorum
 import Replication
 
 /// A request that can be rejected as a whole.
-protocol RefusableRequest: KafkaRequest where Response: RefusableResponse {
+protocol RejectableRequest: KafkaRequest where Response: RejectableResponse {
     /// A response without results, with one entry for each requested item.
-    var blankAnswer: Response { get }
+    var emptyResponse: Response { get }
 }
 
 /// A request that only the active controller handles. The sender may be a client (through this node
 /// or another), another node, or the broker in this process.
-protocol ControllerRequest: RefusableRequest {
+protocol ControllerRequest: RejectableRequest {
     /// Handles the request and returns the response to send once all records that the active
     /// controller has appended so far are committed.
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response
 }
 
-extension RefusableRequest {
-    var blankAnswer: Response { Response() }
+extension RejectableRequest {
+    var emptyResponse: Response { Response() }
 
     /// Returns a response that rejects the whole request.
-    func refusal(_ error: KafkaError) -> Response {
-        var response = blankAnswer
+    func errorResponse(_ error: KafkaError) -> Response {
+        var response = emptyResponse
         response.fail(error)
         return response
     }
 }
 
 /// A response that can report that the whole request failed.
-protocol RefusableResponse: KafkaResponse {
+protocol RejectableResponse: KafkaResponse {
     /// Marks every successful result in the response as failed.
     mutating func fail(_ error: KafkaError)
 }
 
 /// A response with one error code for the whole request.
-protocol WholeResponse: RefusableResponse {
+protocol TopLevelErrorResponse: RejectableResponse {
     var errorCode: Int16 { get set }
 }
 
-extension WholeResponse {
+extension TopLevelErrorResponse {
     mutating func fail(_ error: KafkaError) {
         if errorCode == KafkaError.none.rawValue { errorCode = error.rawValue }
     }
 }
 
 /// The result for one of several items in a request.
-protocol AnswerItem {
+protocol ResponseItem {
     var errorCode: Int16 { get set }
     var errorMessage: String? { get set }
 }
 
-extension MutableCollection where Element: AnswerItem {
+extension MutableCollection where Element: ResponseItem {
     mutating func fail(_ error: KafkaError) {
         for index in indices where self[index].errorCode == KafkaError.none.rawValue {
             self[index].errorCode = error.rawValue
@@ -62,7 +62,7 @@ extension MutableCollection where Element: AnswerItem {
 }
 
 /// The recipient of a response from the active controller.
-enum AnswerSink {
+enum ResponseSink {
     /// A request of an event loop.
     case request(WaitTicket)
     /// A request of an event loop that arrived in an Envelope.

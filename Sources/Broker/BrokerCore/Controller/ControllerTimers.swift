@@ -49,7 +49,7 @@ struct ControllerTimers {
         idleMs = idle > 0 ? idle : nil
         tokenCheckMs = controller.settings.delegationTokens?.checkMs
         nextTokenCheck = now
-        noteWritten(now)
+        recordWrite(now)
     }
 
     /// When something other than a no-op record is due, in monotonic ms.
@@ -61,7 +61,7 @@ struct ControllerTimers {
     }
 
     /// Records a write to the log, which postpones the next no-op record.
-    mutating func noteWritten(_ now: Int64) { nextNoOp = idleMs.map { now + $0 } ?? .max }
+    mutating func recordWrite(_ now: Int64) { nextNoOp = idleMs.map { now + $0 } ?? .max }
 
     mutating func takesRebalance(_ now: Int64) -> Bool {
         guard let rebalanceMs, now >= nextRebalance else { return false }
@@ -83,7 +83,7 @@ struct ControllerTimers {
     }
 
     /// Marks a broker as suspect because its heartbeat connection broke; its process may have died.
-    mutating func noteBroken(_ broker: Int32, epoch: Int64, now: Int64) {
+    mutating func recordDisconnect(_ broker: Int32, epoch: Int64, now: Int64) {
         guard fastFailoverMs > 0, suspects[broker]?.epoch != epoch else { return }
         suspects[broker] = Suspect(epoch: epoch, due: now + fastFailoverMs, nextProbe: now)
     }
@@ -105,11 +105,11 @@ struct ControllerTimers {
     func isSuspect(_ broker: Int32, epoch: Int64) -> Bool { suspects[broker]?.epoch == epoch }
 
     /// Clears the suspicion of a broker that has made contact.
-    mutating func noteHeard(_ broker: Int32) { suspects[broker] = nil }
+    mutating func recordHeartbeat(_ broker: Int32) { suspects[broker] = nil }
 
     /// Removes and returns, in id order, the suspect brokers that made no contact before their
     /// deadline.
-    mutating func takeBroken(_ now: Int64) -> [(broker: Int32, epoch: Int64)] {
+    mutating func takeDisconnected(_ now: Int64) -> [(broker: Int32, epoch: Int64)] {
         let due = suspects.filter { now >= $0.value.due }.sorted { $0.key < $1.key }
         for (broker, _) in due { suspects[broker] = nil }
         return due.map { ($0.key, $0.value.epoch) }
@@ -133,7 +133,7 @@ extension ActiveController {
     /// where they are allowed.
     func timersDue() {
         let now = clock().monotonicMs
-        for (broker, epoch) in timers.takeBroken(now)
+        for (broker, epoch) in timers.takeDisconnected(now)
         where image.brokers[broker]?.epoch == epoch {
             fence(broker, "its connection to the controller was lost and it did not reconnect")
         }
@@ -147,14 +147,14 @@ extension ActiveController {
         }
         if now >= nextNoOp {
             // Even if the write fails, do not retry before the next interval.
-            timers.noteWritten(now)
+            timers.recordWrite(now)
             _ = write([.noOpRecord(NoOpRecord())])
         }
     }
 
     private func fence(_ broker: Int32, _ reason: String) {
         sessions.end(broker)
-        timers.noteHeard(broker)
+        timers.recordHeartbeat(broker)
         let decision = decider.fenceBroker(broker)
         guard !decision.records.isEmpty else { return }
         report(.controller(.brokerFenced(broker, reason: reason)))
@@ -169,7 +169,7 @@ extension ActiveController {
     /// Marks the previous leader's broker as suspect, because it may have died with that node.
     func suspect(_ broker: Int32) {
         guard let known = image.brokers[broker], !known.isFenced else { return }
-        timers.noteBroken(broker, epoch: known.epoch, now: clock().monotonicMs)
+        timers.recordDisconnect(broker, epoch: known.epoch, now: clock().monotonicMs)
     }
 
     /// Fences a suspect broker after a probe failed with "connection refused".
@@ -187,6 +187,6 @@ extension ActiveController {
         // Nothing depends on a fenced broker, so its next process need not wait for the session to
         // expire.
         if known.isFenced { return sessions.end(broker) }
-        timers.noteBroken(broker, epoch: epoch, now: clock().monotonicMs)
+        timers.recordDisconnect(broker, epoch: epoch, now: clock().monotonicMs)
     }
 }

@@ -7,21 +7,21 @@ extension ActiveController {
     func updateFeatures(
         _ request: UpdateFeaturesRequest, _ context: DecisionContext
     ) -> UpdateFeaturesResponse {
-        let asked = request.featureUpdates.first { $0.feature == Feature.kraft.rawValue }
-        let raises = asked.map { $0.maxVersionLevel > quorum.kraftVersion } ?? false
+        let requested = request.featureUpdates.first { $0.feature == Feature.kraft.rawValue }
+        let raises = requested.map { $0.maxVersionLevel > quorum.kraftVersion } ?? false
         let obstacle = raises ? quorum.upgradeObstacle : nil
-        let answer = decide { controller, _ in
+        let response = decide { controller, _ in
             controller.updateFeatures(request, context: context, kraftObstacle: obstacle)
         }
-        guard raises, !request.validateOnly, answer.errorCode == KafkaError.none.rawValue
-        else { return answer }
+        guard raises, !request.validateOnly, response.errorCode == KafkaError.none.rawValue
+        else { return response }
         do throws(QuorumError) {
             try quorum.raiseKRaftVersion(now: clock().quorumTime)
         } catch {
             report(.controller(.metadataNotWritten(what: "kraft.version", reason: "\(error)")))
-            return request.refusal(.notController)
+            return request.errorResponse(.notController)
         }
         learnKRaftVersion()
-        return answer
+        return response
     }
 }

@@ -31,7 +31,7 @@ struct CellLog: CoordinatorLog {
     ) -> Result<Offset, KafkaError> {
         let replica = cell.enter()
         defer { cell.leave() }
-        guard let epoch = replica.leaderEpoch else { return .failure(replica.refusal) }
+        guard let epoch = replica.leaderEpoch else { return .failure(replica.unavailableError) }
         var batch = batch
         var span = batch.mutableSpan
         // Bytes have no padding.

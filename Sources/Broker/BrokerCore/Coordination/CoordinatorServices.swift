@@ -38,7 +38,7 @@ protocol CoordinatorServices: RequestServices {
     /// Adds partitions of this broker to a transaction, or verifies that they belong to it, through
     /// the local or remote transaction coordinator. `then` receives an error or `none` for each
     /// partition.
-    func joinAnywhere(
+    func joinViaAnyBroker(
         _ addition: PartitionAddition, verifyOnly: Bool, now: ClockReading,
         then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
     )

@@ -17,10 +17,10 @@ extension BrokerLoop: CoordinatorServices {
         case .failure(let error): return respond(failed(error), to: context)
         }
         let ticket = suspend(context)
-        let refusal = cell.run(on: self, now: context.now, check: check) { machine, now in
+        let failure = cell.run(on: self, now: context.now, check: check) { machine, now in
             operation(machine, ticket, now)
         }
-        if let refusal { completed(ticket, message: failed(refusal), now: context.now) }
+        if let failure { completed(ticket, message: failed(failure), now: context.now) }
     }
 
     func gather<Machine>(
@@ -31,7 +31,7 @@ extension BrokerLoop: CoordinatorServices {
         let results = ScatterGather(count: parts.count, merge: merge)
         for (index, part) in parts.enumerated() {
             let ticket = delayed.add(context, kind: .part(results, index))
-            let refusal =
+            let failure =
                 switch part.cell {
                 case .success(let cell):
                     cell.run(on: self, now: context.now) { machine, now in
@@ -39,7 +39,7 @@ extension BrokerLoop: CoordinatorServices {
                     }
                 case .failure(let error): error
                 }
-            if let refusal { completed(ticket, message: part.failed(refusal), now: context.now) }
+            if let failure { completed(ticket, message: part.failed(failure), now: context.now) }
         }
     }
 
@@ -52,27 +52,27 @@ extension BrokerLoop: CoordinatorServices {
         }
         consult(
             view.transactionShard(of: addition.transactionalID), now: now,
-            failed: { JoinAnswer.message(.failure($0)) },
+            failed: { JoinResponse.message(.failure($0)) },
             { machine, caller, moment in
                 if verifyOnly {
-                    machine.verifyPartitions(addition, Respondent(caller, JoinAnswer.message))
+                    machine.verifyPartitions(addition, Respondent(caller, JoinResponse.message))
                 } else {
                     machine.addPartitions(
-                        addition, Respondent(caller) { JoinAnswer.message($0.map { [:] }) }, moment
+                        addition, Respondent(caller) { JoinResponse.message($0.map { [:] }) }, moment
                     )
                 }
             },
             then: { message, now in
-                guard let answer = message as? AddPartitionsToTxnResponse else {
+                guard let response = message as? AddPartitionsToTxnResponse else {
                     preconditionFailure(
                         "the transaction coordinator returned an unexpected response type for "
                             + "AddPartitionsToTxn")
                 }
-                then(answer.errors(for: addition.partitions), now)
+                then(response.errors(for: addition.partitions), now)
             })
     }
 
-    func joinAnywhere(
+    func joinViaAnyBroker(
         _ addition: PartitionAddition, verifyOnly: Bool, now: ClockReading,
         then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
     ) {
@@ -81,9 +81,9 @@ extension BrokerLoop: CoordinatorServices {
         guard view.remoteCoordinator(ofTransaction: addition.transactionalID) != nil else {
             return join(addition, verifyOnly: verifyOnly, now: now, then: then)
         }
-        let patience = addition.waits ? view.transactionSettings.additionPatienceMs : 0
+        let timeout = addition.waits ? view.transactionSettings.additionPatienceMs : 0
         RemoteJoin(
-            addition, verifyOnly: verifyOnly, until: now.deadline(afterMs: patience), done: then
+            addition, verifyOnly: verifyOnly, until: now.deadline(afterMs: timeout), done: then
         ).resume(on: self, now: now)
     }
 
@@ -109,10 +109,10 @@ extension BrokerLoop: CoordinatorServices {
     ) {
         guard let cell else { return then(failed(.notCoordinator), now) }
         let ticket = delayed.add(continuation: then)
-        let refusal = cell.run(on: self, now: now) { machine, moment in
+        let error = cell.run(on: self, now: now) { machine, moment in
             operation(machine, ticket, moment)
         }
-        if let refusal { completed(ticket, message: failed(refusal), now: now) }
+        if let error { completed(ticket, message: failed(error), now: now) }
     }
 
     /// Submits work to the node's controller thread on behalf of this loop and passes the response
@@ -147,7 +147,7 @@ extension BrokerLoop: CoordinatorServices {
     func resume<Machine>(_ shard: ShardCell<Machine>, whenCommitted required: Offset) {
         let ticket = delayed.newTicket()
         delayed.resume(shard, whenWoken: ticket)
-        let isThere = shard.partition.locked { replica in
+        let isPresent = shard.partition.locked { replica in
             if replica.highWatermark >= required { return true }
             // If this node is no longer the leader, the shard is about to be unloaded, which
             // completes all pending requests.
@@ -156,7 +156,7 @@ extension BrokerLoop: CoordinatorServices {
             }
             return false
         }
-        if isThere { emit(.wake([ticket])) }
+        if isPresent { emit(.wake([ticket])) }
     }
 
     /// Resumes `shard` here at an instant (monotonic ms).
@@ -169,7 +169,7 @@ extension BrokerLoop: CoordinatorServices {
 }
 
 /// Encodes the coordinator's result as the response that a remote broker would send.
-private enum JoinAnswer {
+private enum JoinResponse {
     @Sendable static func message(
         _ result: Result<[TopicPartition: KafkaError], KafkaError>
     ) -> any KafkaMessage {

@@ -14,9 +14,9 @@ extension GroupMachine: HostedMachine {
                 created, _ in created
             }
             loop.consultController(work) { message, now in
-                let answer = message as? CreateTopicsResponse ?? CreateTopicsResponse()
+                let response = message as? CreateTopicsResponse ?? CreateTopicsResponse()
                 _ = cell.run(on: loop, now: now) { machine, _ in
-                    machine.topicsCreated(answer, group: group)
+                    machine.topicsCreated(response, group: group)
                 }
             }
         }

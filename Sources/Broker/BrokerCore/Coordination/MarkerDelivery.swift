@@ -75,7 +75,7 @@ private struct MarkerSender {
                 finish(items, of: broker, nil, now)
                 continue
             }
-            loop.ask(
+            loop.sendRequest(
                 BrokerID(broker), at: endpoint, lane: .markers,
                 WriteTxnMarkersRequest(markers: items.map(\.wire)),
                 timeoutMs: loop.view.transactionSettings.markerTimeoutMs
@@ -89,11 +89,11 @@ private struct MarkerSender {
     }
 
     private func finish(
-        _ items: [MarkerOutbox.Item], of broker: Int32, _ answer: WriteTxnMarkersResponse?,
+        _ items: [MarkerOutbox.Item], of broker: Int32, _ response: WriteTxnMarkersResponse?,
         _ now: ClockReading
     ) {
         loop.markerOutbox.finished(for: broker)
-        for item in items { item.done(item.results(in: answer), now) }
+        for item in items { item.done(item.results(in: response), now) }
     }
 }
 

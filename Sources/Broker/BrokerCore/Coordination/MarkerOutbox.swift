@@ -60,9 +60,9 @@ extension MarkerOutbox.Item {
 
     /// Returns the broker's result for each partition. A partition missing from the response gets a
     /// retriable error.
-    func results(in answer: WriteTxnMarkersResponse?) -> [TopicPartition: KafkaError] {
+    func results(in response: WriteTxnMarkersResponse?) -> [TopicPartition: KafkaError] {
         var results = partitions.mapped { _ in .networkException }
-        for written in answer?.markers ?? [] where written.producerID == marker.producerID.rawValue
+        for written in response?.markers ?? [] where written.producerID == marker.producerID.rawValue
         {
             for topic in written.topics {
                 for result in topic.partitions {

@@ -137,7 +137,7 @@ final class MarkerWrite: Resumable {
     private func result(of wait: Wait, _ now: ClockReading) -> KafkaError? {
         wait.cell.locked { replica in
             if replica.highWatermark >= wait.required { return KafkaError.none }
-            if replica.leaderEpoch == nil { return replica.refusal }
+            if replica.leaderEpoch == nil { return replica.unavailableError }
             guard now.monotonicNs >= deadline else { return nil }
             replica.cancelAwaitHighWatermark(ticket: wait.ticket)
             return .requestTimedOut

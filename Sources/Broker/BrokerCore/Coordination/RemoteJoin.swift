@@ -32,7 +32,7 @@ final class RemoteJoin: Resumable {
         guard let coordinator = loop.view.remoteCoordinator(ofTransaction: id) else {
             return loop.join(addition, verifyOnly: verifyOnly, now: now, then: done)
         }
-        loop.ask(
+        loop.sendRequest(
             coordinator.broker, at: coordinator.endpoint, request, versions: 4...5,
             timeoutMs: loop.view.transactionSettings.markerTimeoutMs
         ) { [self, unowned loop] outcome, now in
@@ -56,7 +56,7 @@ final class RemoteJoin: Resumable {
     private func take(_ outcome: PeerOutcome, on loop: BrokerLoop, _ now: ClockReading) {
         let errors: [TopicPartition: KafkaError]
         switch outcome.decoded(AddPartitionsToTxnResponse.self) {
-        case .success(let answer): errors = answer.errors(for: addition.partitions)
+        case .success(let response): errors = response.errors(for: addition.partitions)
         case .failure: errors = addition.partitions.mapped { _ in .coordinatorNotAvailable }
         }
         let again = now.deadline(afterMs: Self.retryMs)

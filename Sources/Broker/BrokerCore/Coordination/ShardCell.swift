@@ -57,10 +57,10 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
         on loop: BrokerLoop, now: ClockReading, check: TransactionCheck = .none,
         _ operation: (Machine, Moment) -> Void
     ) -> KafkaError? {
-        var refusal: KafkaError?
+        var error: KafkaError?
         let outcome = locked(loop, now) { outcome in
-            refusal = shard.refusal
-            guard refusal == nil else { return }
+            error = shard.refusal
+            guard error == nil else { return }
             outcome.log.check = check
             outcome.output = shard.run(&outcome.log, now: now.moment) {
                 $0.adopt(loop.view)
@@ -68,7 +68,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
             }
         }
         deliver(outcome, on: loop, now)
-        return refusal
+        return error
     }
 
     /// Reads the machine's state; returns `nil` while the shard is inactive. `body` must be brief.

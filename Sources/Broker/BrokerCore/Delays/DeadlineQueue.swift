@@ -14,9 +14,9 @@ struct DeadlineQueue {
     }
     private var heap = Heap<Entry>()
     /// A queue of up to this many entries is not worth pruning.
-    private static let leastPruned = 64
+    private static let minPrunedCount = 64
     /// The number of entries above which the queue is pruned again.
-    private var room = leastPruned
+    private var room = minPrunedCount
 
     var count: Int { heap.count }
 
@@ -40,7 +40,7 @@ struct DeadlineQueue {
     /// would otherwise hold memory until then.
     mutating func prune(keeping isWaiting: (UInt64) -> Bool) {
         heap = Heap(heap.unordered.filter { isWaiting($0.request) })
-        room = Self.leastPruned + 2 * heap.count
+        room = Self.minPrunedCount + 2 * heap.count
     }
 
     /// Removes and returns a request that is due by `instant`.

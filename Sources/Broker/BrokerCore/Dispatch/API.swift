@@ -22,7 +22,7 @@ struct API: Sendable {
     /// Creates an API whose handler receives the decoded request.
     init<Request: KafkaRequest>(
         _: Request.Type, needs access: Access, isDecidedByController: Bool = false,
-        _ answer:
+        _ response:
             @escaping @Sendable (BrokerLoop, Request, RequestContext) throws(RequestError) ->
             Void
     ) {
@@ -31,7 +31,7 @@ struct API: Sendable {
         self.access = access
         handle = { loop, frame, start, context throws(RequestError) in
             let request = try Request.decode(frame.bytes, from: start, context)
-            try answer(loop, request, context)
+            try response(loop, request, context)
         }
     }
 
@@ -39,10 +39,10 @@ struct API: Sendable {
     ///
     /// - Parameter isDecidedByController: if `true`, the request is authorized on the active
     ///   controller's node.
-    init<Request: RefusableRequest>(
+    init<Request: RejectableRequest>(
         _: Request.Type, needsOfCluster operations: ACLOperation...,
         isDecidedByController: Bool = false,
-        _ answer:
+        _ response:
             @escaping @Sendable (BrokerLoop, Request, RequestContext) throws(RequestError) ->
             Void
     ) {
@@ -52,10 +52,10 @@ struct API: Sendable {
         handle = { loop, frame, start, context throws(RequestError) in
             let request = try Request.decode(frame.bytes, from: start, context)
             let isForwarded = isDecidedByController && loop.forwards(context)
-            if !isForwarded, let error = loop.clusterRefusal(context) {
-                return loop.respond(request.refusal(error), to: context)
+            if !isForwarded, let error = loop.clusterAuthorizationError(context) {
+                return loop.respond(request.errorResponse(error), to: context)
             }
-            try answer(loop, request, context)
+            try response(loop, request, context)
         }
     }
 

@@ -19,9 +19,9 @@ extension BrokerLoop {
         guard let client = connections[connection] else { return }
         if delayed.needsClockReading || quotas.isCharging { worked(until: now.monotonicNs) }
         do {
-            if let login = client.login, login.expectsBareMessage {
+            if let login = client.login, login.expectsHeaderlessMessage {
                 let context = makeContext(client, .saslAuthenticate, 0, RequestHeader(), 0, now)
-                return SaslHandler(loop: self).receivedBare(frame.bytes, login, context)
+                return SaslHandler(loop: self).receivedHeaderless(frame.bytes, login, context)
             }
             var (api, context, bodyStart) = try admit(frame.bytes, client, now)
             if rejectUnknownVersion(context) { return }

@@ -9,15 +9,15 @@ extension BrokerView {
     /// Returns whether the requester may perform an operation on a resource; always `true` without
     /// an authorizer.
     ///
-    /// - Parameter isAsked: whether a denial rejects the request. Pass `false` if the response
+    /// - Parameter auditsDenial: whether a denial rejects the request. Pass `false` if the response
     ///   merely omits resources that the caller may not see.
     func allows(
         _ operation: ACLOperation, _ resource: ACLResource, _ name: String,
-        _ context: RequestContext, isAsked: Bool = true
+        _ context: RequestContext, auditsDenial: Bool = true
     ) -> Bool {
         guard let authorizer else { return true }
         let isAllowed = authorizer.allows(operation, resource, name, by: context.requester)
-        if isAllowed || isAsked {
+        if isAllowed || auditsDenial {
             audit?(
                 AuditEvent(
                     requester: context.requester, listener: context.listener,
@@ -29,16 +29,16 @@ extension BrokerView {
 
     /// Returns whether the requester may perform an operation on the cluster.
     func allows(
-        _ operation: ACLOperation, _ context: RequestContext, isAsked: Bool = true
+        _ operation: ACLOperation, _ context: RequestContext, auditsDenial: Bool = true
     ) -> Bool {
-        allows(operation, .cluster, ACLResource.clusterName, context, isAsked: isAsked)
+        allows(operation, .cluster, ACLResource.clusterName, context, auditsDenial: auditsDenial)
     }
 }
 
 extension BrokerView {
     /// Returns the requester's authorization check, for use by the controller.
     func access(of context: RequestContext) -> AccessCheck {
-        { self.allows($0, $1, $2, context, isAsked: $3) }
+        { self.allows($0, $1, $2, context, auditsDenial: $3) }
     }
 }
 
@@ -49,27 +49,27 @@ extension BrokerLoop {
     /// the connection until the ACLs change.
     func allows(
         _ operation: ACLOperation, _ resource: ACLResource, _ name: String,
-        _ context: RequestContext, isAsked: Bool = true
+        _ context: RequestContext, auditsDenial: Bool = true
     ) -> Bool {
         guard let authorizer = view.authorizer else { return true }
         let client = context.envelope == nil ? connections[context.connection] : nil
         let grant = Grant(operation: operation, resource: resource, name: UTF8Key(name))
         if client?.grants.contains(grant, of: authorizer) == true { return true }
-        let isAllowed = view.allows(operation, resource, name, context, isAsked: isAsked)
+        let isAllowed = view.allows(operation, resource, name, context, auditsDenial: auditsDenial)
         if isAllowed { client?.grants.insert(grant) }
         return isAllowed
     }
 
     /// Returns the error for a request that lacks a required cluster permission, or `nil` if it is
     /// not rejected.
-    func clusterRefusal(_ context: RequestContext) -> KafkaError? {
+    func clusterAuthorizationError(_ context: RequestContext) -> KafkaError? {
         guard view.authorizer != nil,
             case .cluster(let operations) = API.with(key: context.apiKey.rawValue)?.access
         else { return nil }
         for operation in operations {
             let isAllowed = allows(
                 operation, .cluster, ACLResource.clusterName, context,
-                isAsked: operation == operations.last)
+                auditsDenial: operation == operations.last)
             if isAllowed { return nil }
         }
         return .clusterAuthorizationFailed
@@ -111,9 +111,9 @@ struct FoundTopic: Sendable {
     let partitions: [PartitionCell?]
     /// The authorization error. Also `nil` if the topic is remote or does not exist; the view
     /// provides those errors.
-    var refusal: KafkaError?
+    var denial: KafkaError?
 
-    static let forbidden = FoundTopic(partitions: [], refusal: .topicAuthorizationFailed)
+    static let forbidden = FoundTopic(partitions: [], denial: .topicAuthorizationFailed)
 
     /// The partition's cell; `nil` if it is not on this node or the caller is not authorized.
     subscript(partition: Int32) -> PartitionCell? {

@@ -17,10 +17,10 @@ protocol RequestServices: AnyObject {
 
     /// Returns whether the requester may perform an operation on a resource.
     ///
-    /// - Parameter isAsked: whether a denial rejects the request and is therefore audited.
+    /// - Parameter auditsDenial: whether a denial rejects the request and is therefore audited.
     func allows(
         _ operation: ACLOperation, _ resource: ACLResource, _ name: String,
-        _ context: RequestContext, isAsked: Bool
+        _ context: RequestContext, auditsDenial: Bool
     ) -> Bool
 
     /// Looks up a topic that a request names and authorizes `operation` on it.
@@ -53,9 +53,9 @@ protocol RequestServices: AnyObject {
     )
 
     /// Runs `body` once all acknowledged records in `cells` are readable, as far as followers have
-    /// replicated them. Runs it immediately if they already are, and after `mostMs` at the latest.
+    /// replicated them. Runs it immediately if they already are, and after `maxWaitMs` at the latest.
     func whenReadable(
-        _ cells: [PartitionCell], _ urgency: FlushUrgency, mostMs: Int64, now: ClockReading,
+        _ cells: [PartitionCell], _ urgency: FlushUrgency, maxWaitMs: Int64, now: ClockReading,
         _ body: @escaping (Self) -> Void
     )
 
@@ -83,7 +83,7 @@ extension RequestServices {
         _ operation: ACLOperation, _ resource: ACLResource, _ name: String,
         _ context: RequestContext
     ) -> Bool {
-        allows(operation, resource, name, context, isAsked: true)
+        allows(operation, resource, name, context, auditsDenial: true)
     }
 }
 
@@ -102,10 +102,10 @@ extension BrokerLoop: RequestServices {
     }
 
     func whenReadable(
-        _ cells: [PartitionCell], _ urgency: FlushUrgency, mostMs: Int64, now: ClockReading,
+        _ cells: [PartitionCell], _ urgency: FlushUrgency, maxWaitMs: Int64, now: ClockReading,
         _ body: @escaping (BrokerLoop) -> Void
     ) {
-        ReadableWait.start(cells, urgency, until: now.deadline(afterMs: mostMs), on: self, body)
+        ReadableWait.start(cells, urgency, until: now.deadline(afterMs: maxWaitMs), on: self, body)
     }
 
     func inBackground(

@@ -7,18 +7,18 @@ import Replication
 /// One pass of a fetch over its partitions.
 extension FetchHandler {
     /// Reads the session's partitions within the request's byte budget. In a watched session, only
-    /// stirred partitions are read.
+    /// dirty partitions are read.
     ///
     /// - Parameter ticket: woken when a partition changes after it was read. Once enough data is
     ///   found, it is not registered with the remaining partitions.
     func readAll(
         _ state: PendingFetch, _ context: RequestContext, awaiting ticket: WaitTicket? = nil
-    ) -> FetchFindings {
+    ) -> FetchResults {
         let session = state.session
         let watch = loop.fetchSessions.watch(of: state)
-        let places = watch?.takeStirred(&loop.delayed) ?? session.inOrder
-        var findings = FetchFindings(
-            of: state, reading: places.count, mostBytes: loop.view.settings.fetchMaxBytes)
+        let places = watch?.takeDirty(&loop.delayed) ?? session.inOrder
+        var results = FetchResults(
+            of: state, reading: places.count, maxResponseBytes: loop.view.settings.fetchMaxBytes)
         var topic = FoundTopic.forbidden
         state.unsynced = []
         if ticket != nil, watch == nil { state.waitingOn.reserveCapacity(places.count) }
@@ -28,21 +28,21 @@ extension FetchHandler {
                 topic = find(interest, state, context)
             }
             guard let cell = topic[interest.partition] else {
-                let error = topic.refusal ?? refusal(of: interest, context)
+                let error = topic.denial ?? lookupError(of: interest, context)
                 countFailedFetch(error, interest, context)
-                findings.add(.failed(error), for: interest, at: place)
-                watch?.stir(place, &loop.delayed)
+                results.add(.failed(error), for: interest, at: place)
+                watch?.markDirty(place, &loop.delayed)
                 continue
             }
             let watcher = watch?.ticket(for: place, in: cell, &loop.delayed)
             let replica = cell.enter()
             let fetch = read(
-                interest, from: replica, in: cell, state, findings.bounds(interest), context)
-            let isNews = findings.add(fetch, for: interest, at: place)
-            let mayWait = ticket != nil && !findings.isEnough
+                interest, from: replica, in: cell, state, results.bounds(interest), context)
+            let hasChanged = results.add(fetch, for: interest, at: place)
+            let mayWait = ticket != nil && !results.isEnough
             if let watcher {
-                let isQuiet = !isNews && replica.isQuiet(interest, for: state.reader)
-                if !isQuiet { watch?.stir(place, &loop.delayed) }
+                let isQuiet = !hasChanged && replica.isQuiet(interest, for: state.reader)
+                if !isQuiet { watch?.markDirty(place, &loop.delayed) }
                 if isQuiet || mayWait { register(watcher, with: replica, in: cell, state.reader) }
             } else if let ticket, mayWait {
                 state.waitingOn.append(cell)
@@ -52,11 +52,11 @@ extension FetchHandler {
             if fetch.error != .none { countFailedFetch(fetch.error, interest, context) }
         }
         state.hasReported = true
-        return findings
+        return results
     }
 
-    private func refusal(of interest: FetchInterest, _ context: RequestContext) -> KafkaError {
-        loop.view.refusal(
+    private func lookupError(of interest: FetchInterest, _ context: RequestContext) -> KafkaError {
+        loop.view.lookupError(
             id: interest.topicID, name: interest.topic, version: context.apiVersion,
             interest.partition)
     }
@@ -84,7 +84,7 @@ extension FetchHandler {
                     interest, readCommitted: readCommitted, mayReadFollower: mayReadFollower,
                     bounds)
                 if fetch.endsBeforeAcknowledged { state.unsynced.append(cell) }
-                if let nearer = nearerReplica(to: state.request.rackID, replica, interest, fetch) {
+                if let nearer = preferredReadReplica(to: state.request.rackID, replica, interest, fetch) {
                     fetch.records = nil
                     fetch.preferredReadReplica = nearer
                 }
@@ -93,7 +93,7 @@ extension FetchHandler {
             case .replica(let broker, let brokerEpoch):
                 let isThrottled = isThrottled(replica)
                 var bounds = bounds
-                if isThrottled, mustHoldBack(replica, from: broker, now: context.now) {
+                if isThrottled, mustThrottle(replica, from: broker, now: context.now) {
                     bounds.maxBytes = 0
                     bounds.atLeastOneBatch = false
                 }

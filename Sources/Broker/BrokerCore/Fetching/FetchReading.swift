@@ -41,10 +41,10 @@ extension PartitionReplica {
         _ interest: FetchInterest, readCommitted: Bool, mayReadFollower: Bool,
         _ bounds: FetchBounds
     ) throws(LogError) -> PartitionFetch {
-        if let refusal = refusal(
+        if let error = epochError(
             of: interest, epoch: mayReadFollower ? currentEpoch : leaderEpoch)
         {
-            return .failed(refusal)
+            return .failed(error)
         }
         var fetch = try checked(interest)
         guard fetch.error == .none, fetch.divergingEpoch == nil else { return fetch }
@@ -62,7 +62,7 @@ extension PartitionReplica {
         _ interest: FetchInterest, asFollower broker: BrokerID, _ bounds: FetchBounds,
         report: () -> Void
     ) throws(LogError) -> PartitionFetch {
-        if let refusal = refusal(of: interest, epoch: leaderEpoch) { return .failed(refusal) }
+        if let error = epochError(of: interest, epoch: leaderEpoch) { return .failed(error) }
         guard follows(broker) else {
             // This leader's metadata may be the stale one, so return an error that the follower
             // retries.
@@ -89,8 +89,8 @@ extension PartitionReplica {
 
     /// Validates the fetcher's leader epoch against `epoch`, in which this replica may serve.
     /// Returns the error, or `nil` if the fetch may proceed.
-    private func refusal(of interest: FetchInterest, epoch: LeaderEpoch?) -> KafkaError? {
-        guard let epoch else { return refusal }
+    private func epochError(of interest: FetchInterest, epoch: LeaderEpoch?) -> KafkaError? {
+        guard let epoch else { return unavailableError }
         guard interest.currentLeaderEpoch != .none, !PlantedBug.unfencedFetch.isPlanted
         else { return nil }
         if interest.currentLeaderEpoch < epoch {

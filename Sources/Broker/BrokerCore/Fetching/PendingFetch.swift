@@ -42,7 +42,7 @@ final class PendingFetch {
     }
 
     /// Longest wait for the sync of acknowledged records, in ms.
-    var mostMsForSync: Int64 {
+    var maxSyncWaitMs: Int64 {
         min(max(Self.graceMs, Int64(request.maxWaitMs)), ReadableWait.maxWaitMs)
     }
 

@@ -30,7 +30,7 @@ extension FetchHandler {
 
     /// Returns whether to withhold a throttled replica's records from a follower: the rate is
     /// exceeded and the follower is not in the ISR, so no request waits for it.
-    func mustHoldBack(
+    func mustThrottle(
         _ replica: PartitionReplica, from broker: BrokerID, now: ClockReading
     ) -> Bool {
         guard let quotas = loop.view.quotas, !replica.isInSync(broker) else { return false }
@@ -39,8 +39,8 @@ extension FetchHandler {
     }
 
     /// Charges a response's throttled bytes to the replication throttle.
-    func countThrottled(_ findings: FetchFindings, now: ClockReading) {
-        let bytes = findings.served.reduce(0) { $0 + ($1.isThrottled ? $1.byteCount : 0) }
+    func countThrottled(_ results: FetchResults, now: ClockReading) {
+        let bytes = results.served.reduce(0) { $0 + ($1.isThrottled ? $1.byteCount : 0) }
         loop.view.quotas?.leader.use(
             bytes, rate: loop.view.settings.replication.leaderThrottledRate, now: now)
     }
@@ -50,7 +50,7 @@ extension FetchHandler {
     /// Returns the preferred read replica in the consumer's rack, if this broker is the leader and
     /// is not in that rack (KIP-392). Among several followers, picks the one with the highest log
     /// end offset.
-    func nearerReplica(
+    func preferredReadReplica(
         to rack: String, _ replica: PartitionReplica, _ interest: FetchInterest,
         _ fetch: PartitionFetch
     ) -> BrokerID? {

@@ -4,9 +4,9 @@ import Replication
 /// Tracks which partitions of a fetch session must be read, so that the cost of fetching from one
 /// does not depend on the number of idle ones (ADR 26).
 ///
-/// A partition is either *stirred*, so that the next pass reads it, or *quiet*. A pass leaves it
+/// A partition is either *dirty*, so that the next pass reads it, or *quiet*. A pass leaves it
 /// quiet only if the reader is up to date and, if it is a follower, in sync. A quiet partition is
-/// registered with its replica or has a wake in flight. It is stirred by a request that names it,
+/// registered with its replica or has a wake in flight. It is marked dirty by a request that names it,
 /// by a wake, by new metadata, and periodically, because leaders must see their followers fetch and
 /// readers must learn of a new log start offset.
 final class SessionWatch {
@@ -14,7 +14,7 @@ final class SessionWatch {
     let reader: FetchReader
     /// The watched partitions, indexed by session slot.
     private var partitions: [WatchedPartition?] = []
-    private var stirred: [WatchedPartition] = []
+    private var dirty: [WatchedPartition] = []
     private var hasNewView = true
     /// The sweep's current slot, and the time up to which the sweep has run (monotonic, ns).
     private var cursor = 0
@@ -38,7 +38,7 @@ final class SessionWatch {
     /// Makes the next request read all partitions, because the cluster has changed.
     func viewChanged() { hasNewView = true }
 
-    /// Stirs the partitions that a new request names, and those that are due for the sweep.
+    /// Marks as dirty the partitions that a new request names, and those due for the sweep.
     ///
     /// - Parameter maxLagMs: `replica.lag.time.max.ms`.
     func requested(
@@ -47,53 +47,53 @@ final class SessionWatch {
         isUsed = true
         guard !hasNewView else {
             (hasNewView, sweptUntil) = (false, now)
-            for place in session.inOrder { stir(place, &delayed) }
+            for place in session.inOrder { markDirty(place, &delayed) }
             return
         }
         for interest in named {
-            if let place = session.place(of: interest.key) { stir(place, &delayed) }
+            if let place = session.place(of: interest.key) { markDirty(place, &delayed) }
         }
         let periodMs = reader.isReplica ? maxLagMs / Self.sweepsPerLag : Self.consumerSweepMs
         sweep(every: periodMs, now: now)
     }
 
-    /// Stirs a number of partitions proportional to the time since the last sweep.
+    /// Marks as dirty a number of partitions proportional to the time since the last sweep.
     private func sweep(every periodMs: Int64, now: Int64) {
         let eachNs = max(1, periodMs.saturatingProduct(1_000_000) / Int64(max(1, partitions.count)))
         let due = max(0, now - sweptUntil) / eachNs
         sweptUntil += due * eachNs
         for _ in 0..<min(Int(due), partitions.count) {
             cursor = (cursor + 1) % partitions.count
-            if let partition = partitions[cursor] { stir(partition) }
+            if let partition = partitions[cursor] { markDirty(partition) }
         }
     }
 
-    func stir(_ place: FetchSession.Place, _ delayed: inout DelayedRequests) {
-        stir(at(place, &delayed))
+    func markDirty(_ place: FetchSession.Place, _ delayed: inout DelayedRequests) {
+        markDirty(at(place, &delayed))
     }
 
-    fileprivate func stir(_ partition: WatchedPartition) {
-        guard !partition.isStirred else { return }
-        partition.isStirred = true
-        stirred.append(partition)
+    fileprivate func markDirty(_ partition: WatchedPartition) {
+        guard !partition.isDirty else { return }
+        partition.isDirty = true
+        dirty.append(partition)
     }
 
     // MARK: Fetch passes
 
     /// Returns the partitions that a pass must read, in serving order, and marks all partitions as
     /// quiet.
-    func takeStirred(_ delayed: inout DelayedRequests) -> [FetchSession.Place] {
+    func takeDirty(_ delayed: inout DelayedRequests) -> [FetchSession.Place] {
         var places: [FetchSession.Place] = []
-        places.reserveCapacity(stirred.count)
-        for partition in stirred {
-            partition.isStirred = false
+        places.reserveCapacity(dirty.count)
+        for partition in dirty {
+            partition.isDirty = false
             if session.has(partition.place) {
                 places.append(partition.place)
             } else {
                 partition.leave(&delayed)
             }
         }
-        stirred.clear()
+        dirty.clear()
         places.sort(by: session.isServedBefore)
         return places
     }
@@ -134,7 +134,7 @@ private final class WatchedPartition: Resumable {
     private unowned let watch: SessionWatch
     /// The cell with which `ticket` is registered.
     var cell: PartitionCell?
-    var isStirred = false
+    var isDirty = false
 
     init(_ place: FetchSession.Place, of watch: SessionWatch, ticket: WaitTicket) {
         self.place = place
@@ -146,7 +146,7 @@ private final class WatchedPartition: Resumable {
     /// carries the records of all those partitions.
     func resume(on loop: BrokerLoop, now: ClockReading) {
         leave(&loop.delayed)
-        watch.stir(self)
+        watch.markDirty(self)
         if let poll = loop.fetchSessions.poll(of: watch.session.id) { loop.emit(.wake([poll])) }
     }
 

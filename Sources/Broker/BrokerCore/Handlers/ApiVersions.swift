@@ -38,8 +38,8 @@ struct ApiVersionsHandler {
         var response = ApiVersionsResponse()
         // If the telemetry APIs are not advertised, clients neither push metrics nor poll for
         // subscriptions every few minutes.
-        let isLeftOut = loop.view.settings.wantsClientMetrics ? [] : API.telemetry.map(\.key)
-        let served = API.served(on: listeners).map(\.key).filter { !isLeftOut.contains($0) }
+        let omitted = loop.view.settings.wantsClientMetrics ? [] : API.telemetry.map(\.key)
+        let served = API.served(on: listeners).map(\.key).filter { !omitted.contains($0) }
         response.apiKeys = served.map { key in
             // librdkafka treats a broker that does not advertise Produce version 0 as too old
             // (KAFKA-18659).

@@ -9,8 +9,8 @@ extension API {
     }
 }
 
-extension EnvelopeRequest: RefusableRequest {}
-extension EnvelopeResponse: WholeResponse {}
+extension EnvelopeRequest: RejectableRequest {}
+extension EnvelopeResponse: TopLevelErrorResponse {}
 
 /// Envelope (key 58): a client request that a broker forwards to the active controller (KIP-590).
 private struct EnvelopeHandler {
@@ -28,7 +28,7 @@ private struct EnvelopeHandler {
         var frame = unsafe bytes.mutableBytes
         guard let requester = Requester(of: request) else {
             return loop.respond(
-                request.refusal(.principalDeserializationFailure), to: context)
+                request.errorResponse(.principalDeserializationFailure), to: context)
         }
         let api: API
         let inner: RequestContext
@@ -82,8 +82,8 @@ extension OutgoingResponse {
         _ message: any KafkaMessage, to context: RequestContext, in envelope: EnvelopeHeader
     ) throws(WireError) {
         let outer = context.wrapped(envelope)
-        if let refusal = message as? EnvelopeResponse {
-            try self.init(refusal, to: outer)
+        if let error = message as? EnvelopeResponse {
+            try self.init(error, to: outer)
             return
         }
         let inner = try OutgoingResponse(message, to: context.withoutEnvelope)

@@ -72,7 +72,7 @@ struct FetchHandler {
             state.cancel(ticket)
             state.hasAwaitedSync = true
             return loop.whenReadable(
-                state.unsynced, .awaited, mostMs: state.mostMsForSync, now: context.now
+                state.unsynced, .awaited, maxWaitMs: state.maxSyncWaitMs, now: context.now
             ) { FetchHandler(loop: $0).attempt(state, context, ticket) }
         }
         if found.isEnough || maxWaitMs <= 0 {
@@ -139,14 +139,14 @@ struct FetchHandler {
         var interests: [FetchInterest] = []
         interests.reserveCapacity(request.topics.reduce(0) { $0 + $1.partitions.count })
         for topic in request.topics {
-            for asked in topic.partitions {
+            for requested in topic.partitions {
                 interests.append(
                     FetchInterest(
-                        topicID: topic.topicID, topic: topic.topic, partition: asked.partition,
-                        fetchOffset: Offset(asked.fetchOffset), maxBytes: asked.partitionMaxBytes,
-                        currentLeaderEpoch: LeaderEpoch(asked.currentLeaderEpoch),
-                        lastFetchedEpoch: LeaderEpoch(asked.lastFetchedEpoch),
-                        logStartOffset: Offset(asked.logStartOffset)))
+                        topicID: topic.topicID, topic: topic.topic, partition: requested.partition,
+                        fetchOffset: Offset(requested.fetchOffset), maxBytes: requested.partitionMaxBytes,
+                        currentLeaderEpoch: LeaderEpoch(requested.currentLeaderEpoch),
+                        lastFetchedEpoch: LeaderEpoch(requested.lastFetchedEpoch),
+                        logStartOffset: Offset(requested.logStartOffset)))
             }
         }
         return interests
@@ -155,23 +155,23 @@ struct FetchHandler {
     // MARK: Responses
 
     private func sendResponse(
-        _ state: PendingFetch, _ findings: FetchFindings, _ context: RequestContext
+        _ state: PendingFetch, _ results: FetchResults, _ context: RequestContext
     ) {
-        if state.reader.isReplica { countThrottled(findings, now: context.now) }
-        loop.traffic.countSent(findings, toFollower: state.reader.isReplica)
+        if state.reader.isReplica { countThrottled(results, now: context.now) }
+        loop.traffic.countSent(results, toFollower: state.reader.isReplica)
         if let limit = state.limit {
-            limit.bucket.use(findings.bytes, rate: limit.rate, now: context.now)
+            limit.bucket.use(results.bytes, rate: limit.rate, now: context.now)
         }
-        var built = FetchAnswer(
-            session: state.session, told: findings.told, version: context.apiVersion,
+        var built = FetchResponseEncoder(
+            session: state.session, entries: results.entries, version: context.apiVersion,
             hints: LeaderHints(loop.view, listener: context.listener))
         let throttleMs = max(state.throttleMs, context.throttleMs)
         loop.respond(
-            to: context, partitions: findings.told.count,
-            slices: findings.served.compactMap(\.slice)
+            to: context, partitions: results.entries.count,
+            slices: results.served.compactMap(\.slice)
         ) { writer throws(WireError) in
             try built.encode(to: &writer, throttleMs: throttleMs)
         }
-        if state.keepsSession { built.noteInSession() }
+        if state.keepsSession { built.recordInSession() }
     }
 }

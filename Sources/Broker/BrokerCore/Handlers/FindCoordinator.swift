@@ -26,24 +26,24 @@ private struct FindCoordinatorHandler {
     func findCoordinator(_ request: FindCoordinatorRequest, _ context: RequestContext) {
         guard let topic = InternalTopic(keyType: request.keyType) else {
             return loop.respond(
-                refusal(
+                errorResponse(
                     request, context, .invalidRequest,
                     "coordinator key type \(request.keyType) is not supported"), to: context)
         }
-        let asked = keys(of: request, context)
+        let requested = keys(of: request, context)
         let resource: ACLResource = topic == .groups ? .group : .transactionalID
-        let refused = asked.filter { !loop.allows(.describe, resource, $0, context) }
+        let rejected = requested.filter { !loop.allows(.describe, resource, $0, context) }
         let search = CoordinatorSearch(
-            topic: topic, keys: asked, refused: UTF8Set(refused), refusal: resource.refusal,
+            topic: topic, keys: requested, refused: UTF8Set(rejected), refusal: resource.refusal,
             context: context)
-        guard loop.view.image.topics[topic.name] == nil, refused.count < asked.count else {
+        guard loop.view.image.topics[topic.name] == nil, rejected.count < requested.count else {
             return loop.respond(search.response(loop.view.cluster(for: context)), to: context)
         }
         let creation = CreateTopicsRequest(topics: [loop.view.controller.creation(of: topic)])
         let work = ControllerWork.createTopics(creation) { created, controller in
             let error = created.topics.first.map { KafkaError(code: $0.errorCode) }
             guard error == .topicAlreadyExists || error == KafkaError.none else {
-                return refusal(
+                return errorResponse(
                     request, context, .coordinatorNotAvailable,
                     "cannot create the internal topic \(topic.name): "
                         + (created.topics.first?.errorMessage ?? error?.name
@@ -111,7 +111,7 @@ private func none(
         key: key, nodeID: -1, host: "", port: -1, errorCode: error.rawValue, errorMessage: message)
 }
 
-private func refusal(
+private func errorResponse(
     _ request: FindCoordinatorRequest, _ context: RequestContext, _ error: KafkaError,
     _ message: String
 ) -> FindCoordinatorResponse {

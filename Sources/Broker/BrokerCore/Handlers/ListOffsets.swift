@@ -30,15 +30,15 @@ private struct ListOffsetsHandler {
         }
         let readsLog = lookups.contains { $0.readsLog }
         loop.whenReadable(
-            lookups.flatMap(\.endsAsked), .required, mostMs: ReadableWait.maxWaitMs,
+            lookups.flatMap(\.endDependentCells), .required, maxWaitMs: ReadableWait.maxWaitMs,
             now: context.now
         ) { loop in
             guard readsLog else {
                 return loop.respond(
-                    ListOffsetsResponse(topics: lookups.map { $0.answer() }), to: context)
+                    ListOffsetsResponse(topics: lookups.map { $0.makeResponse() }), to: context)
             }
             loop.inBackground(context) {
-                BackgroundResult(message: ListOffsetsResponse(topics: lookups.map { $0.answer() }))
+                BackgroundResult(message: ListOffsetsResponse(topics: lookups.map { $0.makeResponse() }))
             }
         }
     }
@@ -58,7 +58,7 @@ private struct OffsetLookup: Sendable {
     var readsLog: Bool { topic.partitions.contains { $0.timestamp == -3 || $0.timestamp >= 0 } }
 
     /// The partitions whose result depends on the end of their readable records.
-    var endsAsked: [PartitionCell] {
+    var endDependentCells: [PartitionCell] {
         if isReplica { return [] }
         return topic.partitions.compactMap {
             $0.timestamp == -1 || $0.timestamp == -3 || $0.timestamp >= 0
@@ -71,22 +71,22 @@ private struct OffsetLookup: Sendable {
         -1: 1, -2: 1, -3: 7, -4: 8, -5: 9, -6: 11,
     ]
 
-    func answer() -> ListOffsetsResponse.ListOffsetsTopicResponse {
+    func makeResponse() -> ListOffsetsResponse.ListOffsetsTopicResponse {
         var uses: [Int32: Int] = [:]
         for partition in topic.partitions { uses[partition.partitionIndex, default: 0] += 1 }
-        var answered: Set<Int32> = []
+        var seen: Set<Int32> = []
         // A duplicated partition gets a single error entry.
-        let distinct = topic.partitions.filter { answered.insert($0.partitionIndex).inserted }
+        let distinct = topic.partitions.filter { seen.insert($0.partitionIndex).inserted }
         return .init(
             name: topic.name,
-            partitions: distinct.map { answer($0, isRepeated: (uses[$0.partitionIndex] ?? 0) > 1) })
+            partitions: distinct.map { makeResponse($0, isRepeated: (uses[$0.partitionIndex] ?? 0) > 1) })
     }
 
-    private func answer(
-        _ asked: ListOffsetsRequest.ListOffsetsPartition, isRepeated: Bool
+    private func makeResponse(
+        _ requested: ListOffsetsRequest.ListOffsetsPartition, isRepeated: Bool
     ) -> ListOffsetsResponse.ListOffsetsPartitionResponse {
         var response = ListOffsetsResponse.ListOffsetsPartitionResponse(
-            partitionIndex: asked.partitionIndex)
+            partitionIndex: requested.partitionIndex)
         response.timestamp = -1
         response.offset = -1
         response.leaderEpoch = -1
@@ -94,16 +94,16 @@ private struct OffsetLookup: Sendable {
             response.errorCode = KafkaError.invalidRequest.rawValue
             return response
         }
-        guard asked.timestamp >= 0 || version >= Self.firstVersions[asked.timestamp] ?? .max else {
+        guard requested.timestamp >= 0 || version >= Self.firstVersions[requested.timestamp] ?? .max else {
             response.errorCode = KafkaError.unsupportedVersion.rawValue
             return response
         }
-        guard let cell = found[asked.partitionIndex] else {
-            let error = found.refusal ?? view.refusal(named: topic.name, asked.partitionIndex)
+        guard let cell = found[requested.partitionIndex] else {
+            let error = found.denial ?? view.lookupError(named: topic.name, requested.partitionIndex)
             response.errorCode = error.rawValue
             return response
         }
-        switch lookUp(asked, in: cell) {
+        switch lookUp(requested, in: cell) {
         case .success(let found?):
             response.timestamp = found.timestamp
             response.offset = found.offset.rawValue
@@ -115,20 +115,20 @@ private struct OffsetLookup: Sendable {
     }
 
     private func lookUp(
-        _ asked: ListOffsetsRequest.ListOffsetsPartition, in cell: PartitionCell
+        _ requested: ListOffsetsRequest.ListOffsetsPartition, in cell: PartitionCell
     ) -> Result<TimestampedOffset?, KafkaError> {
         do {
-            return try cell.lookUp { replica throws(LogError) in try lookUp(asked, replica) }
+            return try cell.lookUp { replica throws(LogError) in try lookUp(requested, replica) }
         } catch {
             return .failure(error.kafkaError)
         }
     }
 
     private func lookUp(
-        _ asked: ListOffsetsRequest.ListOffsetsPartition, _ replica: PartitionReplica
+        _ requested: ListOffsetsRequest.ListOffsetsPartition, _ replica: PartitionReplica
     ) throws(LogError) -> Result<TimestampedOffset?, KafkaError> {
-        guard let epoch = replica.leaderEpoch else { return .failure(replica.refusal) }
-        let known = LeaderEpoch(asked.currentLeaderEpoch)
+        guard let epoch = replica.leaderEpoch else { return .failure(replica.unavailableError) }
+        let known = LeaderEpoch(requested.currentLeaderEpoch)
         if known != .none && known < epoch { return .failure(.fencedLeaderEpoch) }
         if known != .none && known > epoch { return .failure(.unknownLeaderEpoch) }
         let log = replica.log
@@ -140,12 +140,12 @@ private struct OffsetLookup: Sendable {
             if let found, found.offset < end { return .success(found) }
             return isEndUnknown ? .failure(unknownEnd) : .success(nil)
         }
-        switch asked.timestamp {
+        switch requested.timestamp {
         case -1: return isEndUnknown ? .failure(unknownEnd) : .success(at(end, epoch))
         case -2, -4: return .success(at(log.logStartOffset, replica.earliestEpoch))
         case -3: return below(try log.maxTimestampOffset())
         case -5, -6: return .success(at(Offset(-1), .none))
-        default: return below(try log.offset(forTimestamp: asked.timestamp, upTo: end))
+        default: return below(try log.offset(forTimestamp: requested.timestamp, upTo: end))
         }
     }
 

@@ -23,35 +23,35 @@ private struct MetadataHandler {
         var missing =
             view.settings.autoCreateTopics
             ? cluster.topicsToCreate(for: request).filter {
-                loop.allows(.describe, .topic, $0, context, isAsked: false)
+                loop.allows(.describe, .topic, $0, context, auditsDenial: false)
             } : []
-        var refused = missing.isEmpty ? [] : uncreatable(missing, context)
-        missing.removeAll(where: refused.contains)
+        var rejected = missing.isEmpty ? [] : uncreatable(missing, context)
+        missing.removeAll(where: rejected.contains)
         guard !missing.isEmpty else {
             var response = cluster.metadata(
                 request, version: context.apiVersion, lingering: view.lingeringBrokers
             ) {
-                !refused.contains($0)
-                    && loop.allows(.describe, .topic, $0, context, isAsked: request.topics != nil)
+                !rejected.contains($0)
+                    && loop.allows(.describe, .topic, $0, context, auditsDenial: request.topics != nil)
             }
             response.authorize(request, view, context)
             return loop.respond(response, to: context)
         }
         // A request that can create topics names its topics explicitly.
-        refused.formUnion(
+        rejected.formUnion(
             (request.topics ?? []).compactMap(\.name).filter {
                 !loop.allows(.describe, .topic, $0, context)
             })
         let creation = Self.creation(of: missing, view.controller)
-        let work = ControllerWork.createTopics(creation) { [refused] created, controller in
+        let work = ControllerWork.createTopics(creation) { [rejected] created, controller in
             let cluster = ClusterView(
                 image: controller.image, listener: context.listener,
                 clusterID: controller.settings.clusterID,
                 controllerID: controller.settings.nodeID)
             var response = cluster.metadata(request, version: context.apiVersion) {
-                !refused.contains($0)
+                !rejected.contains($0)
             }
-            Self.note(failures: created, in: &response)
+            Self.report(failures: created, in: &response)
             response.authorize(request, view, context)
             return response
         }
@@ -61,7 +61,7 @@ private struct MetadataHandler {
     /// Returns the topics that the client may not create.
     private func uncreatable(_ names: [String], _ context: RequestContext) -> UTF8Set {
         let mayCreateAll = loop.allows(
-            .create, .cluster, ACLResource.clusterName, context, isAsked: false)
+            .create, .cluster, ACLResource.clusterName, context, auditsDenial: false)
         return mayCreateAll
             ? [] : UTF8Set(names.filter { !loop.allows(.create, .topic, $0, context) })
     }
@@ -83,7 +83,7 @@ private struct MetadataHandler {
 
     /// Sets an error for each topic that could not be created, so that the client does not retry
     /// forever.
-    private static func note(failures: CreateTopicsResponse, in response: inout MetadataResponse) {
+    private static func report(failures: CreateTopicsResponse, in response: inout MetadataResponse) {
         for topic in failures.topics
         where topic.errorCode != KafkaError.none.rawValue
             && topic.errorCode != KafkaError.topicAlreadyExists.rawValue

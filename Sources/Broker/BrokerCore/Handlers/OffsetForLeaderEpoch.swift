@@ -17,7 +17,7 @@ private struct OffsetForLeaderEpochHandler {
 
     func offsetForLeaderEpoch(_ request: OffsetForLeaderEpochRequest, _ context: RequestContext) {
         let isForCluster = loop.allows(
-            .clusterAction, .cluster, ACLResource.clusterName, context, isAsked: false)
+            .clusterAction, .cluster, ACLResource.clusterName, context, auditsDenial: false)
         let topics = request.topics.map { topic in
             let found =
                 isForCluster
@@ -33,22 +33,22 @@ private struct OffsetForLeaderEpochHandler {
     }
 
     private func endOffset(
-        _ asked: OffsetForLeaderEpochRequest.OffsetForLeaderPartition, _ found: FoundTopic,
+        _ requested: OffsetForLeaderEpochRequest.OffsetForLeaderPartition, _ found: FoundTopic,
         _ topic: String
     ) -> OffsetForLeaderEpochResponse.EpochEndOffset {
-        var response = OffsetForLeaderEpochResponse.EpochEndOffset(partition: asked.partition)
+        var response = OffsetForLeaderEpochResponse.EpochEndOffset(partition: requested.partition)
         response.leaderEpoch = -1
         response.endOffset = -1
-        guard let cell = found[asked.partition] else {
-            let error = found.refusal ?? loop.view.refusal(named: topic, asked.partition)
+        guard let cell = found[requested.partition] else {
+            let error = found.denial ?? loop.view.lookupError(named: topic, requested.partition)
             response.errorCode = error.rawValue
             return response
         }
         let replica = cell.enter()
         defer { cell.leave() }
-        let known = LeaderEpoch(asked.currentLeaderEpoch)
+        let known = LeaderEpoch(requested.currentLeaderEpoch)
         guard let epoch = replica.leaderEpoch else {
-            response.errorCode = replica.refusal.rawValue
+            response.errorCode = replica.unavailableError.rawValue
             return response
         }
         if known != .none && known != epoch {
@@ -56,7 +56,7 @@ private struct OffsetForLeaderEpochHandler {
             response.errorCode = error.rawValue
             return response
         }
-        let (found, end) = replica.endOffset(forEpoch: LeaderEpoch(asked.leaderEpoch))
+        let (found, end) = replica.endOffset(forEpoch: LeaderEpoch(requested.leaderEpoch))
         response.leaderEpoch = found.rawValue
         response.endOffset = end.rawValue
         return response

@@ -36,7 +36,7 @@ struct ProduceHandler {
         // ACLs are checked against the transactional id, so it must not be empty.
         guard let id = exchange.transactionalID, !id.isEmpty,
             loop.allows(.write, .transactionalID, id, context)
-        else { return refuse(exchange, .transactionalIDAuthorizationFailed, context) }
+        else { return reject(exchange, .transactionalIDAuthorizationFailed, context) }
         produceInTransaction(exchange, &frame, context)
     }
 
@@ -48,30 +48,30 @@ struct ProduceHandler {
         let ticket = loop.delayed.newTicket()
         for topic in exchange.topics {
             let found = loop.topic(id: topic.id, name: topic.name, for: .write, context)
-            for place in topic.partitions {
-                if found.refusal == nil, let refusal = admission?.refusals[place] {
-                    exchange.fail(place, refusal.error, refusal.message)
+            for position in topic.partitions {
+                if found.denial == nil, let failure = admission?.rejections[position] {
+                    exchange.fail(position, failure.error, failure.message)
                     continue
                 }
-                let partition = exchange.partitions[place]
+                let partition = exchange.partitions[position]
                 guard let cell = found[partition.index] else {
                     let error =
-                        found.refusal
-                        ?? loop.view.refusal(
+                        found.denial
+                        ?? loop.view.lookupError(
                             id: topic.id, name: topic.name, version: context.apiVersion,
                             partition.index)
                     countFailure(error, in: nil)
-                    exchange.fail(place, error)
+                    exchange.fail(position, error)
                     continue
                 }
                 var batches = frame._mutatingExtracting(partition.records)
                 do {
                     try check(batches.bytes, acks: exchange.acks, for: cell, context)
                     try append(
-                        &batches, to: cell, exchange, place,
-                        admission?.check(place) ?? .needs(nil), ticket, context)
+                        &batches, to: cell, exchange, position,
+                        admission?.check(position) ?? .needs(nil), ticket, context)
                 } catch {
-                    fail(exchange, place, in: cell, error)
+                    fail(exchange, position, in: cell, error)
                 }
             }
         }
@@ -87,7 +87,7 @@ struct ProduceHandler {
     /// checks.
     private func check(
         _ records: RawSpan, acks: Int16, for cell: PartitionCell, _ context: RequestContext
-    ) throws(ProduceRefusal) {
+    ) throws(ProduceFailure) {
         guard (-1...1).contains(acks) else { throw .error(.invalidRequiredAcks) }
         // Kafka's own admin client may write to internal topics, to repair a coordinator's log.
         guard !cell.isInternal || context.clientID == "__admin_client" else {
@@ -119,12 +119,12 @@ struct ProduceHandler {
     /// it has passed them, if it has not yet.
     private func append(
         _ batches: inout MutableRawSpan, to cell: PartitionCell, _ exchange: ProduceExchange,
-        _ place: Int, _ check: TransactionCheck, _ ticket: WaitTicket, _ context: RequestContext
-    ) throws(ProduceRefusal) {
+        _ position: Int, _ check: TransactionCheck, _ ticket: WaitTicket, _ context: RequestContext
+    ) throws(ProduceFailure) {
         let (acks, durability) = (exchange.acks, loop.view.settings.durability)
         let replica = cell.enter()
         defer { cell.leave() }
-        guard let epoch = replica.leaderEpoch else { throw .error(replica.refusal) }
+        guard let epoch = replica.leaderEpoch else { throw .error(replica.unavailableError) }
         if acks == -1, replica.lacksReplicas {
             sometimes(.produceLacksReplicas)
             throw .error(
@@ -145,14 +145,14 @@ struct ProduceHandler {
         }
         if !awaitsSync, log.hasDeferredWrite { loop.joinedWrites.add(cell, of: context.connection) }
         loop.traffic.countProduced(info, bytes: bytes, in: cell)
-        exchange.succeed(place, info, logStartOffset: log.logStartOffset)
+        exchange.succeed(position, info, logStartOffset: log.logStartOffset)
         let wakes = replica.appended(durability: durability)
         if !wakes.isEmpty { loop.emit(.wake(wakes)) }
         if acks == -1 {
             let end = info.lastOffset + 1
             guard replica.highWatermark < end else { return }
             replica.awaitHighWatermark(end, ticket: ticket)
-            exchange.wait(for: end, in: cell, place)
+            exchange.wait(for: end, in: cell, position)
         } else {
             replica.acknowledgedAtOnce(durability: durability)
         }
@@ -161,13 +161,13 @@ struct ProduceHandler {
 
     /// Records a partition's failure. The caller must not hold the lock of `cell`.
     private func fail(
-        _ exchange: ProduceExchange, _ place: Int, in cell: PartitionCell, _ refusal: ProduceRefusal
+        _ exchange: ProduceExchange, _ position: Int, in cell: PartitionCell, _ failure: ProduceFailure
     ) {
         func fail(_ error: KafkaError, _ message: String?, _ records: [RecordRejection] = []) {
             countFailure(error, in: cell)
-            exchange.fail(place, error, message, records)
+            exchange.fail(position, error, message, records)
         }
-        switch refusal {
+        switch failure {
         case .error(let error, let message): fail(error, message)
         case .log(.kafka(let error, let message)): fail(error, message)
         case .log(.invalidRecords(let error, let records)):
@@ -215,7 +215,7 @@ struct ProduceHandler {
 }
 
 /// Why a partition's batches were not appended.
-private enum ProduceRefusal: Error {
+private enum ProduceFailure: Error {
     case error(KafkaError, String? = nil)
     indirect case log(AppendError)
 }

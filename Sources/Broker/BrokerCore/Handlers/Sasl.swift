@@ -22,13 +22,13 @@ struct SaslHandler {
                 SaslHandshakeResponse(errorCode: KafkaError.illegalSaslState.rawValue), to: context)
         }
         var response = SaslHandshakeResponse(mechanisms: login.rules.mechanisms.map(\.rawValue))
-        do throws(LoginRefusal) {
+        do throws(AuthenticationFailure) {
             try loop.connections.startExchange(
                 login, mechanism: request.mechanism, isBare: context.apiVersion == 0)
             loop.respond(response, to: context)
         } catch {
             response.errorCode = KafkaError.unsupportedSaslMechanism.rawValue
-            refuse(login, error, response, context)
+            reject(login, error, response, context)
         }
     }
 
@@ -39,15 +39,15 @@ struct SaslHandler {
                 SaslAuthenticateResponse(errorCode: error.rawValue, errorMessage: error.message),
                 to: context)
         }
-        proceed(login, context) { () throws(LoginRefusal) in
+        proceed(login, context) { () throws(AuthenticationFailure) in
             try login.take(request.authBytes, accounts(login, context), context)
         }
     }
 
     /// Processes a raw SASL message without a header, as sent after SaslHandshake version 0.
-    func receivedBare(_ frame: RawSpan, _ login: ConnectionLogin, _ context: RequestContext) {
+    func receivedHeaderless(_ frame: RawSpan, _ login: SaslAuthenticator, _ context: RequestContext) {
         let message = unsafe frame.withUnsafeBytes { unsafe Array($0) }
-        proceed(login, context) { () throws(LoginRefusal) in
+        proceed(login, context) { () throws(AuthenticationFailure) in
             try login.take(message, accounts(login, context), context)
         }
     }
@@ -61,26 +61,26 @@ struct SaslHandler {
         else {
             return
         }
-        proceed(login, context.at(now)) { () throws(LoginRefusal) in
+        proceed(login, context.at(now)) { () throws(AuthenticationFailure) in
             try login.take(verdict, now: now)
         }
     }
 
-    private func accounts(_ login: ConnectionLogin, _ context: RequestContext) -> LoginAccounts {
-        LoginAccounts(login.rules, loop.view.controller, now: context.now.wallMs)
+    private func accounts(_ login: SaslAuthenticator, _ context: RequestContext) -> ClusterAccounts {
+        ClusterAccounts(login.rules, loop.view.controller, now: context.now.wallMs)
     }
 
     /// Runs one authentication step and acts on its result.
     private func proceed(
-        _ login: ConnectionLogin, _ context: RequestContext,
-        _ take: () throws(LoginRefusal) -> ConnectionLogin.Progress
+        _ login: SaslAuthenticator, _ context: RequestContext,
+        _ take: () throws(AuthenticationFailure) -> SaslAuthenticator.Progress
     ) {
-        let isBare = login.expectsBareMessage
-        do throws(LoginRefusal) {
+        let isBare = login.expectsHeaderlessMessage
+        do throws(AuthenticationFailure) {
             switch try take() {
             case .check(let evidence):
                 loop.emit(.checkLogin(context.connection, listener: context.listener, evidence))
-            case .answer(let bytes, let sessionMs):
+            case .respond(let bytes, let sessionMs):
                 loop.connections.recordExchangeStep(of: context.connection, now: context.now)
                 if let client = login.session?.client, sessionMs != nil {
                     loop.connections.authenticated(context.connection, as: client)
@@ -96,31 +96,31 @@ struct SaslHandler {
             }
         } catch {
             let response = SaslAuthenticateResponse(
-                errorCode: KafkaError.saslAuthenticationFailed.rawValue, errorMessage: error.answer)
-            refuse(login, error, isBare ? nil : response, context)
+                errorCode: KafkaError.saslAuthenticationFailed.rawValue, errorMessage: error.clientMessage)
+            reject(login, error, isBare ? nil : response, context)
         }
     }
 
     /// Responds after a delay, which slows down password guessing, and closes the connection.
-    private func refuse(
-        _ login: ConnectionLogin, _ refusal: LoginRefusal, _ response: (any KafkaMessage)?,
+    private func reject(
+        _ login: SaslAuthenticator, _ error: AuthenticationFailure, _ response: (any KafkaMessage)?,
         _ context: RequestContext
     ) {
-        login.refuse()
+        login.reject()
         loop.after(login.rules.refusalDelayMs, now: context.now) { loop, _ in
             guard loop.isConnected(context) else { return }
             if let response { loop.respond(response, to: context) }
             loop.close(
-                context.connection, "authentication of \(context.clientAddress) failed: \(refusal)")
+                context.connection, "authentication of \(context.clientAddress) failed: \(error)")
         }
     }
 
     /// Closes the connection unless it authenticates in time. If there are too many unauthenticated
     /// connections, closes the longest-idle one.
-    func awaitLogin(of id: ConnectionID, _ login: ConnectionLogin, now: ClockReading) {
-        if let silent = loop.connections.awaitAuthentication(of: id, now: now) {
+    func awaitAuthentication(of id: ConnectionID, _ login: SaslAuthenticator, now: ClockReading) {
+        if let idlest = loop.connections.awaitAuthentication(of: id, now: now) {
             loop.close(
-                silent,
+                idlest,
                 "evicted before authenticating, because martlet.unauthenticated.connections.max "
                     + "was reached")
         }

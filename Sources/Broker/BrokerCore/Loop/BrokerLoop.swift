@@ -63,14 +63,14 @@ public final class BrokerLoop {
         _ id: ConnectionID, listener: String, serves: APIListeners = .broker,
         clientAddress: String, now: ClockReading
     ) {
-        let login = logins[listener].map { ConnectionLogin($0) }
+        let login = logins[listener].map { SaslAuthenticator($0) }
         connections.add(
             ConnectionCore(
                 id: id, listener: listener, serves: serves,
                 requester: Requester(.anonymous, host: clientAddress), login: login))
         meter.opened(on: listener)
         heard(from: id, now: now)
-        if let login { SaslHandler(loop: self).awaitLogin(of: id, login, now: now) }
+        if let login { SaslHandler(loop: self).awaitAuthentication(of: id, login, now: now) }
     }
 
     /// Sets the principal from the client's certificate. SASL authentication overrides it.
@@ -221,7 +221,7 @@ public final class BrokerLoop {
     // MARK: Requests to other nodes
 
     /// Sends a request to another node; `then` gets its outcome, on this loop.
-    func ask<Request: KafkaRequest>(
+    func sendRequest<Request: KafkaRequest>(
         _ node: BrokerID, at endpoint: PeerEndpoint, lane: PeerLane = .control,
         _ message: Request, versions: ClosedRange<Int16>? = nil, timeoutMs: Int64,
         then: @escaping (PeerOutcome, ClockReading) -> Void
@@ -244,9 +244,9 @@ public final class BrokerLoop {
     /// Encodes `message` and sends it after the responses to all earlier requests.
     func respond(_ message: some KafkaMessage, to context: RequestContext) {
         countError(in: message, to: context)
-        if context.throttleMs > 0, var told = message as? any ThrottledResponse {
-            told.throttleTimeMs = max(told.throttleTimeMs, context.throttleMs)
-            encode(told, to: context)
+        if context.throttleMs > 0, var reported = message as? any ThrottledResponse {
+            reported.throttleTimeMs = max(reported.throttleTimeMs, context.throttleMs)
+            encode(reported, to: context)
         } else {
             encode(message, to: context)
         }
@@ -256,7 +256,7 @@ public final class BrokerLoop {
     /// have per-partition errors, count their own.
     private func countError(in message: some KafkaMessage, to context: RequestContext) {
         guard context.apiKey != .produce, context.apiKey != .fetch,
-            let code = (message as? any CodedAnswer)?.errorCode, code != 0
+            let code = (message as? any ErrorCodeResponse)?.errorCode, code != 0
         else { return }
         meter.failed(context.times.kind, error: code)
     }
@@ -301,9 +301,9 @@ public final class BrokerLoop {
         if context.heldBytes > 0 { emit(client.hold(-context.heldBytes)) }
         if context.times.isTimed { response?.times = context.times }
         var hasLeft = false
-        client.complete(context.slot, with: response) { answer in
-            if let times = answer.times { meter.leave(times) }
-            emit(.send(context.connection, answer))
+        client.complete(context.slot, with: response) { result in
+            if let times = result.times { meter.leave(times) }
+            emit(.send(context.connection, result))
             hasLeft = true
         }
         if let response {

@@ -113,22 +113,22 @@ public final class BrokerView: Sendable {
     }
 
     /// Returns the error for a requested partition of which this node has no replica.
-    public func refusal(named name: String, _ partition: Int32) -> KafkaError {
-        refusal(image.topics[name]?[partition])
+    public func lookupError(named name: String, _ partition: Int32) -> KafkaError {
+        lookupError(image.topics[name]?[partition])
     }
 
-    /// Like `refusal(named:_:)`, but looks up the topic by id from version 13 of Produce and Fetch.
-    public func refusal(
+    /// Like `lookupError(named:_:)`, but looks up the topic by id from version 13 of Produce and Fetch.
+    public func lookupError(
         id: KafkaUUID, name: String, version: Int16, _ partition: Int32
     ) -> KafkaError {
-        guard version >= 13 else { return refusal(named: name, partition) }
+        guard version >= 13 else { return lookupError(named: name, partition) }
         guard let topic = image.topics[id] else { return .unknownTopicID }
-        return refusal(topic[partition])
+        return lookupError(topic[partition])
     }
 
     /// A replica that is assigned to this node but not open is either about to be created or in an
     /// offline log directory.
-    private func refusal(_ partition: PartitionImage?) -> KafkaError {
+    private func lookupError(_ partition: PartitionImage?) -> KafkaError {
         guard let partition else { return .unknownTopicOrPartition }
         let isHere = partition.replicas.contains(settings.nodeID.rawValue)
         return isHere && hasOfflineDirectories ? .kafkaStorageError : .notLeaderOrFollower
@@ -151,7 +151,7 @@ public struct BrokerSettings: Sendable {
     public var autoCreateTopics: Bool
     /// `max.request.partition.size.limit`: the maximum number of partitions in one
     /// DescribeTopicPartitions response.
-    public var partitionsPerAnswer: Int32
+    public var maxPartitionsPerResponse: Int32
     public var replication: ReplicationSettings
     /// Whether the cluster has any client metrics subscriptions (KIP-714).
     public var wantsClientMetrics = false
@@ -174,7 +174,7 @@ public struct BrokerSettings: Sendable {
     public init(
         nodeID: BrokerID, clusterID: String, durability: Durability = .flushed,
         fetchMaxBytes: Int32 = 57_671_680, autoCreateTopics: Bool = true,
-        partitionsPerAnswer: Int32 = 2000, replication: ReplicationSettings = .init(),
+        maxPartitionsPerResponse: Int32 = 2000, replication: ReplicationSettings = .init(),
         kraftVersion: Int16 = 0,
         supportedFeatures: [SupportedFeature] = []
     ) {
@@ -183,7 +183,7 @@ public struct BrokerSettings: Sendable {
         self.durability = durability
         self.fetchMaxBytes = fetchMaxBytes
         self.autoCreateTopics = autoCreateTopics
-        self.partitionsPerAnswer = partitionsPerAnswer
+        self.maxPartitionsPerResponse = maxPartitionsPerResponse
         self.replication = replication
         self.kraftVersion = kraftVersion
         self.supportedFeatures = supportedFeatures
@@ -221,13 +221,13 @@ public protocol DirectoryAccess: AnyObject, Sendable {
     /// The replica moves between log directories.
     var moves: ReplicaMoves { get }
     /// Records that a replica, with its tracked state, has moved to another directory.
-    func noteMoved(_ partition: TopicPartition, from source: String, to target: String)
+    func recordMove(_ partition: TopicPartition, from source: String, to target: String)
     /// Returns the offset up to which a log is compacted, or `nil` if it has never been compacted.
     func cleanedOffset(of partition: TopicPartition, in directory: String) -> Offset?
     /// Records the offset up to which a log is compacted, for the next checkpoint. Returns whether
     /// the offset changed.
     @discardableResult
-    func noteCleaned(
+    func recordCleaned(
         _ partition: TopicPartition, to offset: Offset?, in directory: String
     ) -> Bool
 }

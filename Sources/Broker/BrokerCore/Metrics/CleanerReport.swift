@@ -10,7 +10,7 @@ public struct CleanerReport: Sendable {
     /// When the round began, in milliseconds since 1970; `nil` before the first.
     fileprivate var lastRound: Int64?
     /// The highest dirty ratio of any log, 0 to 1.
-    fileprivate var mostDirty = 0.0
+    fileprivate var maxDirtyPercent = 0.0
     /// The number of logs that are no longer compacted because they contain unreadable data, by log
     /// directory.
     fileprivate var uncleanable: [String: Int] = [:]
@@ -20,20 +20,20 @@ public struct CleanerReport: Sendable {
     /// Starts a new round.
     mutating func begin(now: Int64, uncleanable: [String: Int]) {
         lastRound = now
-        mostDirty = 0
+        maxDirtyPercent = 0
         self.uncleanable = uncleanable
     }
 
     /// Updates the highest dirty ratio from the compaction candidates.
     mutating func note(_ candidates: [CleaningSchedule.Candidate]) {
-        mostDirty = candidates.reduce(mostDirty) { max($0, $1.range.dirtyRatio) }
+        maxDirtyPercent = candidates.reduce(maxDirtyPercent) { max($0, $1.range.dirtyRatio) }
     }
 
     /// Returns this report combined with those of other cleaners.
     public func joined(with others: some Collection<CleanerReport>) -> CleanerReport {
         others.reduce(into: self) { all, one in
             all.lastRound = [all.lastRound, one.lastRound].compactMap(\.self).max()
-            all.mostDirty = max(all.mostDirty, one.mostDirty)
+            all.maxDirtyPercent = max(all.maxDirtyPercent, one.maxDirtyPercent)
             all.uncleanable.merge(one.uncleanable, uniquingKeysWith: +)
             all.cleaned += one.cleaned
         }
@@ -42,7 +42,7 @@ public struct CleanerReport: Sendable {
     /// Returns the values that remain valid after `cleaners` are replaced.
     public func past(_ cleaners: some Collection<CleanerReport>) -> CleanerReport {
         var past = joined(with: cleaners)
-        past.mostDirty = 0
+        past.maxDirtyPercent = 0
         past.uncleanable = [:]
         return past
     }
@@ -62,7 +62,7 @@ extension NodeMetrics {
             MetricFamily(
                 name("max-dirty-percent"), .gauge,
                 "Highest percentage of uncompacted bytes in any compacted log.",
-                100 * (cleaner?.mostDirty ?? 0)),
+                100 * (cleaner?.maxDirtyPercent ?? 0)),
             MetricFamily(
                 name("time-since-last-run-ms"), .gauge,
                 "Milliseconds since the log cleaner last started a run; -1 before the first run.",

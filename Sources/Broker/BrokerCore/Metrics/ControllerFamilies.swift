@@ -121,7 +121,7 @@ extension NodeMetrics {
                 quorumTraffic.requests),
             counter(
                 "response", "Metadata log fetch responses received from the quorum leader.",
-                quorumTraffic.answers),
+                quorumTraffic.responses),
             counter(
                 "outgoing_byte", "Bytes of metadata log fetch requests sent to the quorum leader.",
                 quorumTraffic.bytesOut),

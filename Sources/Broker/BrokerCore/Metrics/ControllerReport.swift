@@ -9,15 +9,15 @@ public struct ControllerReport: Sendable {
     var quorum: QuorumMeasures
     var counts: ControllerCounts
     /// When the report was created (monotonic, ms).
-    var madeMs: Int64
+    var createdMs: Int64
 
     /// Returns the growth of the metadata log, in records per second, over a series of reports.
     static func rate(of reports: [ControllerReport]) -> Double {
-        guard let first = reports.first, let last = reports.last, last.madeMs > first.madeMs else {
+        guard let first = reports.first, let last = reports.last, last.createdMs > first.createdMs else {
             return 0
         }
         let records = last.quorum.logEndOffset - first.quorum.logEndOffset
-        return 1000 * Double(records) / Double(last.madeMs - first.madeMs)
+        return 1000 * Double(records) / Double(last.createdMs - first.createdMs)
     }
 
     /// Returns the average time in ms that metadata batches waited for a majority, over a series of
@@ -48,7 +48,7 @@ struct ControllerCounts: Sendable {
             guard let old = before.topics[topic], let new = after.topics[topic] else { continue }
             for number in partitions {
                 guard let was = old[number], let now = new[number] else { continue }
-                if now.leader == node, now.isr != was.isr { noteISR(was.isr, now.isr) }
+                if now.leader == node, now.isr != was.isr { countISRChange(was.isr, now.isr) }
                 if now.leader != was.leader, now.leader != PartitionImage.noLeader,
                     !was.isr.contains(now.leader), !was.eligibleLeaderReplicas.contains(now.leader)
                 {
@@ -58,7 +58,7 @@ struct ControllerCounts: Sendable {
         }
     }
 
-    private mutating func noteISR(_ before: [Int32], _ after: [Int32]) {
+    private mutating func countISRChange(_ before: [Int32], _ after: [Int32]) {
         if before.contains(where: { !after.contains($0) }) { isrShrinks += 1 }
         if after.contains(where: { !before.contains($0) }) { isrExpansions += 1 }
     }
@@ -69,6 +69,6 @@ extension NodeController {
     public func report() -> ControllerReport {
         ControllerReport(
             isActive: active != nil, quorum: quorum.measures(), counts: counts,
-            madeMs: clock().monotonicMs)
+            createdMs: clock().monotonicMs)
     }
 }

@@ -49,7 +49,7 @@ public final class GroupLags {
     /// other brokers.
     public func look(_ view: BrokerView, now: ClockReading) -> [Question] {
         var watched = Set<TopicPartition>()
-        for group in view.groupMeasures() { watched.formUnion(group.positions.map(\.partition)) }
+        for group in view.groupMetrics() { watched.formUnion(group.positions.map(\.partition)) }
         timelines = timelines.filter { watched.contains($0.key) }
         readTimes = readTimes.filter { watched.contains($0.key) }
         var elsewhere: [BrokerID: [TopicPartition]] = [:]
@@ -77,7 +77,7 @@ public final class GroupLags {
 
     /// Returns the lags of the groups that this node coordinates, ordered by group id.
     public func lags(_ view: BrokerView, now: ClockReading) -> [GroupLag] {
-        view.groupMeasures().map { group in
+        view.groupMetrics().map { group in
             GroupLag(
                 groupID: group.groupID, state: group.state, memberCount: group.memberCount,
                 positions: group.positions.map { position(of: $0, view, now) })
@@ -116,7 +116,7 @@ public final class GroupLags {
 
 extension BrokerView {
     /// The groups of all shards that are active here.
-    func groupMeasures() -> [GroupMeasures] {
+    func groupMetrics() -> [GroupMeasures] {
         coordinators.groups.sorted { $0.key < $1.key }
             .flatMap { $0.value.read { $0.measures() } ?? [] }
             .sorted { $0.groupID < $1.groupID }
@@ -186,7 +186,7 @@ extension BrokerLoop {
                         .init(partitionIndex: $0.partition, timestamp: Self.latestOffset)
                     })
             })
-        ask(question.broker, at: endpoint, request, timeoutMs: view.requestTimeoutMs) {
+        sendRequest(question.broker, at: endpoint, request, timeoutMs: view.requestTimeoutMs) {
             outcome, now in
             // An unreachable broker is queried again in a second.
             guard case .success(let response) = outcome.decoded(ListOffsetsResponse.self) else {

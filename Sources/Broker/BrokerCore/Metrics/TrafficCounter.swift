@@ -45,7 +45,7 @@ struct TrafficCounter {
 
     /// Counts the records of a response that is about to be sent. The caller must hold no cell
     /// lock.
-    mutating func countSent(_ findings: FetchFindings, toFollower: Bool) {
+    mutating func countSent(_ findings: FetchResults, toFollower: Bool) {
         let bytes = findings.bytes
         guard bytes > 0 else { return }
         guard !toFollower else { return total.replicationBytesOut += bytes }

@@ -5,7 +5,7 @@ import LogStorage
 import Replication
 
 /// The result of a request to move a replica.
-struct MoveAnswer {
+struct MoveResult {
     var error: KafkaError
     var wakes: [WaitTicket] = []
     /// The log directory that failed with an I/O error.
@@ -20,50 +20,50 @@ extension ReplicaMoves {
     /// Blocks on the file system.
     func alter(
         _ partition: TopicPartition, to target: String, _ view: BrokerView, now: Int64
-    ) -> MoveAnswer {
+    ) -> MoveResult {
         whileRequesting {
-            if let error = view.refusal(ofMoving: partition, to: target) {
-                return MoveAnswer(error: error)
+            if let error = view.moveError(ofMoving: partition, to: target) {
+                return MoveResult(error: error)
             }
             guard let cell = view.topic(named: partition.topic)?[partition.partition] else {
-                return MoveAnswer(error: absent(partition, target, view))
+                return MoveResult(error: absent(partition, target, view))
             }
             guard cell.locked({ $0.isServing }) else {
-                return MoveAnswer(error: .kafkaStorageError)
+                return MoveResult(error: .kafkaStorageError)
             }
-            var answer = MoveAnswer(error: .none)
+            var response = MoveResult(error: .none)
             if let move = move(of: partition) {
-                if move.target == target { return answer }
+                if move.target == target { return response }
                 do throws(FileError) {
-                    answer.wakes = try cancel(move, durability: view.settings.durability)
+                    response.wakes = try cancel(move, durability: view.settings.durability)
                 } catch {
-                    answer.failure = (move.target, error)
+                    response.failure = (move.target, error)
                 }
             }
-            if cell.logDirectory == target { return answer }
+            if cell.logDirectory == target { return response }
             // While a directory is offline, it is unknown whether that directory already holds a
             // copy.
             guard view.directories.statuses().allSatisfy({ $0.error == .none }) else {
-                answer.error = .kafkaStorageError
-                return answer
+                response.error = .kafkaStorageError
+                return response
             }
-            begin(cell, target, view, now: now, &answer)
-            return answer
+            begin(cell, target, view, now: now, &response)
+            return response
         }
     }
 
     private func absent(
         _ partition: TopicPartition, _ target: String, _ view: BrokerView
     ) -> KafkaError {
-        let refusal = view.refusal(named: partition.topic, partition.partition)
-        guard refusal != .kafkaStorageError else { return refusal }
+        let error = view.lookupError(named: partition.topic, partition.partition)
+        guard error != .kafkaStorageError else { return error }
         prefer(target, for: partition)
         return .replicaNotAvailable
     }
 
     private func begin(
         _ cell: PartitionCell, _ target: String, _ view: BrokerView, now: Int64,
-        _ answer: inout MoveAnswer
+        _ response: inout MoveResult
     ) {
         let name = newName(cell.topicPartition, .future)
         let (config, start) = cell.locked { ($0.log.config, $0.log.logStartOffset) }
@@ -80,11 +80,11 @@ extension ReplicaMoves {
                 topicID: cell.topicID, config: config, fileSystem: fileSystem,
                 recoveryPoint: start, logStartOffset: start, cleanShutdown: false, now: now)
         } catch {
-            answer.error = error.kafkaError
-            if case .io(let cause) = error { answer.failure = (target, cause) }
+            response.error = error.kafkaError
+            if case .io(let cause) = error { response.failure = (target, cause) }
             return
         }
-        let isBegun = cell.locked { replica in
+        let hasStarted = cell.locked { replica in
             guard replica.isServing else { return false }
             add(
                 ReplicaMove(
@@ -92,9 +92,9 @@ extension ReplicaMoves {
                     log: LogMove(of: replica.log, to: copy)))
             return true
         }
-        guard !isBegun else { return }
+        guard !hasStarted else { return }
         discard("\(target)/\(name)", delayMs: 0)
-        answer.error = .kafkaStorageError
+        response.error = .kafkaStorageError
     }
 }
 
@@ -108,7 +108,7 @@ extension PartitionReplica {
 extension BrokerView {
     /// Returns the error that prevents any replica with this name from moving to `target`, or `nil`
     /// if there is none.
-    fileprivate func refusal(
+    fileprivate func moveError(
         ofMoving partition: TopicPartition, to target: String
     ) -> KafkaError? {
         let longest = PartitionDirectoryName(

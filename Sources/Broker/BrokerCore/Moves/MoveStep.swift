@@ -86,11 +86,11 @@ struct MoveStep {
                 try locked({ replica throws(LogMoveError) in move.log.wasCut(replica.log) })
             else { throw .failed(error) }
         }
-        noteProgress()
+        recordProgress()
         return action.bytes
     }
 
-    private func noteProgress() {
+    private func recordProgress() {
         let copy = move.log.copy
         moves.note(move) {
             $0.size = copy.sizeInBytes
@@ -114,7 +114,7 @@ struct MoveStep {
     private func place() throws(Stop) {
         let highWatermark = try locked { replica throws(LogMoveError) in replica.highWatermark }
         let cleaned = view.directories.cleanedOffset(of: partition, in: move.source)
-        noteProgress()
+        recordProgress()
         moves.note(move) {
             $0.highWatermark = highWatermark
             $0.cleanedOffset = cleaned
@@ -149,7 +149,7 @@ struct MoveStep {
                 move.isReplaced = true
                 replica.replaceLog(with: move.log.copy)
                 move.cell.moved(to: move.target)
-                view.directories.noteMoved(partition, from: move.source, to: move.target)
+                view.directories.recordMove(partition, from: move.source, to: move.target)
             case .again: break
             case .superseded:
                 let future = "\(move.target)/\(moves.newName(partition, .future))"

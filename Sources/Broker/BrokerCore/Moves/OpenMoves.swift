@@ -126,7 +126,7 @@ extension NodeController {
         guard let topic = controller.image.topics[cell.topicID], let image = topic[partition] else {
             return
         }
-        noteDuties(partition, of: topic, image)
+        collectControllerUpdates(partition, of: topic, image)
         settle()
     }
 

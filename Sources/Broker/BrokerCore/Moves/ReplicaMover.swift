@@ -16,7 +16,7 @@ public final class ReplicaMover: @unchecked Sendable {
     /// The maximum bytes that one round copies, over all moves.
     static let bytesPerRound = 64 << 20
     /// The maximum number of consecutive steps of one move before the next move runs.
-    static let stepsAtOnce = 16
+    static let maxConcurrentSteps = 16
     /// The copy is flushed after this many bytes, so that a restart need not copy from the
     /// beginning.
     static let bytesPerFlush = 64 << 20
@@ -40,7 +40,7 @@ public final class ReplicaMover: @unchecked Sendable {
             waiting = waiting.filter { move in
                 let step = MoveStep(
                     move: move, view: view, surroundings: surroundings, now: now.wallMs)
-                for _ in 0..<Self.stepsAtOnce {
+                for _ in 0..<Self.maxConcurrentSteps {
                     guard throttle.isOpen else { return false }
                     let bytes = step.run(&outcome)
                     guard let bytes else { return false }

@@ -74,13 +74,13 @@ public final class NodeController {
     let tieredTopics: TieredTopics
     let coordinators: NodeCoordinators
     var lifecycle: BrokerLifecycle
-    var duties = BrokerDuties()
+    var controllerUpdates = ControllerUpdates()
     var registration: ControllerLifecycle
     var producerIDs = ProducerIDBlock()
     var isrProposals = IsrProposals()
     var pendingDeletions = PendingDeletions()
     /// The queued operations on the partitions' files.
-    var logWork = LogWork()
+    var logOperations = LogOperationQueue()
     /// Whether the partitions on disk have been opened. No partition is created before that.
     var hasOpenedPartitions = false
     /// The time of the last snapshot, or of the node's start, in monotonic ms.
@@ -111,7 +111,7 @@ public final class NodeController {
     /// The fatal error of this node, if any.
     var failure: String?
     /// Unprocessed responses from the active controller to this process.
-    var ownAnswers = Deque<() -> Void>()
+    var localResponses = Deque<() -> Void>()
     var topicChanges: GroupTopicChanges
     /// Recently fenced brokers that Metadata responses still list.
     var lingering = LingeringBrokers()
@@ -188,11 +188,11 @@ public final class NodeController {
         case .producerID(let message):
             producerIDs.waiters.append { [unowned self] in complete(ticket, message($0)) }
         case .createTopics(let request, let message):
-            ask(request) { [unowned self] result in
+            sendRequest(request) { [unowned self] result in
                 let created: CreateTopicsResponse
                 switch result {
                 case .success(let response): created = response
-                case .failure(let error): created = request.refusal(error)
+                case .failure(let error): created = request.errorResponse(error)
                 }
                 complete(ticket, message(created, controller))
             }
@@ -228,7 +228,7 @@ public final class NodeController {
         func own(_ instant: Int64) -> Int64 { instant > settledAt ? instant : .max }
         let next = min(
             quorum.nextDeadline ?? .max, active?.nextDeadline ?? .max, lingering.nextExpiry,
-            own(lifecycle.nextAction), own(duties.nextAction), own(isrProposals.nextAction),
+            own(lifecycle.nextAction), own(controllerUpdates.nextAction), own(isrProposals.nextAction),
             own(registration.nextAction))
         return next == .max ? nil : next
     }
@@ -250,12 +250,12 @@ public final class NodeController {
         while failure == nil {
             if let fault = active?.fault { metadataFailed("\(fault)") }
             if followQuorum() { continue }
-            if !ownAnswers.isEmpty {
-                ownAnswers.removeFirst()()
+            if !localResponses.isEmpty {
+                localResponses.removeFirst()()
                 continue
             }
             if active?.growInternalTopics() == true { continue }
-            guard meetDuties() else { break }
+            guard sendControllerUpdates() else { break }
         }
     }
 
@@ -263,10 +263,10 @@ public final class NodeController {
         effects.completions.append((ticket, message))
     }
 
-    func deliver(_ message: any KafkaMessage, to sink: AnswerSink) {
+    func deliver(_ message: any KafkaMessage, to sink: ResponseSink) {
         switch sink {
         case .request(let ticket), .forwarded(let ticket): complete(ticket, message)
-        case .own(let then): ownAnswers.append { then(message) }
+        case .own(let then): localResponses.append { then(message) }
         }
     }
 
@@ -317,7 +317,7 @@ public final class NodeController {
             durability: options.durability,
             fetchMaxBytes: number("fetch.max.bytes"),
             autoCreateTopics: configs.flag("auto.create.topics.enable"),
-            partitionsPerAnswer: number("max.request.partition.size.limit"),
+            maxPartitionsPerResponse: number("max.request.partition.size.limit"),
             replication: ReplicationSettings(controller, brokerEpoch: brokerEpoch),
             supportedFeatures: supportedFeatures.map {
                 .init(name: $0.name, minimum: $0.min, maximum: $0.max)

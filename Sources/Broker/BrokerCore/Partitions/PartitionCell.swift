@@ -157,7 +157,7 @@ extension TopicCells {
 
 extension PartitionReplica {
     /// The error to return while this replica cannot serve clients.
-    var refusal: KafkaError {
+    var unavailableError: KafkaError {
         if case .offline = role { .kafkaStorageError } else { .notLeaderOrFollower }
     }
 }

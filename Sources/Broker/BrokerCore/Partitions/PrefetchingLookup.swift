@@ -4,7 +4,7 @@ import Replication
 extension PartitionCell {
     /// The maximum number of prefetches without progress. If memory is so scarce that the data is
     /// evicted before use this many times, the lookup blocks on the disk itself.
-    static let mostWarmings = 12
+    static let maxPrefetches = 12
 
     /// Runs the read-only `body` with the lock held, retrying whenever it needs data that is not in
     /// memory. That data is prefetched with the lock released, because event loops need the lock.
@@ -12,7 +12,7 @@ extension PartitionCell {
     func lookUp<T>(_ body: (PartitionReplica) throws(LogError) -> T) throws(LogError) -> T {
         var warmings = 0
         while true {
-            switch try attempt(body, mayWait: warmings == Self.mostWarmings) {
+            switch try attempt(body, mayWait: warmings == Self.maxPrefetches) {
             case .success(let found): return found
             case .failure(let cold):
                 warmings = cold.hasAdvanced ? 0 : warmings + 1

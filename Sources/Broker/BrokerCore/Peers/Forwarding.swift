@@ -18,7 +18,7 @@ extension BrokerLoop {
                         requestVersion: context.apiVersion,
                         allows: view.access(of: context), mutations: mutationQuota(context)),
                     isForwarded: context.envelope != nil)
-            }, refused: { request.refusal($0) })
+            }, errorResponse: { request.errorResponse($0) })
     }
 
     /// Routes client requests to the leader of the metadata quorum, and all others to this node's
@@ -29,11 +29,11 @@ extension BrokerLoop {
         }
         switch message {
         case .describeQuorum(let request):
-            toController(request, context, here: here) { request.refusal($0) }
+            toController(request, context, here: here) { request.errorResponse($0) }
         case .addRaftVoter(let request):
-            toController(request, context, here: here) { request.refusal($0) }
+            toController(request, context, here: here) { request.errorResponse($0) }
         case .removeRaftVoter(let request):
-            toController(request, context, here: here) { request.refusal($0) }
+            toController(request, context, here: here) { request.errorResponse($0) }
         default: onController(context, here(context))
         }
     }
@@ -56,20 +56,20 @@ extension BrokerLoop {
     func toController(
         _ request: some KafkaRequest, _ context: RequestContext,
         here: @escaping (RequestContext) -> ControllerWork,
-        refused: @escaping (KafkaError) -> any KafkaMessage
+        errorResponse: @escaping (KafkaError) -> any KafkaMessage
     ) {
         guard forwards(context) else { return onController(context, here(context)) }
         let envelope: EnvelopeRequest
         do throws(WireError) {
             envelope = try EnvelopeRequest(forwarding: request, context)
         } catch {
-            return respond(refused(.unknownServerError), to: context)
+            return respond(errorResponse(.unknownServerError), to: context)
         }
         let ticket = suspend(context)
         let timeoutMs = view.requestTimeoutMs
         Forwarding(
             envelope, context, ticket, deadline: context.now.deadline(afterMs: timeoutMs),
-            here: here, refused: refused
+            here: here, errorResponse: errorResponse
         ).resume(on: self, now: context.now)
     }
 }
@@ -91,7 +91,7 @@ private final class Forwarding: Resumable {
     private let context: RequestContext
     private let ticket: WaitTicket
     private let here: (RequestContext) -> ControllerWork
-    private let refused: (KafkaError) -> any KafkaMessage
+    private let errorResponse: (KafkaError) -> any KafkaMessage
     /// The time at which the client's request times out (monotonic ns).
     private let deadline: Int64
 
@@ -101,14 +101,14 @@ private final class Forwarding: Resumable {
     init(
         _ envelope: EnvelopeRequest, _ context: RequestContext, _ ticket: WaitTicket,
         deadline: Int64, here: @escaping (RequestContext) -> ControllerWork,
-        refused: @escaping (KafkaError) -> any KafkaMessage
+        errorResponse: @escaping (KafkaError) -> any KafkaMessage
     ) {
         self.envelope = envelope
         self.context = context
         self.ticket = ticket
         self.deadline = deadline
         self.here = here
-        self.refused = refused
+        self.errorResponse = errorResponse
     }
 
     /// Sends the request to the current active controller.
@@ -117,18 +117,18 @@ private final class Forwarding: Resumable {
         guard loop.isSuspended(ticket) else { return }
         let leftMs = (deadline - now.monotonicNs) / 1_000_000
         guard leftMs > 0 else {
-            return loop.completed(ticket, message: refused(.requestTimedOut), now: now)
+            return loop.completed(ticket, message: errorResponse(.requestTimedOut), now: now)
         }
         switch loop.view.activeController {
         case .here:
             loop.delayed.remove(ticket)
-            if let error = loop.clusterRefusal(context) {
-                return loop.respond(refused(error), to: context)
+            if let error = loop.clusterAuthorizationError(context) {
+                return loop.respond(errorResponse(error), to: context)
             }
             loop.onController(context, here(context.at(now)))
         case .unknown: later(on: loop, now)
         case .at(let node, let endpoint):
-            loop.ask(node, at: endpoint, envelope, timeoutMs: leftMs) {
+            loop.sendRequest(node, at: endpoint, envelope, timeoutMs: leftMs) {
                 [self, unowned loop] outcome, now in
                 take(outcome, on: loop, now)
             }
@@ -145,17 +145,17 @@ private final class Forwarding: Resumable {
         switch outcome.decoded(EnvelopeResponse.self) {
         case .failure(.refused), .failure(.unreachable), .failure(.closed): later(on: loop, now)
         case .failure(.timedOut):
-            loop.completed(ticket, message: refused(.requestTimedOut), now: now)
+            loop.completed(ticket, message: errorResponse(.requestTimedOut), now: now)
         case .failure(.unsupportedVersion), .failure(.malformed):
-            loop.completed(ticket, message: refused(.unknownServerError), now: now)
-        case .success(let answer) where answer.errorCode == KafkaError.notController.rawValue:
+            loop.completed(ticket, message: errorResponse(.unknownServerError), now: now)
+        case .success(let response) where response.errorCode == KafkaError.notController.rawValue:
             sometimes(.forwardedToFormer)
             later(on: loop, now)
-        case .success(let answer):
-            guard answer.errorCode == KafkaError.none.rawValue, let bytes = answer.responseData,
+        case .success(let response):
+            guard response.errorCode == KafkaError.none.rawValue, let bytes = response.responseData,
                 bytes.hasCorrelationID(context.correlationID)
             else {
-                return loop.completed(ticket, message: refused(.unknownServerError), now: now)
+                return loop.completed(ticket, message: errorResponse(.unknownServerError), now: now)
             }
             loop.delayed.remove(ticket)
             loop.muteIfThrottled(by: bytes, context)

@@ -19,7 +19,7 @@ struct PeerCalls<Continuation> {
 
 extension NodeController {
     /// Sends a request to another node; `then` gets its outcome, on the controller's thread.
-    func ask<Request: KafkaRequest>(
+    func sendRequest<Request: KafkaRequest>(
         _ node: BrokerID, at endpoint: PeerEndpoint, lane: PeerLane = .control,
         _ message: Request, versions: ClosedRange<Int16>? = nil, timeoutMs: Int64,
         then: @escaping (PeerOutcome) -> Void

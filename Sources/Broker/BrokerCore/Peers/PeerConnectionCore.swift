@@ -10,7 +10,7 @@ import KafkaWire
 /// this node has authenticated if required → `ready`. An expiring session is re-authenticated in
 /// `settingUp`, during which nothing else is sent.
 ///
-/// Any failure leads to `resting` and, after the backoff, to `connecting` if requests are queued or
+/// Any failure leads to `backingOff` and, after the backoff, to `connecting` if requests are queued or
 /// to `idle` otherwise. Once `ready`, requests are sent in order and responses arrive in the same
 /// order. A failed or broken connection immediately fails all requests of the lane; requests
 /// submitted during the backoff wait for the next attempt. A response timeout closes the
@@ -18,7 +18,7 @@ import KafkaWire
 struct PeerConnectionCore {
     private enum State {
         case idle, connecting, settingUp, ready
-        case resting(until: Int64)
+        case backingOff(until: Int64)
     }
 
     private struct Waiting {
@@ -38,7 +38,7 @@ struct PeerConnectionCore {
     private var dialogue: OutgoingConnection<PeerRequest>
     private var nonces: Nonces
     private var waiting: [Waiting] = []
-    private var reader: PeerAnswerReader
+    private var reader: PeerResponseReader
     private var effects: [PeerEffect] = []
 
     init(slot: UInt64, endpoint: PeerEndpoint, settings: PeerSettings, random: SplitMix64) {
@@ -46,7 +46,7 @@ struct PeerConnectionCore {
         self.endpoint = endpoint
         self.settings = settings
         self.random = random
-        reader = PeerAnswerReader(limit: settings.frameBytes)
+        reader = PeerResponseReader(limit: settings.frameBytes)
         dialogue = OutgoingConnection(clientID: settings.clientID)
         nonces = Nonces(secret: settings.secret + Array("\(slot)".utf8))
     }
@@ -68,7 +68,7 @@ struct PeerConnectionCore {
     var nextDeadline: Int64? {
         var next = Int64.max
         switch state {
-        case .resting(let until): next = until
+        case .backingOff(let until): next = until
         case .connecting, .settingUp: next = setupDeadline
         case .idle, .ready: break
         }
@@ -90,7 +90,7 @@ struct PeerConnectionCore {
         switch state {
         case .idle: connect(now)
         case .ready: sendWaiting(now)
-        case .connecting, .settingUp, .resting: break
+        case .connecting, .settingUp, .backingOff: break
         }
     }
 
@@ -107,7 +107,7 @@ struct PeerConnectionCore {
     ) {
         guard id == self.id else { return }
         switch state {
-        case .idle, .resting: return
+        case .idle, .backingOff: return
         case .ready where dialogue.inFlight.isEmpty && waiting.isEmpty: state = .idle
         case .connecting, .settingUp, .ready: lose(reason, wasRefused: wasRefused, now)
         }
@@ -116,16 +116,16 @@ struct PeerConnectionCore {
     mutating func received(_ bytes: RawSpan, on id: PeerConnectionID, now: ClockReading) {
         guard id == self.id else { return }
         switch state {
-        case .idle, .connecting, .resting: return
+        case .idle, .connecting, .backingOff: return
         case .settingUp, .ready: break
         }
         // Move the reader out of `self` while it runs, because handling its output mutates `self`.
         var reader = self.reader
-        self.reader = PeerAnswerReader(limit: settings.frameBytes)
+        self.reader = PeerResponseReader(limit: settings.frameBytes)
         var bodies: [[UInt8]] = []
-        var expected = dialogue.inFlight[(reader.isWithinAnswer ? 1 : 0)...]
-        var fault: PeerAnswerReader.Fault?
-        do throws(PeerAnswerReader.Fault) {
+        var expected = dialogue.inFlight[(reader.isWithinResponse ? 1 : 0)...]
+        var fault: PeerResponseReader.Fault?
+        do throws(PeerResponseReader.Fault) {
             try reader.add(
                 bytes,
                 header: { correlationID in
@@ -147,7 +147,7 @@ struct PeerConnectionCore {
             guard id == self.id, !dialogue.inFlight.isEmpty else { return }
             take(body, for: dialogue.takeAnswered(), now)
         }
-        if let fault, id == self.id { giveUp(fault.reason, now) }
+        if let fault, id == self.id { failConnection(fault.reason, now) }
         if case .ready = state { sendWaiting(now) }
     }
 
@@ -162,16 +162,16 @@ struct PeerConnectionCore {
         }
         if dialogue.inFlight.contains(where: { $0.deadline <= instant }) {
             sometimes(.peerAnswersLate)
-            return giveUp("a request timed out", now)
+            return failConnection("a request timed out", now)
         }
         switch state {
-        case .resting(let until) where until <= instant:
+        case .backingOff(let until) where until <= instant:
             state = .idle
             if !waiting.isEmpty { connect(now) }
         case .connecting, .settingUp:
             guard setupDeadline <= instant else { return }
-            giveUp("connection setup timed out after \(settings.setupTimeoutMs) ms", now)
-        case .resting, .idle, .ready: break
+            failConnection("connection setup timed out after \(settings.setupTimeoutMs) ms", now)
+        case .backingOff, .idle, .ready: break
         }
     }
 
@@ -181,7 +181,7 @@ struct PeerConnectionCore {
         attempt += 1
         state = .connecting
         setupDeadline = now.deadline(afterMs: settings.setupTimeoutMs)
-        reader = PeerAnswerReader(limit: settings.frameBytes)
+        reader = PeerResponseReader(limit: settings.frameBytes)
         effects.append(.connect(id, endpoint))
     }
 
@@ -202,15 +202,15 @@ struct PeerConnectionCore {
                     question.message, of: question.apiKey, question.version, for: nil,
                     deadline: setupDeadline, now)
             } catch {
-                giveUp("cannot encode the \(question.apiKey.name) request: \(error)", now)
+                failConnection("cannot encode the \(question.apiKey.name) request: \(error)", now)
             }
-        case .negotiated: logIn(now)
+        case .negotiated: authenticate(now)
         case .loggedIn: becomeReady()
         }
     }
 
     /// Authenticates if the other node requires it.
-    private mutating func logIn(_ now: ClockReading) {
+    private mutating func authenticate(_ now: ClockReading) {
         let login = endpoint.isController ? settings.controllerLogin : settings.brokerLogin
         guard let credentials = login?.credentials(&nonces) else { return becomeReady() }
         setupDeadline = now.deadline(afterMs: settings.setupTimeoutMs)
@@ -218,7 +218,7 @@ struct PeerConnectionCore {
         do throws(ConnectionFault) {
             follow(.ask(try dialogue.logIn(as: credentials)), now)
         } catch {
-            giveUp("authentication failed: \(error)", now)
+            failConnection("authentication failed: \(error)", now)
         }
     }
 
@@ -226,7 +226,7 @@ struct PeerConnectionCore {
 
     private mutating func sendWaiting(_ now: ClockReading) {
         guard !waiting.isEmpty, dialogue.inFlight.count < settings.maxInFlight else { return }
-        if let renewal = dialogue.renewal, renewal <= now.monotonicNs { return logIn(now) }
+        if let renewal = dialogue.renewal, renewal <= now.monotonicNs { return authenticate(now) }
         var taken = 0
         while taken < waiting.count, dialogue.inFlight.count < settings.maxInFlight {
             let entry = waiting[taken]
@@ -271,7 +271,7 @@ struct PeerConnectionCore {
         do throws(ConnectionFault) {
             follow(try dialogue.take(body, to: sent, now: now.monotonicNs, using: &random), now)
         } catch {
-            giveUp(
+            failConnection(
                 sent.apiKey == .apiVersions ? "\(error)" : "authentication failed: \(error)", now)
         }
     }
@@ -283,7 +283,7 @@ struct PeerConnectionCore {
     }
 
     /// Closes an unusable connection.
-    private mutating func giveUp(_ reason: String, _ now: ClockReading) {
+    private mutating func failConnection(_ reason: String, _ now: ClockReading) {
         effects.append(.close(id))
         lose(reason, now)
     }
@@ -296,7 +296,7 @@ struct PeerConnectionCore {
         let wasReady = if case .ready = state { true } else { false }
         failures += 1
         let backoff = Backoff(first: settings.backoffMs, longest: settings.backoffMaxMs)
-        state = .resting(
+        state = .backingOff(
             until: now.deadline(afterMs: backoff.pause(after: failures, using: &random)))
         setupDeadline = .max
         attempt += 1

@@ -3,7 +3,7 @@ import KafkaWire
 /// Traffic counters of the connections over which a node fetches the metadata log.
 public struct QuorumTraffic: Sendable {
     public private(set) var requests = 0
-    public private(set) var answers = 0
+    public private(set) var responses = 0
     public private(set) var bytesOut = 0
     public fileprivate(set) var bytesIn = 0
 
@@ -15,7 +15,7 @@ public struct QuorumTraffic: Sendable {
         case .send(_, let bytes):
             requests += 1
             bytesOut += bytes.count
-        case .outcome(_, .answered): answers += 1
+        case .outcome(_, .answered): responses += 1
         case .connect, .close, .outcome(_, .failed): break
         }
     }

@@ -29,7 +29,7 @@ final class ProduceExchange {
 
     /// A partition whose high watermark has yet to reach `required`.
     private struct Wait {
-        let place: Int
+        let position: Int
         let cell: PartitionCell
         let required: Offset
     }
@@ -38,7 +38,7 @@ final class ProduceExchange {
     private(set) var acks: Int16 = 0
     private(set) var timeoutMs: Int32 = 0
     private(set) var topics: [Topic] = []
-    /// The partitions of all topics, in request order. A partition's `place` is its index in this
+    /// The partitions of all topics, in request order. A partition's `position` is its index in this
     /// array.
     private(set) var partitions: [Partition] = []
     /// Whether a partition's first batch is transactional.
@@ -101,19 +101,19 @@ final class ProduceExchange {
 
     // MARK: Outcome
 
-    func succeed(_ place: Int, _ info: AppendInfo, logStartOffset: Offset) {
-        partitions[place].baseOffset = info.baseOffset.rawValue
-        partitions[place].logAppendTime = info.logAppendTime
-        partitions[place].logStartOffset = logStartOffset.rawValue
+    func succeed(_ position: Int, _ info: AppendInfo, logStartOffset: Offset) {
+        partitions[position].baseOffset = info.baseOffset.rawValue
+        partitions[position].logAppendTime = info.logAppendTime
+        partitions[position].logStartOffset = logStartOffset.rawValue
     }
 
     func fail(
-        _ place: Int, _ error: KafkaError, _ message: String? = nil,
+        _ position: Int, _ error: KafkaError, _ message: String? = nil,
         _ records: [RecordRejection] = []
     ) {
-        let asked = partitions[place]
-        partitions[place] = Partition(index: asked.index, records: asked.records, error: error)
-        if message != nil || !records.isEmpty { reasons[place] = (message, records) }
+        let requested = partitions[position]
+        partitions[position] = Partition(index: requested.index, records: requested.records, error: error)
+        if message != nil || !records.isEmpty { reasons[position] = (message, records) }
     }
 
     var firstError: KafkaError? { partitions.first { $0.error != .none }?.error }
@@ -123,8 +123,8 @@ final class ProduceExchange {
     var isWaiting: Bool { !waits.isEmpty }
 
     /// Delays the response until the partition's high watermark reaches `offset`.
-    func wait(for offset: Offset, in cell: PartitionCell, _ place: Int) {
-        waits.append(Wait(place: place, cell: cell, required: offset))
+    func wait(for offset: Offset, in cell: PartitionCell, _ position: Int) {
+        waits.append(Wait(position: position, cell: cell, required: offset))
     }
 
     /// Stops waiting for the partitions that have completed, failed or, if `expired`, timed out.
@@ -142,13 +142,13 @@ final class ProduceExchange {
         defer { wait.cell.leave() }
         if replica.highWatermark >= wait.required {
             if replica.inSyncCount < replica.leastInSync {
-                fail(wait.place, .notEnoughReplicasAfterAppend)
+                fail(wait.position, .notEnoughReplicasAfterAppend)
             }
         } else if replica.leaderEpoch == nil {
-            fail(wait.place, replica.refusal)
+            fail(wait.position, replica.unavailableError)
         } else if expired {
             replica.cancelAwaitHighWatermark(ticket: ticket)
-            fail(wait.place, .requestTimedOut)
+            fail(wait.position, .requestTimedOut)
         } else {
             return false
         }
@@ -172,17 +172,17 @@ final class ProduceExchange {
             if version < 13 { try writer.write(topic.name, compact: flexible) }
             if version >= 13 { writer.write(topic.id) }
             writer.writeArrayCount(topic.partitions.count, compact: flexible)
-            for place in topic.partitions {
-                let partition = partitions[place]
-                var told = ProduceResponse.PartitionProduceResponse()
-                told.index = partition.index
-                told.baseOffset = partition.baseOffset
-                told.logAppendTimeMs = partition.logAppendTime
-                told.logStartOffset = partition.logStartOffset
+            for position in topic.partitions {
+                let partition = partitions[position]
+                var response = ProduceResponse.PartitionProduceResponse()
+                response.index = partition.index
+                response.baseOffset = partition.baseOffset
+                response.logAppendTimeMs = partition.logAppendTime
+                response.logStartOffset = partition.logStartOffset
                 if partition.error != .none {
-                    explain(place, of: topic, in: &told, version, &hints)
+                    explain(position, of: topic, in: &response, version, &hints)
                 }
-                try told.encode(to: &writer, version: version)
+                try response.encode(to: &writer, version: version)
             }
             if flexible { writer.writeUnsignedVarint(0) }
         }
@@ -191,21 +191,21 @@ final class ProduceExchange {
     }
 
     private func explain(
-        _ place: Int, of topic: Topic, in told: inout ProduceResponse.PartitionProduceResponse,
+        _ position: Int, of topic: Topic, in response: inout ProduceResponse.PartitionProduceResponse,
         _ version: Int16, _ hints: inout LeaderHints
     ) {
-        let error = partitions[place].error
-        told.errorCode = error.rawValue
-        if let (message, records) = reasons[place] {
-            told.errorMessage = message
-            told.recordErrors = records.map {
+        let error = partitions[position].error
+        response.errorCode = error.rawValue
+        if let (message, records) = reasons[position] {
+            response.errorMessage = message
+            response.recordErrors = records.map {
                 .init(batchIndex: Int32($0.index), batchIndexErrorMessage: $0.description)
             }
         }
         guard version >= 10,
-            let leader = hints.leader(after: error, id: topic.id, name: topic.name, told.index)
+            let leader = hints.leader(after: error, id: topic.id, name: topic.name, response.index)
         else { return }
-        told.currentLeader = .init(leaderID: leader.id, leaderEpoch: leader.epoch)
+        response.currentLeader = .init(leaderID: leader.id, leaderEpoch: leader.epoch)
     }
 }
 
@@ -214,7 +214,7 @@ struct SpareExchanges {
     private var spare: [ProduceExchange] = []
     /// The maximum size of the pool, and the maximum number of topics and partitions in a pooled
     /// exchange.
-    static let most = 64
+    static let capacity = 64
 
     var count: Int { spare.count }
 
@@ -222,7 +222,7 @@ struct SpareExchanges {
 
     /// Returns `exchange` to the pool. It must not be used afterwards.
     mutating func keep(_ exchange: ProduceExchange) {
-        guard max(spare.count + 1, exchange.topics.count, exchange.partitions.count) <= Self.most
+        guard max(spare.count + 1, exchange.topics.count, exchange.partitions.count) <= Self.capacity
         else { return }
         exchange.forget()
         spare.append(exchange)

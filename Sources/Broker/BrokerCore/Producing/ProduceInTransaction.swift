@@ -21,12 +21,12 @@ extension ProduceHandler {
         }
         var plan = ProducePlan(raisesEpochs: context.apiVersion >= 12)
         switch plan.read(request, frame.bytes, loop, context) {
-        case .refuse(let error): refuse(request, error, context)
+        case .reject(let error): reject(request, error, context)
         case .append: produceNow(request, &frame, context, plan.admission)
-        case .ask(let addition):
+        case .consultCoordinator(let addition):
             let stored = store(request, frame.bytes, context)
             loop.produceQueues.block(context.connection)
-            loop.joinAnywhere(addition, verifyOnly: !plan.raisesEpochs, now: context.now) {
+            loop.joinViaAnyBroker(addition, verifyOnly: !plan.raisesEpochs, now: context.now) {
                 [self, plan] errors, now in
                 resume(stored, plan, errors, now: now)
             }
@@ -71,8 +71,8 @@ extension ProduceHandler {
     }
 
     /// Rejects all partitions of the request.
-    func refuse(_ request: ProduceExchange, _ error: KafkaError, _ context: RequestContext) {
-        for place in request.partitions.indices { request.fail(place, error) }
+    func reject(_ request: ProduceExchange, _ error: KafkaError, _ context: RequestContext) {
+        for position in request.partitions.indices { request.fail(position, error) }
         request.throttleMs = context.throttleMs
         finishProduce(request, context)
     }
@@ -82,14 +82,14 @@ extension ProduceHandler {
 /// index in the request.
 struct ProduceAdmission {
     /// The partitions whose batches are rejected.
-    var refusals: [Int: (error: KafkaError, message: String?)] = [:]
+    var rejections: [Int: (error: KafkaError, message: String?)] = [:]
     /// The verification guards of partitions that receive their first records of the transaction.
     var guards: [Int: VerificationGuard] = [:]
     /// Whether transactional records require verification.
     var isChecked = true
 
-    func check(_ place: Int) -> TransactionCheck {
-        isChecked ? .needs(guards[place]) : .none
+    func check(_ position: Int) -> TransactionCheck {
+        isChecked ? .needs(guards[position]) : .none
     }
 }
 
@@ -98,13 +98,13 @@ struct ProduceAdmission {
 private struct ProducePlan {
     enum Step {
         case append
-        case ask(PartitionAddition)
-        case refuse(KafkaError)
+        case consultCoordinator(PartitionAddition)
+        case reject(KafkaError)
     }
     /// Whether the client uses a new epoch for each transaction and lets the broker add partitions.
     let raisesEpochs: Bool
     private(set) var admission = ProduceAdmission()
-    private var asked: [(place: Int, partition: TopicPartition)] = []
+    private var asked: [(position: Int, partition: TopicPartition)] = []
 
     init(raisesEpochs: Bool) { self.raisesEpochs = raisesEpochs }
 
@@ -115,25 +115,25 @@ private struct ProducePlan {
         var producer: ProducerIdentity?
         for topic in request.topics {
             let cells = loop.topic(id: topic.id, name: topic.name, for: .write, context)
-            for place in topic.partitions {
-                let data = request.partitions[place]
+            for position in topic.partitions {
+                let data = request.partitions[position]
                 // A malformed header is rejected later, by the append.
                 guard ProduceExchange.isTransactional(data.records, of: frame),
                     let header = try? RecordBatchHeader(frame, at: data.records.lowerBound)
                 else { continue }
                 let found = ProducerIdentity(id: header.producerID, epoch: header.producerEpoch)
                 guard producer == nil || producer == found else {
-                    return .refuse(.invalidProducerIDMapping)
+                    return .reject(.invalidProducerIDMapping)
                 }
                 producer = found
                 guard raisesEpochs || admission.isChecked, let cell = cells[data.index] else {
                     continue
                 }
-                begin(header, cell, at: place, context.now)
+                begin(header, cell, at: position, context.now)
             }
         }
         guard let producer, !asked.isEmpty else { return .append }
-        return .ask(
+        return .consultCoordinator(
             PartitionAddition(
                 transactionalID: request.transactionalID ?? "", producer: producer,
                 partitions: asked.map(\.partition),
@@ -141,7 +141,7 @@ private struct ProducePlan {
     }
 
     private mutating func begin(
-        _ header: RecordBatchHeader, _ cell: PartitionCell, at place: Int, _ now: ClockReading
+        _ header: RecordBatchHeader, _ cell: PartitionCell, at position: Int, _ now: ClockReading
     ) {
         let replica = cell.enter()
         defer { cell.leave() }
@@ -152,26 +152,26 @@ private struct ProducePlan {
                 header.producerID, epoch: header.producerEpoch, sequence: header.baseSequence,
                 raisesEpochs: raisesEpochs, now: now.wallMs)
             guard let guardian else { return }
-            admission.guards[place] = guardian
-            asked.append((place, cell.topicPartition))
+            admission.guards[position] = guardian
+            asked.append((position, cell.topicPartition))
         } catch {
             if case .kafka(let code, let message) = error {
-                admission.refusals[place] = (code, message)
+                admission.rejections[position] = (code, message)
             }
         }
     }
 
     /// Applies the coordinator's results.
     mutating func take(_ errors: [TopicPartition: KafkaError], version: Int16) {
-        for (place, partition) in asked {
+        for (position, partition) in asked {
             let error = errors[partition] ?? .unknownServerError
             guard error != .none else { continue }
-            admission.refusals[place] = refusal(for: error, version)
+            admission.rejections[position] = produceError(for: error, version)
         }
     }
 
     /// Maps a coordinator error to one that a producer understands in a Produce response.
-    private func refusal(
+    private func produceError(
         for error: KafkaError, _ version: Int16
     ) -> (error: KafkaError, message: String?) {
         switch error {

@@ -56,6 +56,6 @@ struct LoopQuotas {
         charge = nil
         limit.bucket.use(
             Int(now - start), rate: limit.rate, now: ClockReading(wallMs: 0, monotonicNs: now),
-            mostOwed: limit.burst)
+            maxDebt: limit.burst)
     }
 }

@@ -35,17 +35,17 @@ final class RateBucket: @unchecked Sendable {
 
     /// Consumes `bytes` tokens.
     ///
-    /// - Parameter mostOwed: the maximum overdraft; any excess is forgiven.
-    func use(_ bytes: Int, rate: Int64?, now: ClockReading, mostOwed: Int = .max) {
+    /// - Parameter maxDebt: the maximum overdraft; any excess is forgiven.
+    func use(_ bytes: Int, rate: Int64?, now: ClockReading, maxDebt: Int = .max) {
         guard let rate, bytes > 0 else { return }
-        locked { left = max(-Double(mostOwed), refilled(rate, now) - Double(bytes)) }
+        locked { left = max(-Double(maxDebt), refilled(rate, now) - Double(bytes)) }
     }
 
     private func refilled(_ rate: Int64, _ now: ClockReading) -> Double {
         let rate = Double(rate)
         let passed = Double(max(0, now.monotonicNs - lastNs)) / 1e9
-        let most = rate * seconds
-        let filled = min(most, (left ?? most) + passed * rate)
+        let maximum = rate * seconds
+        let filled = min(maximum, (left ?? maximum) + passed * rate)
         left = filled
         lastNs = max(lastNs, now.monotonicNs)
         return filled

@@ -11,8 +11,8 @@ struct FetchedPartition {
     var phase = Phase.syncing
     /// The number of the first request that fetched from the partition's current position.
     /// Responses to earlier requests are for a different position.
-    var askedBy: Int?
-    var isAsked: Bool { askedBy != nil }
+    var fetchedBy: Int?
+    var isRequested: Bool { fetchedBy != nil }
     /// The number of consecutive errors.
     var failures = 0
     /// The number of committed records that the leader had beyond the last response.
@@ -29,7 +29,7 @@ struct FetchedPartition {
         /// The leader's log start and end offsets are being requested.
         case comparing
         /// The partition is backing off after an error, until the given time (monotonic ns).
-        case resting(until: Int64)
+        case backingOff(until: Int64)
     }
 }
 
@@ -65,12 +65,12 @@ final class LeaderOffsets {
         on loop: BrokerLoop,
         then: @escaping ((earliest: Offset, latest: Offset)?, ClockReading) -> Void
     ) {
-        ask(-1, on: loop) {
+        sendRequest(-1, on: loop) {
             self.latest = $0
         } then: {
             self.settle($0, then)
         }
-        ask(-2, on: loop) {
+        sendRequest(-2, on: loop) {
             self.earliest = $0
         } then: {
             self.settle($0, then)
@@ -87,7 +87,7 @@ final class LeaderOffsets {
         then((earliest, latest), now)
     }
 
-    private func ask(
+    private func sendRequest(
         _ timestamp: Int64, on loop: BrokerLoop, _ store: @escaping (Offset?) -> Void,
         then: @escaping (ClockReading) -> Void
     ) {
@@ -103,7 +103,7 @@ final class LeaderOffsets {
                             currentLeaderEpoch: partition.epoch.rawValue, timestamp: timestamp)
                     ])
             ])
-        loop.ask(
+        loop.sendRequest(
             leader, at: endpoint, lane: lane, request, versions: 4...9,
             timeoutMs: loop.view.settings.replication.socketTimeoutMs
         ) { outcome, now in

@@ -94,7 +94,7 @@ struct FetcherSession {
 
 extension KafkaError {
     /// Whether starting a new fetch session resolves this error.
-    var isOfFetchSession: Bool {
+    var isFetchSessionError: Bool {
         switch self {
         case .fetchSessionIDNotFound, .invalidFetchSessionEpoch, .fetchSessionTopicIDError: true
         default: false

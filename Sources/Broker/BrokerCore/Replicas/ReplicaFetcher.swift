@@ -36,13 +36,13 @@ final class ReplicaFetcher: Resumable {
     private var syncTicket: WaitTicket?
     /// The partitions that are backing off, with their end times, and the earliest of those times
     /// (monotonic ns).
-    private var resting: [ReplicaKey: Int64] = [:]
-    private var restsEnd = Int64.max
+    private var backingOff: [ReplicaKey: Int64] = [:]
+    private var nextBackoffEnd = Int64.max
     /// When to resume after a connection failure (monotonic ns).
-    private var restUntil: Int64?
+    private var backoffUntil: Int64?
     private var failures = 0
-    private var connectionReports = FetcherReports()
-    private var partitionReports = FetcherReports()
+    private var connectionReports = FetchFailureThrottle()
+    private var partitionReports = FetchFailureThrottle()
 
     /// The Fetch versions that the fetcher uses: those with topic ids and the broker epoch.
     private static let versions: ClosedRange<Int16> = 15...FetchRequest.validVersions.upperBound
@@ -109,7 +109,7 @@ final class ReplicaFetcher: Resumable {
             partition.cell.leave()
             return drop(key)
         }
-        partition.askedBy = nil
+        partition.fetchedBy = nil
         let position = replica.fetchPosition(
             durability: loop.view.settings.durability, ticket: ticket)
         if let position {
@@ -129,7 +129,7 @@ final class ReplicaFetcher: Resumable {
     // MARK: Resumption
 
     func resume(on loop: BrokerLoop, now: ClockReading) {
-        if let restUntil, restUntil <= now.monotonicNs { self.restUntil = nil }
+        if let backoffUntil, backoffUntil <= now.monotonicNs { self.backoffUntil = nil }
         let synced = unsynced.removeAll { key in
             guard let partition = partitions[key], partition.phase == .syncing else { return true }
             return partition.cell.locked { replica in
@@ -147,30 +147,30 @@ final class ReplicaFetcher: Resumable {
     }
 
     private func endPauses(by now: ClockReading, on loop: BrokerLoop) {
-        guard restsEnd <= now.monotonicNs else { return }
-        let ended = resting.filter { $0.value <= now.monotonicNs }
-        for key in ended.keys { resting[key] = nil }
-        restsEnd = .max
-        if let next = resting.values.min() { endRests(at: next, on: loop) }
+        guard nextBackoffEnd <= now.monotonicNs else { return }
+        let ended = backingOff.filter { $0.value <= now.monotonicNs }
+        for key in ended.keys { backingOff[key] = nil }
+        nextBackoffEnd = .max
+        if let next = backingOff.values.min() { scheduleBackoffEnd(at: next, on: loop) }
         for key in Self.sorted(partitions.filter { ended[$0.key] != nil }) {
-            guard let partition = partitions[key], case .resting = partition.phase else { continue }
+            guard let partition = partitions[key], case .backingOff = partition.phase else { continue }
             if let pauseMs = throttledPauseMs(partition, now, on: loop) {
-                rest(key, until: now.deadline(afterMs: pauseMs), on: loop)
+                backOff(key, until: now.deadline(afterMs: pauseMs), on: loop)
             } else {
                 locate(key, on: loop)
             }
         }
     }
 
-    private func endRests(at instant: Int64, on loop: BrokerLoop) {
-        guard instant < restsEnd else { return }
-        restsEnd = instant
+    private func scheduleBackoffEnd(at instant: Int64, on loop: BrokerLoop) {
+        guard instant < nextBackoffEnd else { return }
+        nextBackoffEnd = instant
         loop.delayed.resume(self, at: instant)
     }
 
     /// Sends a fetch request if there is a partition to fetch and nothing to wait for.
     private func step(on loop: BrokerLoop) {
-        guard unsynced.isEmpty, restUntil == nil, !partitions.isEmpty,
+        guard unsynced.isEmpty, backoffUntil == nil, !partitions.isEmpty,
             outstanding == 0 || outstanding == 1 && !session.isFull && hasNews,
             let endpoint = loop.view.endpoint(of: id.leader)
         else { return }
@@ -185,9 +185,9 @@ final class ReplicaFetcher: Resumable {
                 continue
             }
             items.append(.init(key: key, epoch: partition.epoch, position: position))
-            partitions[key]?.askedBy = requests
+            partitions[key]?.fetchedBy = requests
         }
-        guard !items.isEmpty || partitions.values.contains(where: \.isAsked) else {
+        guard !items.isEmpty || partitions.values.contains(where: \.isRequested) else {
             // Nothing to fetch now; the removals are sent with the next request.
             for key in gone { changed.append(key) }
             return
@@ -197,11 +197,11 @@ final class ReplicaFetcher: Resumable {
         let request = session.request(
             items, gone: gone, node: settings.nodeID, settings.replication)
         let (number, generation) = (requests, session.generation)
-        loop.ask(
+        loop.sendRequest(
             id.leader, at: endpoint, lane: .replica(id.number), request, versions: Self.versions,
             timeoutMs: settings.replication.socketTimeoutMs
         ) { [weak self, unowned loop] outcome, now in
-            self?.answered(number, outcome, of: generation, now: now, on: loop)
+            self?.handleResponse(number, outcome, of: generation, now: now, on: loop)
         }
     }
 
@@ -211,7 +211,7 @@ final class ReplicaFetcher: Resumable {
             guard let partition = partitions[key], case .ready = partition.phase else {
                 return false
             }
-            return !partition.isAsked
+            return !partition.isRequested
         }
     }
 
@@ -223,7 +223,7 @@ final class ReplicaFetcher: Resumable {
 
     // MARK: Responses
 
-    private func answered(
+    private func handleResponse(
         _ request: Int, _ outcome: PeerOutcome, of generation: Int, now: ClockReading,
         on loop: BrokerLoop
     ) {
@@ -236,13 +236,13 @@ final class ReplicaFetcher: Resumable {
         case .success(let decoded):
             guard case .answered(_, let bytes) = outcome else { return }
             (response, body) = (decoded, bytes)
-        case .failure(let failure): return rest(failure.description, now, on: loop)
+        case .failure(let failure): return backOff(failure.description, now, on: loop)
         }
         guard response.errorCode == KafkaError.none.rawValue else {
             // A lost session only costs one full request; any other error causes a backoff.
             let error = KafkaError(rawValue: response.errorCode) ?? .unknownServerError
-            guard error.isOfFetchSession, !session.isFull else {
-                return rest(error.name, now, on: loop)
+            guard error.isFetchSessionError, !session.isFull else {
+                return backOff(error.name, now, on: loop)
             }
             sometimes(.fetchSessionLost)
             session.reset()
@@ -259,7 +259,7 @@ final class ReplicaFetcher: Resumable {
             for data in topic.partitions {
                 let key = ReplicaKey(topicID: topic.topicID, partition: data.partitionIndex)
                 // The log may have been truncated and requested again since this request was sent.
-                guard let asked = partitions[key]?.askedBy, asked <= request else { continue }
+                guard let requested = partitions[key]?.fetchedBy, requested <= request else { continue }
                 take(data, bytes, for: key, now: now, on: loop)
             }
         }
@@ -267,12 +267,12 @@ final class ReplicaFetcher: Resumable {
     }
 
     /// Backs off after a connection failure.
-    private func rest(_ reason: String, _ now: ClockReading, on loop: BrokerLoop) {
+    private func backOff(_ reason: String, _ now: ClockReading, on loop: BrokerLoop) {
         session.reset()
         sometimes(.fetcherRests)
         let instant = now.deadline(afterMs: pauseMs(failures, on: loop))
         failures += 1
-        if connectionReports.speaks(failures: failures, now: now) {
+        if connectionReports.shouldReport(failures: failures, now: now) {
             loop.emit(
                 .report(
                     .replication(
@@ -280,7 +280,7 @@ final class ReplicaFetcher: Resumable {
                             leader: id.leader.rawValue, partitions: partitions.count, reason: reason
                         ))))
         }
-        restUntil = instant
+        backoffUntil = instant
         loop.delayed.resume(self, at: instant)
     }
 
@@ -310,7 +310,7 @@ final class ReplicaFetcher: Resumable {
         partitions[key]?.lag = max(0, data.highWatermark - reached.offset.rawValue)
         guard reached != position else { return }
         if let pauseMs = throttle(partition, data, at: reached, now: now, on: loop) {
-            rest(key, until: now.deadline(afterMs: pauseMs), on: loop)
+            backOff(key, until: now.deadline(afterMs: pauseMs), on: loop)
         } else {
             locate(key, on: loop)
         }
@@ -415,7 +415,7 @@ final class ReplicaFetcher: Resumable {
         guard let partition = partitions[key] else { return }
         let instant = now.deadline(afterMs: pauseMs(partition.failures, on: loop))
         partitions[key]?.failures += 1
-        if partitionReports.speaks(failures: partition.failures + 1, now: now) {
+        if partitionReports.shouldReport(failures: partition.failures + 1, now: now) {
             loop.emit(
                 .report(
                     .replication(
@@ -423,15 +423,15 @@ final class ReplicaFetcher: Resumable {
                             partition.cell.topicPartition, leader: id.leader.rawValue,
                             reason: reason))))
         }
-        rest(key, until: instant, on: loop)
+        backOff(key, until: instant, on: loop)
     }
 
-    private func rest(_ key: ReplicaKey, until instant: Int64, on loop: BrokerLoop) {
-        partitions[key]?.phase = .resting(until: instant)
-        partitions[key]?.askedBy = nil
+    private func backOff(_ key: ReplicaKey, until instant: Int64, on loop: BrokerLoop) {
+        partitions[key]?.phase = .backingOff(until: instant)
+        partitions[key]?.fetchedBy = nil
         changed.append(key)
-        resting[key] = instant
-        endRests(at: instant, on: loop)
+        backingOff[key] = instant
+        scheduleBackoffEnd(at: instant, on: loop)
     }
 
     // MARK: Truncation
@@ -442,7 +442,7 @@ final class ReplicaFetcher: Resumable {
     ) {
         guard let partition = partitions[key] else { return }
         partitions[key]?.phase = .truncating
-        partitions[key]?.askedBy = nil
+        partitions[key]?.fetchedBy = nil
         changed.append(key)
         let truncation = FollowerTruncation(
             cell: partition.cell, leader: id.leader, epoch: partition.epoch, target: target,
@@ -468,7 +468,7 @@ final class ReplicaFetcher: Resumable {
         else { return pause(key, now: now, on: loop) }
         sometimes(.followerOutOfRange)
         partitions[key]?.phase = .comparing
-        partitions[key]?.askedBy = nil
+        partitions[key]?.fetchedBy = nil
         changed.append(key)
         LeaderOffsets(partition, leader: id.leader, lane: .replica(id.number), endpoint).find(
             on: loop

@@ -5,16 +5,16 @@ import KafkaWire
 /// times by which their push intervals are enforced.
 struct ClientTelemetry {
     private struct Client {
-        var lastQuestion = Int64.min
+        var lastSubscribe = Int64.min
         var lastPush = Int64.min
-        var lastHeard = Int64.min
+        var lastActive = Int64.min
         /// Whether the client has requested its subscription since its last push.
-        var hasAsked = false
+        var hasSubscribed = false
         /// The subscription last sent to the client.
         var subscription: TelemetrySubscription?
         /// Whether the client may request its subscription again immediately, as it may after
         /// certain push errors.
-        var mayAskAgain = false
+        var mayResubscribe = false
         var hasEnded = false
     }
     private var clients: [KafkaUUID: Client] = [:]
@@ -42,14 +42,14 @@ struct ClientTelemetry {
     ) -> KafkaError {
         var client = take(id, now: now)
         defer { clients[id] = client }
-        let last = max(client.lastQuestion, client.lastPush)
-        let isNews = client.subscription != subscription
-        guard isNews || client.mayAskAgain || Self.isOver(subscription, since: last, now: now)
+        let last = max(client.lastSubscribe, client.lastPush)
+        let hasChanged = client.subscription != subscription
+        guard hasChanged || client.mayResubscribe || Self.isOver(subscription, since: last, now: now)
         else { return .throttlingQuotaExceeded }
         client.subscription = subscription
-        client.lastQuestion = now
-        client.hasAsked = true
-        client.mayAskAgain = false
+        client.lastSubscribe = now
+        client.hasSubscribed = true
+        client.mayResubscribe = false
         return .none
     }
 
@@ -67,17 +67,17 @@ struct ClientTelemetry {
         // The first push after a subscription request may arrive at any time, which lets clients
         // spread the load.
         guard
-            client.hasAsked || request.terminating
+            client.hasSubscribed || request.terminating
                 || Self.isOver(subscription, since: client.lastPush, now: now)
         else { return .throttlingQuotaExceeded }
         client.lastPush = now
-        client.hasAsked = false
+        client.hasSubscribed = false
         guard request.subscriptionID == subscription.id(for: id) else {
-            client.mayAskAgain = true
+            client.mayResubscribe = true
             return .unknownSubscriptionID
         }
         guard CompressionIDs.isKnown(request.compressionType) else {
-            client.mayAskAgain = true
+            client.mayResubscribe = true
             return .unsupportedCompressionType
         }
         return request.metrics.count > maxBytes ? .telemetryTooLarge : .none
@@ -89,13 +89,13 @@ struct ClientTelemetry {
 
     private mutating func take(_ id: KafkaUUID, now: Int64) -> Client {
         var client = clients[id] ?? Client()
-        client.lastHeard = now
+        client.lastActive = now
         if clients[id] == nil, clients.count >= Self.limit,
-            let silent = clients.min(by: {
-                ($0.value.lastHeard, $0.key) < ($1.value.lastHeard, $1.key)
+            let idlest = clients.min(by: {
+                ($0.value.lastActive, $0.key) < ($1.value.lastActive, $1.key)
             })
         {
-            clients[silent.key] = nil
+            clients[idlest.key] = nil
         }
         return client
     }

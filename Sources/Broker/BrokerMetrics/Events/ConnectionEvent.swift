@@ -21,80 +21,80 @@ public enum ConnectionEvent: Sendable {
     /// The operating system denied the scheduling requested for a thread that serves connections.
     case priorityKept(reason: String)
 
-    var words: EventWords {
+    var message: EventMessage {
         switch self {
         case .closed(let id, let reason):
-            Self.words(
+            Self.message(
                 "connection-closed", "connection closed: \(reason)",
                 [("connection", "\(id)"), ("reason", reason)])
         case .failed(let id, let reason):
-            Self.words(
+            Self.message(
                 "connection-failed", "connection failed: \(reason)",
                 [("connection", "\(id)"), ("reason", reason)])
         case .reset(let address):
-            Self.words(
+            Self.message(
                 "connection-reset", "Connection from \(address) was reset", [("address", address)],
                 level: .debug)
         case .refused(let address, let key):
-            Self.words(
+            Self.message(
                 "connection-refused",
                 "rejected a connection from \(address): the limit \(key) was reached",
                 [("address", address), ("limit", key)])
         case .notEncrypted(let address, let listener, let reason):
-            Self.words(
+            Self.message(
                 "tls-failed", "TLS with \(address) failed on listener \(listener): \(reason)",
                 [("address", address), ("listener", listener), ("reason", reason)])
         case .auditNotWritten(let path, let reason):
-            EventWords(
+            EventMessage(
                 "audit-not-written", .connections, .error,
                 "cannot write the audit log \(path) (martlet.audit.log); entries were lost: "
                     + "\(reason)",
                 [("path", path), ("reason", reason)])
         case .openListeners(let names):
-            Self.words(
+            Self.message(
                 "open-listener",
                 "any client that can reach \(names.joined(separator: ", ")) has access, because "
                     + "neither TLS nor SASL is enabled. Bind to localhost, or run 'martlet "
                     + "secure init'",
                 [("listeners", names.joined(separator: ","))])
         case .priorityKept(let reason):
-            Self.words(
+            Self.message(
                 "priority-kept",
                 "cannot change the scheduling priority of a network thread: \(reason)",
                 [("reason", reason)], level: .info)
         case .certificateRenewed(let listener):
-            Self.words(
+            Self.message(
                 "certificate-renewed",
                 "reloaded the TLS key and certificate files of listener \(listener); new "
                     + "connections use them",
                 [("listener", listener)], level: .info)
         case .certificateNotRenewed(let listener, let reason):
-            Self.words(
+            Self.message(
                 "certificate-not-renewed",
                 "cannot reload the TLS files of listener \(listener); the previous keys and "
                     + "certificates stay in use: \(reason)",
                 [("listener", listener), ("reason", reason)])
         case .signingKeysNotLoaded(let source, let reason):
-            Self.words(
+            Self.message(
                 "jwks-not-loaded",
                 "cannot load the OAuth signing keys from \(source), will retry: \(reason)",
                 [("source", source), ("reason", reason)])
         case .securityConfigsRejected(let reason):
-            Self.words(
+            Self.message(
                 "security-configs-rejected", "rejected a change of dynamic configs: \(reason)",
                 [("reason", reason)])
         case .securityConfigsApplied(let names):
-            Self.words(
+            Self.message(
                 "security-configs-applied",
                 "new connections use these dynamic configs: [\(names.joined(separator: ", "))]",
                 [("configs", names.joined(separator: ", "))], level: .info)
         }
     }
 
-    private static func words(
+    private static func message(
         _ name: String, _ text: String, _ fields: [(name: String, value: String)],
         level: EventLevel = .warn
-    ) -> EventWords {
-        EventWords(name, .connections, level, text, fields)
+    ) -> EventMessage {
+        EventMessage(name, .connections, level, text, fields)
     }
 }

@@ -8,19 +8,19 @@ public enum ControllerEvent: Sendable {
     case snapshotNotWritten(reason: String)
     case internalTopicGrown(String)
 
-    var words: EventWords {
+    var message: EventMessage {
         switch self {
         case .brokerFenced(let broker, let reason):
-            EventWords(
+            EventMessage(
                 "broker-fenced", .controller, .warn,
                 "fenced broker \(broker) and moved leadership of its partitions: \(reason)",
                 [("broker", "\(broker)"), ("reason", reason)])
         case .heartbeatRefused(let reason):
-            EventWords(
+            EventMessage(
                 "heartbeat-refused", .controller, .warn,
                 "the controller rejected this broker's heartbeat: \(reason)", [("reason", reason)])
         case .registrationReplaced(let broker):
-            EventWords(
+            EventMessage(
                 "registration-replaced", .controller, .warn,
                 "another process has registered as broker \(broker). This process leads no "
                     + "partitions; it registers again if the other sends no heartbeat for "
@@ -28,17 +28,17 @@ public enum ControllerEvent: Sendable {
                     + "node.id",
                 [("broker", "\(broker)")])
         case .metadataNotWritten(let what, let reason):
-            EventWords(
+            EventMessage(
                 "metadata-not-written", .controller, .error,
                 "cannot append \(what) to the metadata log: \(reason)",
                 [("what", what), ("reason", reason)])
         case .snapshotNotWritten(let reason):
-            EventWords(
+            EventMessage(
                 "snapshot-not-written", .controller, .warn,
                 "cannot write a metadata snapshot; retrying in a minute, and the metadata log "
                     + "grows until then: \(reason)", [("reason", reason)])
         case .internalTopicGrown(let topic):
-            EventWords(
+            EventMessage(
                 "internal-topic-grown", .controller, .info,
                 "increasing the replication factor of \(topic), because brokers have joined "
                     + "since it was created",
@@ -50,12 +50,12 @@ public enum ControllerEvent: Sendable {
 /// Events about a broker's configuration.
 public enum ConfigEvent: Sendable {
     /// These dynamic configs are stored, but this node does not apply them.
-    case notInForce([String])
+    case notApplied([String])
 
-    var words: EventWords {
+    var message: EventMessage {
         switch self {
-        case .notInForce(let names):
-            EventWords(
+        case .notApplied(let names):
+            EventMessage(
                 "configs-not-in-force", .config, .warn,
                 "this node does not apply these dynamic broker configs: "
                     + "\(names.joined(separator: ", ")). Set them in its configuration file if "

@@ -5,15 +5,15 @@ public enum CoordinatorEvent: Sendable {
     case notLoaded(TopicPartition, reason: String)
     case recordsSkipped(TopicPartition, count: Int, first: String)
 
-    var words: EventWords {
+    var message: EventMessage {
         switch self {
         case .notLoaded(let partition, let reason):
-            EventWords(
+            EventMessage(
                 "coordinator-not-loaded", .coordinators, .error,
                 "cannot load coordinator state from \(partition); its groups or transactions are "
                     + "unavailable: \(reason)", [("partition", "\(partition)"), ("reason", reason)])
         case .recordsSkipped(let partition, let count, let first):
-            EventWords(
+            EventMessage(
                 "coordinator-records-skipped", .coordinators, .warn,
                 "skipped \(count) unreadable records while loading \(partition), the first at "
                     + "\(first)",

@@ -4,7 +4,7 @@ public struct EventFilter: Sendable {
         /// Monotonic, in ms.
         var began: Int64
         var count = 0
-        var leftOut = 0
+        var excluded = 0
     }
     private var windows: [String: Window] = [:]
     private static let windowMs: Int64 = 60_000
@@ -17,21 +17,21 @@ public struct EventFilter: Sendable {
     ///
     /// - Parameter now: monotonic, in ms.
     public mutating func admit(
-        _ words: EventWords, _ levels: EventLevels, now: Int64
+        _ message: EventMessage, _ levels: EventLevels, now: Int64
     ) -> Int? {
-        guard words.level >= levels[words.component] else { return nil }
-        var window = windows[words.name] ?? Window(began: now)
-        defer { windows[words.name] = window }
+        guard message.level >= levels[message.component] else { return nil }
+        var window = windows[message.name] ?? Window(began: now)
+        defer { windows[message.name] = window }
         if now - window.began >= Self.windowMs {
             window.began = now
             window.count = 0
         }
-        guard window.count < words.linesPerMinute else {
-            window.leftOut += 1
+        guard window.count < message.linesPerMinute else {
+            window.excluded += 1
             return nil
         }
         window.count += 1
-        defer { window.leftOut = 0 }
-        return window.leftOut
+        defer { window.excluded = 0 }
+        return window.excluded
     }
 }

@@ -5,26 +5,26 @@ public enum HTTPEvent: Sendable {
     case collectorNotReached(String, reason: String)
     case collectorReached(String)
 
-    var words: EventWords {
+    var message: EventMessage {
         switch self {
         case .listenerNotOpened(let address, let reason):
-            EventWords(
+            EventMessage(
                 "http-listener-not-opened", .http, .warn,
                 "metrics are unavailable because this node cannot listen on \(address): "
                     + "\(reason); set another port in martlet.admin.listener, or leave it empty",
                 [("address", address), ("reason", reason)])
         case .requestFailed(let path, let reason):
-            EventWords(
+            EventMessage(
                 "http-request-failed", .http, .warn, "HTTP request for \(path) failed: \(reason)",
                 [("path", path), ("reason", reason)])
         case .collectorNotReached(let endpoint, let reason):
-            EventWords(
+            EventMessage(
                 "collector-not-reached", .http, .warn,
                 "cannot export metrics to \(endpoint) (martlet.otlp.endpoint), retrying: "
                     + "\(reason)",
                 [("endpoint", endpoint), ("reason", reason)])
         case .collectorReached(let endpoint):
-            EventWords(
+            EventMessage(
                 "collector-reached", .http, .info, "resumed exporting metrics to \(endpoint)",
                 [("endpoint", endpoint)])
         }

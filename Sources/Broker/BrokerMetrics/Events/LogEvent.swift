@@ -5,49 +5,49 @@ public enum LogEvent: Sendable {
     case filesNotRemoved(reason: String)
     case retentionFailed(TopicPartition, reason: String)
     case compactionFailed(TopicPartition, reason: String)
-    case compactionEnded(path: String, reason: String)
+    case logUncleanable(path: String, reason: String)
     case replicaMoved(TopicPartition, from: String, to: String)
     case replicaNotMoved(TopicPartition, from: String, to: String, reason: String)
     case readAheadFailed(reason: String)
     /// This node was assigned a replica of a topic that may have remote segments.
     case tieredReplicaOffline(topic: String)
 
-    var words: EventWords {
+    var message: EventMessage {
         switch self {
         case .tieredReplicaOffline(let topic):
-            EventWords(
+            EventMessage(
                 "tiered-replica-offline", .storage, .error,
                 "the replicas of \(topic) on this node are offline because Martlet does not "
                     + "support tiered storage; reassign them to Apache Kafka brokers",
                 [("topic", topic)])
         case .filesNotRemoved(let reason):
-            EventWords(
+            EventMessage(
                 "files-not-removed", .storage, .warn,
                 "cannot remove the files of deleted logs, which still use disk space: \(reason)",
                 [("reason", reason)])
         case .retentionFailed(let partition, let reason):
-            EventWords(
+            EventMessage(
                 "retention-failed", .storage, .warn,
                 "cannot apply retention to \(partition), so its old records were not deleted: "
                     + "\(reason)",
                 [("partition", "\(partition)"), ("reason", reason)])
         case .compactionFailed(let partition, let reason):
-            EventWords(
+            EventMessage(
                 "compaction-failed", .storage, .warn, "\(partition) cannot be compacted: \(reason)",
                 [("partition", "\(partition)"), ("reason", reason)])
-        case .compactionEnded(let path, let reason):
-            EventWords(
+        case .logUncleanable(let path, let reason):
+            EventMessage(
                 "compaction-ended", .storage, .error,
                 "\(path) is corrupt: \(reason); the log is marked uncleanable and grows without "
                     + "compaction",
                 [("path", path), ("reason", reason)])
         case .replicaMoved(let partition, let source, let target):
-            EventWords(
+            EventMessage(
                 "replica-moved", .storage, .info,
                 "moved \(partition) from \(source) to \(target)",
                 [("partition", "\(partition)"), ("from", source), ("to", target)])
         case .replicaNotMoved(let partition, let source, let target, let reason):
-            EventWords(
+            EventMessage(
                 "replica-not-moved", .storage, .warn,
                 "cannot move \(partition) from \(source) to \(target): \(reason)",
                 [
@@ -55,7 +55,7 @@ public enum LogEvent: Sendable {
                     ("reason", reason),
                 ])
         case .readAheadFailed(let reason):
-            EventWords(
+            EventMessage(
                 "read-ahead-failed", .storage, .debug,
                 "cannot prefetch records from disk: \(reason)",
                 [("reason", reason)])

@@ -13,24 +13,24 @@ public enum NodeEvent: Sendable {
     case http(HTTPEvent)
 
     /// The event's log entry.
-    public var words: EventWords {
+    public var words: EventMessage {
         switch self {
-        case .replication(let event): event.words
-        case .controller(let event): event.words
-        case .quorum(let event): event.words
-        case .config(let event): event.words
-        case .directory(let event): event.words
-        case .recovery(let event): event.words
-        case .log(let event): event.words
-        case .coordinator(let event): event.words
-        case .connection(let event): event.words
-        case .http(let event): event.words
+        case .replication(let event): event.message
+        case .controller(let event): event.message
+        case .quorum(let event): event.message
+        case .config(let event): event.message
+        case .directory(let event): event.message
+        case .recovery(let event): event.message
+        case .log(let event): event.message
+        case .coordinator(let event): event.message
+        case .connection(let event): event.message
+        case .http(let event): event.message
         }
     }
 }
 
 /// An event as it is written to a log.
-public struct EventWords: Sendable {
+public struct EventMessage: Sendable {
     /// The event's machine-readable name, such as `directory-failed`.
     public var name: String
     public var component: EventComponent

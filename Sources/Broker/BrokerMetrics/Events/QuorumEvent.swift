@@ -2,64 +2,64 @@ public import KafkaWire
 
 /// Events of a member of the metadata quorum.
 public enum QuorumEvent: Sendable {
-    case electionBegun(LeaderEpoch)
+    case electionStarted(LeaderEpoch)
     case leads(LeaderEpoch, from: Offset)
     case leadsNoLonger(LeaderEpoch)
     case majorityLost(silentMs: Int64)
-    case logCut(at: Offset)
+    case logTruncated(at: Offset)
     case snapshotFetched(String)
     case snapshotNotRead(reason: String)
     /// A message from another member was rejected.
-    case messageRefused(reason: String)
+    case messageRejected(reason: String)
 
-    var words: EventWords {
+    var message: EventMessage {
         switch self {
-        case .electionBegun(let epoch):
-            Self.words(
+        case .electionStarted(let epoch):
+            Self.message(
                 "election-begun", .info, "this node started an election for epoch \(epoch)",
                 [("epoch", "\(epoch)")])
         case .leads(let epoch, let start):
-            Self.words(
+            Self.message(
                 "quorum-led", .info,
                 "this node became the leader of epoch \(epoch) at offset \(start)",
                 [("epoch", "\(epoch)"), ("offset", "\(start)")])
         case .leadsNoLonger(let epoch):
-            Self.words(
+            Self.message(
                 "quorum-led-no-longer", .info,
                 "this node is no longer the leader of epoch \(epoch)",
                 [("epoch", "\(epoch)")])
         case .majorityLost(let silentMs):
-            Self.words(
+            Self.message(
                 "majority-lost", .warn,
                 "the leader has received no fetch from a majority of voters for \(silentMs) ms; "
                     + "metadata cannot change until a majority is reachable. To find the "
                     + "unreachable controllers, run martlet metadata-quorum describe "
                     + "--replication", [("ms", "\(silentMs)")])
-        case .logCut(let offset):
-            Self.words(
+        case .logTruncated(let offset):
+            Self.message(
                 "metadata-log-cut", .info,
                 "truncating the metadata log to offset \(offset), where it diverges from the "
                     + "leader's",
                 [("offset", "\(offset)")])
         case .snapshotFetched(let name):
-            Self.words(
+            Self.message(
                 "metadata-snapshot-fetched", .info, "fetching snapshot \(name) from the leader",
                 [("snapshot", name)])
         case .snapshotNotRead(let reason):
-            Self.words(
+            Self.message(
                 "metadata-snapshot-not-read", .warn,
                 "cannot read a snapshot, so nodes that need it cannot catch up: \(reason)",
                 [("reason", reason)])
-        case .messageRefused(let reason):
-            Self.words(
+        case .messageRejected(let reason):
+            Self.message(
                 "quorum-message-refused", .warn, "\(reason); retrying", [("reason", reason)])
         }
     }
 
-    private static func words(
+    private static func message(
         _ name: String, _ level: EventLevel, _ text: String,
         _ fields: [(name: String, value: String)]
-    ) -> EventWords {
-        EventWords(name, .quorum, level, "metadata quorum: \(text)", fields)
+    ) -> EventMessage {
+        EventMessage(name, .quorum, level, "metadata quorum: \(text)", fields)
     }
 }

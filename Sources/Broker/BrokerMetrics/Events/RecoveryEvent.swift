@@ -11,26 +11,26 @@ public enum RecoveryEvent: Sendable {
     case logEndSetAside(path: String, end: Offset, files: Int, bytes: Int, kept: String)
     case onlyCopyKept(path: String, TopicPartition)
 
-    var words: EventWords {
+    var message: EventMessage {
         switch self {
         case .logNotClosed(let partition, let reason):
-            EventWords(
+            EventMessage(
                 "log-not-closed", .storage, .warn,
                 "cannot close \(partition) cleanly; it will be recovered at the next startup: "
                     + "\(reason)",
                 [("partition", "\(partition)"), ("reason", reason)])
         case .metadataLogNotClosed(let reason):
-            EventWords(
+            EventMessage(
                 "metadata-log-not-closed", .storage, .warn,
                 "cannot close the metadata log cleanly; it will be recovered at the next "
                     + "startup: \(reason)",
                 [("reason", reason)])
         case .logSetAside(let path, let reason, let name):
-            EventWords(
+            EventMessage(
                 "log-set-aside", .storage, .warn, "\(path) \(reason); renamed it to \(name)",
                 [("path", path), ("reason", reason), ("name", name)])
         case .logEndSetAside(let path, let end, let files, let bytes, let kept):
-            EventWords(
+            EventMessage(
                 "log-end-set-aside", .storage, .warn,
                 "recovery truncated the log in \(path) to offset \(end), because the data after "
                     + "it is not contiguous. \(files) files with \(bytes) bytes were moved to "
@@ -41,7 +41,7 @@ public enum RecoveryEvent: Sendable {
                     ("bytes", "\(bytes)"), ("kept", kept),
                 ])
         case .onlyCopyKept(let path, let partition):
-            EventWords(
+            EventMessage(
                 "only-copy-kept", .storage, .warn,
                 "\(path) is the only remaining copy of \(partition) and becomes its log",
                 [("path", path), ("partition", "\(partition)")])

@@ -6,19 +6,19 @@ public enum ReplicationEvent: Sendable {
     case fetchResumed(leader: Int32)
     case cannotFollow(TopicPartition, leader: Int32, reason: String)
 
-    var words: EventWords {
+    var message: EventMessage {
         switch self {
         case .fetchFailed(let leader, let partitions, let reason):
-            EventWords(
+            EventMessage(
                 "fetch-failed", .replication, .warn,
                 "fetch from broker \(leader) failed (\(partitions) partitions), retrying: \(reason)",
                 [("leader", "\(leader)"), ("partitions", "\(partitions)"), ("reason", reason)])
         case .fetchResumed(let leader):
-            EventWords(
+            EventMessage(
                 "fetch-resumed", .replication, .info, "resumed fetching from broker \(leader)",
                 [("leader", "\(leader)")])
         case .cannotFollow(let partition, let leader, let reason):
-            EventWords(
+            EventMessage(
                 "replica-cannot-follow", .replication, .warn,
                 "cannot replicate \(partition) from broker \(leader), retrying: \(reason)",
                 [("partition", "\(partition)"), ("leader", "\(leader)"), ("reason", reason)])

@@ -10,22 +10,22 @@ extension ClusterChecker {
         var starts = CheckpointFiles(.logStartOffset, node.disk)
         var points = CheckpointFiles(.recoveryPoint, node.disk)
         for cell in process.view.topicsByName.flatMap({ $0.partitions.compactMap { $0 } }) {
-            let (start, flushed, isGivenUp) = cell.locked {
+            let (start, flushed, isCancelled) = cell.locked {
                 ($0.log.logStartOffset, $0.log.flushedOffset, $0.log.isRetired)
             }
-            if isGivenUp { continue }
+            if isCancelled { continue }
             let (name, directory) = (cell.topicPartition, cell.logDirectory)
             // Data below the log start offset is never read. A log may start inside a batch, which
             // recovery checks unless the whole batch is below the recovery point.
             let held = max(flushed, start)
-            if let noted = points.offset(of: name, in: directory), noted > held {
+            if let recorded = points.offset(of: name, in: directory), recorded > held {
                 world.violation(
-                    "\(node.name) would recover \(name) in \(directory) from offset \(noted), "
+                    "\(node.name) would recover \(name) in \(directory) from offset \(recorded), "
                         + "but only records below \(held) are on disk")
             }
-            if let noted = starts.offset(of: name, in: directory), noted > start {
+            if let recorded = starts.offset(of: name, in: directory), recorded > start {
                 world.violation(
-                    "\(node.name) checkpointed log start offset \(noted) for \(name) in "
+                    "\(node.name) checkpointed log start offset \(recorded) for \(name) in "
                         + "\(directory), but the log starts at \(start)")
             }
         }

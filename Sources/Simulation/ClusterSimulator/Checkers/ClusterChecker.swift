@@ -27,7 +27,7 @@ final class ClusterChecker {
     private var leaders: [EpochKey: Int32] = [:]
     /// The highest high watermark that a leader ever had.
     private var highWatermarks: [ReplicaKey: Offset] = [:]
-    private var lookedAt = Int64.min
+    private var lastChecked = Int64.min
     private var wasConverged = false
 
     /// The number of images kept for comparison.
@@ -88,19 +88,19 @@ final class ClusterChecker {
         }
         let all = view.image.topics.sorted
         if offset > newest.offset {
-            tellChanges(to: view.image)
+            logChanges(to: view.image)
             checkFenced(view.image)
             newest = (offset, view.image)
             topics = all
         }
         for topic in all {
             for partition in topic.partitions where partition.leader >= 0 {
-                note(partition, of: topic, by: node)
+                record(partition, of: topic, by: node)
             }
         }
     }
 
-    private func note(_ partition: PartitionImage, of topic: TopicImage, by node: Int32) {
+    private func record(_ partition: PartitionImage, of topic: TopicImage, by node: Int32) {
         let key = EpochKey(
             topic: topic.id, partition: partition.id, epoch: partition.leaderEpoch)
         if let other = leaders[key], other != partition.leader {
@@ -125,12 +125,12 @@ final class ClusterChecker {
     }
 
     /// Traces the leader and replica state of each partition that has changed.
-    private func tellChanges(to image: MetadataImage) {
+    private func logChanges(to image: MetadataImage) {
         guard world.trace.print != nil else { return }
         for topic in image.topics.sorted {
             let before = newest.image.topics[topic.id]
             for partition in topic.partitions where before?[partition.id] != partition {
-                world.trace.tell(
+                world.trace.log(
                     world.scheduler.now,
                     "\(topic.name)-\(partition.id): leader \(partition.leader) in epoch "
                         + "\(partition.leaderEpoch), in sync \(partition.isr) of "
@@ -193,10 +193,10 @@ final class ClusterChecker {
     var isConverged: Bool {
         guard world.nodes.count > 1 else { return true }
         // The check is too expensive to run for every event.
-        guard world.scheduler.now >= lookedAt + Self.intervalMs * 1_000_000 else {
+        guard world.scheduler.now >= lastChecked + Self.intervalMs * 1_000_000 else {
             return wasConverged
         }
-        lookedAt = world.scheduler.now
+        lastChecked = world.scheduler.now
         wasConverged = obstacle == nil
         return wasConverged
     }

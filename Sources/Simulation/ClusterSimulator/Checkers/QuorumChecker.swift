@@ -12,11 +12,11 @@ final class QuorumChecker {
     init(_ world: SimulatedWorld) { self.world = world }
 
     /// Records and checks a node's quorum state, at startup and while it runs.
-    func note(_ now: QuorumPromises, of node: Int32) {
+    func record(_ now: QuorumPromises, of node: Int32) {
         let before = promises[node]
         if now == before { return }
         promises[node] = now
-        if now.leads { noteLeader(node, now) }
+        if now.leads { recordLeader(node, now) }
         guard let before, before.epoch >= now.epoch else { return }
         if before.epoch > now.epoch {
             world.violation("the quorum epoch of node \(node) decreased to \(now.epoch)")
@@ -26,7 +26,7 @@ final class QuorumChecker {
         }
     }
 
-    private func noteLeader(_ node: Int32, _ now: QuorumPromises) {
+    private func recordLeader(_ node: Int32, _ now: QuorumPromises) {
         if let other = leaders[now.epoch], other != node {
             world.violation(
                 "nodes \(other) and \(node) are both leaders of quorum epoch \(now.epoch)")

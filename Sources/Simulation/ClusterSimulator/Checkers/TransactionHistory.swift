@@ -18,7 +18,7 @@ final class TransactionHistory {
     }
     private(set) var transactions: [RecordID: Transaction] = [:]
 
-    func note(_ id: RecordID, _ partitions: [Int32], _ outcome: Outcome) {
+    func record(_ id: RecordID, _ partitions: [Int32], _ outcome: Outcome) {
         transactions[id] = Transaction(id: id, partitions: partitions, outcome: outcome)
     }
 

@@ -36,7 +36,7 @@ final class ClientSession {
     }
 
     /// Drops the in-flight requests without completing them, at the end of the simulation.
-    func letGo() {
+    func dropCallbacks() {
         connection = nil
         waiting = []
     }

@@ -46,7 +46,7 @@ final class SimulatedClient {
 
     /// Drops all pending requests and lookups at the end of the simulation.
     func end() {
-        for session in sessions.values { session.letGo() }
+        for session in sessions.values { session.dropCallbacks() }
         sessions = [:]
         lookups = [:]
     }
@@ -66,10 +66,10 @@ final class SimulatedClient {
                 }
                 return
             }
-            send(request, version, to: node) { [self] answer in
-                if answer == nil { forgetRoutes() }
+            send(request, version, to: node) { [self] response in
+                if response == nil { forgetRoutes() }
                 inFlight -= 1
-                done(answer)
+                done(response)
             }
         }
     }
@@ -92,9 +92,9 @@ final class SimulatedClient {
     private func look(_ destination: Destination) {
         switch destination {
         case .anyone, .node: break
-        case .leader(let key): lookForLeaders(of: key.topic, destination)
-        case .group(let id): lookForCoordinator(0, id, destination)
-        case .transaction(let id): lookForCoordinator(1, id, destination)
+        case .leader(let key): refreshLeaders(of: key.topic, destination)
+        case .group(let id): findCoordinator(0, id, destination)
+        case .transaction(let id): findCoordinator(1, id, destination)
         }
     }
 
@@ -113,9 +113,9 @@ final class SimulatedClient {
         leaderEpochs[key] = max(leaderEpoch, leaderEpochs[key] ?? 0)
     }
 
-    private func lookForLeaders(of topic: String, _ destination: Destination) {
+    private func refreshLeaders(of topic: String, _ destination: Destination) {
         let request = MetadataRequest(topics: [.init(name: topic)], allowAutoTopicCreation: false)
-        ask(request, version: 11) { [self] message in
+        sendRequest(request, version: 11) { [self] message in
             for partition in message?.topics.first?.partitions ?? [] where partition.leaderID >= 0 {
                 let key = PartitionKey(topic: topic, partition: partition.partitionIndex)
                 guard partition.leaderEpoch >= leaderEpochs[key] ?? 0 else { continue }
@@ -126,9 +126,9 @@ final class SimulatedClient {
         }
     }
 
-    private func lookForCoordinator(_ type: Int8, _ id: String, _ destination: Destination) {
+    private func findCoordinator(_ type: Int8, _ id: String, _ destination: Destination) {
         let request = FindCoordinatorRequest(keyType: type, coordinatorKeys: [id])
-        ask(request, version: 4) { [self] message in
+        sendRequest(request, version: 4) { [self] message in
             if let coordinator = message?.coordinators.first, coordinator.errorCode == 0 {
                 routes[destination] = coordinator.nodeID
             }
@@ -136,7 +136,7 @@ final class SimulatedClient {
         }
     }
 
-    private func ask<Request: KafkaRequest>(
+    private func sendRequest<Request: KafkaRequest>(
         _ request: Request, version: Int16, _ done: @escaping (Request.Response?) -> Void
     ) {
         guard let node = world.pick(world.options.topology.brokers) else { return done(nil) }
@@ -157,7 +157,7 @@ final class SimulatedClient {
         }
         world.scheduler.after(Self.requestTimeout) { [self] in
             guard session.isWaiting(for: correlation) else { return }
-            world.trace.note(world.scheduler.now, "\(name) timed out waiting for node \(node)")
+            world.trace.record(world.scheduler.now, "\(name) timed out waiting for node \(node)")
             session.close()
         }
     }

@@ -50,18 +50,18 @@ final class CompactionScenario: Scenario {
                             partitionMaxBytes: 30_000)
                     ])
             ])
-        client.call(request, version: 12, to: .leader(key)) { [self] answer in
-            let data = answer?.message.responses.first?.partitions.first
+        client.call(request, version: 12, to: .leader(key)) { [self] response in
+            let data = response?.message.responses.first?.partitions.first
             if data?.errorCode == KafkaError.offsetOutOfRange.rawValue {
                 isChecked = true
                 return world.violation("\(key): offset \(position) is out of range")
             }
-            guard let answer, let data, data.errorCode == 0 else {
+            guard let response, let data, data.errorCode == 0 else {
                 client.forgetRoutes()
                 world.scheduler.after(100_000_000) { [self] in readAll() }
                 return
             }
-            let (records, next) = client.committedRecords(data, of: answer, from: position)
+            let (records, next) = client.committedRecords(data, of: response, from: position)
             for record in records { take(record) }
             position = next
             if position < data.highWatermark { return readAll() }

@@ -66,8 +66,8 @@ final class ExpiryScenario: Scenario {
         if readers.isEmpty { return "the topic for the retention check does not exist" }
         if !producer.isDone { return producer.state }
         // The active segment is never deleted.
-        let most = retentionBytes + 2 * segmentBytes
-        return logs.first { $0.size > most }.map { "\($0.name) has \($0.size) bytes" }
+        let maximum = retentionBytes + 2 * segmentBytes
+        return logs.first { $0.size > maximum }.map { "\($0.name) has \($0.size) bytes" }
     }
     var isSettled: Bool { obstacle == nil }
     var state: String { obstacle ?? "" }

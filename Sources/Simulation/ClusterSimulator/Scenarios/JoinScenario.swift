@@ -17,8 +17,8 @@ final class JoinScenario: Scenario {
 
     private func find(_ keyType: Int8) {
         let request = FindCoordinatorRequest(keyType: keyType, coordinatorKeys: ["early"])
-        client.call(request, version: 4) { [self] answer in
-            guard answer?.message.coordinators.first?.errorCode != 0 else { return }
+        client.call(request, version: 4) { [self] response in
+            guard response?.message.coordinators.first?.errorCode != 0 else { return }
             world.scheduler.after(100_000_000) { [self] in find(keyType) }
         }
     }

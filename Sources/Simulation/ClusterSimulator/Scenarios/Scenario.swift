@@ -20,7 +20,7 @@ final class Scenarios: Scenario {
         if world.options.producers > 0 { all.append(LogScenario(world)) }
         if world.options.committingGroups > 0 { all.append(OffsetScenario(world)) }
         if world.options.transactionalProducers > 0 { all.append(TransactionScenario(world)) }
-        if world.options.clients.isThere { all.append(SwiftClientScenario(world)) }
+        if world.options.clients.isPresent { all.append(SwiftClientScenario(world)) }
         if let records = world.options.keyedWork {
             all.append(CompactionScenario(world, records: records))
         }

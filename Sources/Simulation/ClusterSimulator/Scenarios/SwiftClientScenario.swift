@@ -11,12 +11,12 @@ final class SwiftClientScenario: Scenario {
     /// The number of records per key.
     private var expected: [UInt16: Int] = [:]
     private var countRounds = 0
-    private var isBegun = false
+    private var hasStarted = false
     private var unchecked: Set<PartitionKey> = []
     private(set) var isChecked = false
 
     /// Enough rounds to outlast a request timeout plus a transaction timeout under clock skew.
-    private static let mostCountRounds = 80
+    private static let maxCountRounds = 80
     private static let source = "swift"
     private static let copy = "swift-copy"
 
@@ -42,7 +42,7 @@ final class SwiftClientScenario: Scenario {
         let partitions = world.options.clients.partitions
         create([SwiftCountWorkload.results, Self.copy, Self.source][...], partitions, configs) {
             [self] in
-            isBegun = true
+            hasStarted = true
             for producer in producers { producer.start() }
             group.start()
             for copier in copiers { copier.start() }
@@ -72,7 +72,7 @@ final class SwiftClientScenario: Scenario {
     }
 
     private var obstacle: String? {
-        guard isBegun else { return "the topics for the Swift clients do not exist" }
+        guard hasStarted else { return "the topics for the Swift clients do not exist" }
         if let producer = producers.first(where: { !$0.isDone }) { return producer.state }
         let ends = ends
         if let obstacle = group.obstacle(ends: ends) { return obstacle }
@@ -134,7 +134,7 @@ final class SwiftClientScenario: Scenario {
     /// Checks that each key's count increases in steps of one, up to the number of its records.
     private func checkCounts(_ partition: Int32, _ counted: [UInt16: Int]) {
         guard partition < world.options.clients.partitions else {
-            if counted != expected, countRounds < Self.mostCountRounds {
+            if counted != expected, countRounds < Self.maxCountRounds {
                 // A counter that seemed idle may be waiting on a dead connection or an open
                 // transaction.
                 countRounds += 1

@@ -90,8 +90,8 @@ final class TransactionScenario: Scenario {
             groupID: producer.group,
             topics: [.init(name: TransactionWorkload.topic, partitionIndexes: [0])],
             requireStable: true)
-        client.call(request, version: 7, to: .group(producer.group)) { [self] answer in
-            guard let message = answer?.message, message.errorCode == 0,
+        client.call(request, version: 7, to: .group(producer.group)) { [self] response in
+            guard let message = response?.message, message.errorCode == 0,
                 let partition = message.topics.first?.partitions.first, partition.errorCode == 0
             else {
                 client.forgetRoutes()

@@ -22,12 +22,12 @@ final class AdminWorkload {
             replicationFactor: world.options.topology.replicationFactor,
             configs: configs.map { .init(name: $0.0, value: $0.1) })
         client.call(CreateTopicsRequest(topics: [topic], timeoutMs: 5000), version: 7) {
-            [self] answer in
-            let result = answer?.message.topics.first
+            [self] response in
+            let result = response?.message.topics.first
             switch result.flatMap({ KafkaError(rawValue: $0.errorCode) }) {
             case KafkaError.none?, .topicAlreadyExists?: done()
             default:
-                world.trace.note(
+                world.trace.record(
                     world.scheduler.now,
                     "cannot create topic \(name): \(result?.errorMessage ?? "-")")
                 world.scheduler.after(200_000_000) { [self] in

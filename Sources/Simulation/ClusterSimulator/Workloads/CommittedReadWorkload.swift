@@ -38,15 +38,15 @@ final class CommittedReadWorkload {
                             partitionMaxBytes: 20_000)
                     ])
             ])
-        client.call(request, version: 12, to: .leader(key)) { [self] answer in
+        client.call(request, version: 12, to: .leader(key)) { [self] response in
             guard !isStopped else { return }
-            guard let answer, let data = answer.message.responses.first?.partitions.first,
+            guard let response, let data = response.message.responses.first?.partitions.first,
                 data.errorCode == 0
             else { return again() }
-            let (records, next) = client.committedRecords(data, of: answer, from: position)
-            world.trace.note(
+            let (records, next) = client.committedRecords(data, of: response, from: position)
+            world.trace.record(
                 world.scheduler.now,
-                "\(key): node \(answer.node) returned offsets \(position) to \(next), aborted "
+                "\(key): node \(response.node) returned offsets \(position) to \(next), aborted "
                     + "\((data.abortedTransactions ?? []).map(\.firstOffset))")
             for record in records {
                 guard let id = RecordID(record.value) else {

@@ -54,10 +54,10 @@ final class ConfigWorkload {
                     resourceType: key.resource.type, resourceName: key.resource.name,
                     configs: [.init(name: key.name, configOperation: 0, value: value)])
             ])
-        client.call(request, version: 1) { [self] answer in
-            let result = answer?.message.responses.first
+        client.call(request, version: 1) { [self] response in
+            let result = response?.message.responses.first
             let error = result.flatMap { KafkaError(rawValue: $0.errorCode) }
-            world.trace.note(
+            world.trace.record(
                 world.scheduler.now, "\(key.name) = \(value): \(error?.name ?? "-")")
             switch error {
             case KafkaError.none?:
@@ -93,8 +93,8 @@ final class ConfigWorkload {
                 resourceType: type, resourceName: name, configurationKeys: nil)
         }
         let request = DescribeConfigsRequest(resources: resources)
-        client.call(request, version: 4, to: .node(broker)) { [self] answer in
-            guard let results = answer?.message.results, results.allSatisfy({ $0.errorCode == 0 })
+        client.call(request, version: 4, to: .node(broker)) { [self] response in
+            guard let results = response?.message.results, results.allSatisfy({ $0.errorCode == 0 })
             else {
                 world.scheduler.after(200_000_000) { [self] in check() }
                 return

@@ -26,8 +26,8 @@ final class CoordinatorLogs {
                     resourceType: 2, resourceName: topic,
                     configs: configs.map { .init(name: $0.0, configOperation: 0, value: $0.1) })
             ])
-        client.call(request, version: 1) { [self] answer in
-            let error = answer?.message.responses.first.flatMap {
+        client.call(request, version: 1) { [self] response in
+            let error = response?.message.responses.first.flatMap {
                 KafkaError(rawValue: $0.errorCode)
             }
             if error == KafkaError.none { return }

@@ -59,7 +59,7 @@ final class GroupWorkload {
     func heard(_ member: String, of node: Int32) { coordinators[member] = node }
 
     func own(_ partition: Int32, _ member: String) {
-        if let other = owners[partition], other != member, !mayBePutOut(other, by: member) {
+        if let other = owners[partition], other != member, !mayBeEvicted(other, by: member) {
             world.violation("\(topic)-\(partition) is owned by \(other) and by \(member)")
         }
         owners[partition] = member
@@ -67,7 +67,7 @@ final class GroupWorkload {
 
     /// Returns whether a new coordinator may have evicted `other` while it was still talking to the
     /// replaced one. This is possible only with short session timeouts.
-    private func mayBePutOut(_ other: String, by member: String) -> Bool {
+    private func mayBeEvicted(_ other: String, by member: String) -> Bool {
         world.options.groupSessionMs < 45_000 && coordinators[other] != coordinators[member]
     }
 
@@ -89,7 +89,7 @@ final class GroupWorkload {
     }
 
     /// Returns, per coordinator, the lowest offset that a fetch starting now may return.
-    func leastCommitted(_ partition: Int32) -> [Int32: Int64] { acknowledged[partition] ?? [:] }
+    func minCommitted(_ partition: Int32) -> [Int32: Int64] { acknowledged[partition] ?? [:] }
 
     func found(_ offset: Int64, _ partition: Int32, atLeast least: Int64) {
         world.history.countOperation()
@@ -128,8 +128,8 @@ final class GroupMember {
     private var fresh: [Int32] = []
     /// Whether the next heartbeat sends all fields because a response was lost, or the owned
     /// partitions because they changed.
-    private var saysAll = false
-    private var saysOwned = false
+    private var sendsAllFields = false
+    private var sendsOwned = false
     private var isGone = false
     /// The number of times that the member has dropped all its state. Responses to earlier requests
     /// are ignored.
@@ -191,22 +191,22 @@ final class GroupMember {
     private func beat() {
         var request = ConsumerGroupHeartbeatRequest(
             groupID: Self.group, memberID: id, memberEpoch: epoch)
-        if epoch == 0 || saysAll {
+        if epoch == 0 || sendsAllFields {
             request.rebalanceTimeoutMs = 30_000
             request.subscribedTopicNames = [workload.topic]
         }
-        if epoch == 0 || saysAll || saysOwned {
+        if epoch == 0 || sendsAllFields || sendsOwned {
             request.topicPartitions = owned.sorted { $0.key < $1.key }.map {
                 .init(topicID: $0.key, partitions: $0.value)
             }
         }
         let sentAt = world.scheduler.now
-        let asked = life
+        let requested = life
         let isJoin = epoch == 0
-        client.call(request, version: 1, to: .group(Self.group)) { [self] answer in
+        client.call(request, version: 1, to: .group(Self.group)) { [self] response in
             guard !isGone else { return }
-            guard asked == life, let message = answer?.message else {
-                saysAll = true
+            guard requested == life, let message = response?.message else {
+                sendsAllFields = true
                 if isJoin, epoch == 0 {
                     joins += 1
                     id = "\(name)-\(joins)"
@@ -214,21 +214,21 @@ final class GroupMember {
                 return next()
             }
             let error = KafkaError(rawValue: message.errorCode) ?? .unknownServerError
-            world.trace.note(
+            world.trace.record(
                 world.scheduler.now,
-                "\(name) at node \(answer?.node ?? -1): \(error.name), epoch "
+                "\(name) at node \(response?.node ?? -1): \(error.name), epoch "
                     + "\(message.memberEpoch), "
                     + "\(message.assignment?.topicPartitions.map(\.partitions) ?? [])")
             switch error {
             // The coordinator may have evicted the member in the meantime.
             case .none where world.scheduler.now >= sentAt + session: dropAll()
             case .none:
-                workload.heard(name, of: answer?.node ?? -1)
+                workload.heard(name, of: response?.node ?? -1)
                 take(message, sentAt)
             case .notCoordinator, .coordinatorLoadInProgress, .coordinatorNotAvailable,
                 .requestTimedOut:
                 // The heartbeat may have been processed and its assignment recorded.
-                saysAll = true
+                sendsAllFields = true
                 client.forgetRoutes()
             case .unknownMemberID, .fencedMemberEpoch, .groupIDNotFound:
                 dropAll()
@@ -245,8 +245,8 @@ final class GroupMember {
             if heardOf == sentAt { dropAll() }
         }
         epoch = message.memberEpoch
-        saysAll = false
-        saysOwned = false
+        sendsAllFields = false
+        sendsOwned = false
         guard let assignment = message.assignment else { return }
         var next: [KafkaUUID: [Int32]] = [:]
         for topic in assignment.topicPartitions { next[topic.topicID] = topic.partitions }
@@ -260,7 +260,7 @@ final class GroupMember {
         }
         fresh.removeAll { !after.contains($0) }
         owned = next
-        saysOwned = true
+        sendsOwned = true
     }
 
     private func dropAll() {
@@ -293,9 +293,9 @@ final class GroupMember {
         _ request: OffsetCommitRequest, _ offset: Int64, _ partition: Int32,
         _ done: @escaping () -> Void
     ) {
-        client.call(request, version: 9, to: .group(Self.group)) { [self] answer in
-            if let answer, answer.message.topics.first?.partitions.first?.errorCode == 0 {
-                workload.acknowledge(offset, partition, by: answer.node)
+        client.call(request, version: 9, to: .group(Self.group)) { [self] response in
+            if let response, response.message.topics.first?.partitions.first?.errorCode == 0 {
+                workload.acknowledge(offset, partition, by: response.node)
             }
             done()
         }
@@ -309,26 +309,26 @@ final class GroupMember {
         else { return }
         let offset = workload.nextCommit(partition)
         let request = committing(offset, partition)
-        world.inOperatorsTime(ms: 200...9000) { [self] in
+        world.scheduleOperatorAction(ms: 200...9000) { [self] in
             send(request, offset, partition) {}
         }
     }
 
     private func fetch(_ partition: Int32) {
-        let least = workload.leastCommitted(partition)
+        let minimum = workload.minCommitted(partition)
         let request = OffsetFetchRequest(
             groups: [
                 .init(
                     groupID: Self.group, memberID: id, memberEpoch: epoch,
                     topics: [.init(name: workload.topic, partitionIndexes: [partition])])
             ])
-        client.call(request, version: 9, to: .group(Self.group)) { [self] answer in
+        client.call(request, version: 9, to: .group(Self.group)) { [self] response in
             guard !isGone else { return }
-            let group = answer?.message.groups.first
+            let group = response?.message.groups.first
             let found = group?.topics.first?.partitions.first
             if let found, group?.errorCode == 0, found.errorCode == 0 {
                 workload.found(
-                    found.committedOffset, partition, atLeast: least[answer?.node ?? -1] ?? 0)
+                    found.committedOffset, partition, atLeast: minimum[response?.node ?? -1] ?? 0)
             }
             next()
         }

@@ -36,8 +36,8 @@ final class KeyedWorkload {
 
     func start() {
         let request = InitProducerIDRequest(transactionalID: nil, transactionTimeoutMs: 60_000)
-        client.call(request, version: 4) { [self] answer in
-            guard let message = answer?.message, message.errorCode == 0 else {
+        client.call(request, version: 4) { [self] response in
+            guard let message = response?.message, message.errorCode == 0 else {
                 return again { [self] in start() }
             }
             producerID = message.producerID
@@ -88,13 +88,13 @@ final class KeyedWorkload {
                     name: key.topic,
                     partitionData: [.init(index: key.partition, records: .bytes(bytes))])
             ])
-        client.call(request, version: 12, to: .leader(key)) { [self] answer in
-            let result = answer?.message.responses.first?.partitionResponses.first
+        client.call(request, version: 12, to: .leader(key)) { [self] response in
+            let result = response?.message.responses.first?.partitionResponses.first
             let error = result.map { KafkaError(rawValue: $0.errorCode) ?? .unknownServerError }
-            world.trace.note(
+            world.trace.record(
                 world.scheduler.now,
                 "\(key), sequence \(sequence): \(error?.name ?? "-") from node "
-                    + "\(answer?.node ?? -1)")
+                    + "\(response?.node ?? -1)")
             switch error {
             case KafkaError.none?, .duplicateSequenceNumber?:
                 last[recordKey] = .some(number)
@@ -104,7 +104,7 @@ final class KeyedWorkload {
                 next()
             // A replaced leader that is not yet aware of it lacks the records written by its
             // successors.
-            case .outOfOrderSequenceNumber? where answer?.node != world.checker.leader(of: key):
+            case .outOfOrderSequenceNumber? where response?.node != world.checker.leader(of: key):
                 client.forgetRoutes()
                 again { [self] in send(recordKey, number) }
             case .outOfOrderSequenceNumber?, .invalidRecord?, .corruptMessage?:

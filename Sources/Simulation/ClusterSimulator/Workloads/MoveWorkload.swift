@@ -34,10 +34,10 @@ final class MoveWorkload {
                     path: target,
                     topics: [.init(name: partition.topic, partitions: [partition.partition])])
             ])
-        client.call(request, version: 2, to: .node(broker)) { [self] answer in
-            let code = answer?.message.results.first?.partitions.first?.errorCode
+        client.call(request, version: 2, to: .node(broker)) { [self] response in
+            let code = response?.message.results.first?.partitions.first?.errorCode
             let error = code.flatMap { KafkaError(rawValue: $0) }
-            world.trace.note(world.scheduler.now, "\(partition), move: \(error?.name ?? "-")")
+            world.trace.record(world.scheduler.now, "\(partition), move: \(error?.name ?? "-")")
             if case KafkaError.none? = error { world.history.countOperation() }
         }
     }

@@ -46,13 +46,13 @@ final class OffsetWorkload {
                         .init(partitionIndex: 0, committedOffset: value, committedMetadata: "m")
                     ])
             ])
-        client.call(request, version: 8, to: .group(group)) { [self] answer in
-            if answer == nil { unanswered.insert(value) }
-            let code = answer?.message.topics.first?.partitions.first?.errorCode
+        client.call(request, version: 8, to: .group(group)) { [self] response in
+            if response == nil { unanswered.insert(value) }
+            let code = response?.message.topics.first?.partitions.first?.errorCode
             switch code.flatMap({ KafkaError(rawValue: $0) }) {
             case KafkaError.none?:
                 acknowledged = value
-                acknowledgedBy[answer?.node ?? -1] = value
+                acknowledgedBy[response?.node ?? -1] = value
                 world.history.countOperation()
             case nil, .notCoordinator?, .coordinatorLoadInProgress?, .coordinatorNotAvailable?,
                 .unknownTopicOrPartition?, .requestTimedOut?:
@@ -70,8 +70,8 @@ final class OffsetWorkload {
         let known = (acknowledged, acknowledgedBy)
         let request = OffsetFetchRequest(
             groupID: group, topics: [.init(name: "log", partitionIndexes: [0])])
-        client.call(request, version: 7, to: .group(group)) { [self] answer in
-            guard let message = answer?.message, message.errorCode == 0,
+        client.call(request, version: 7, to: .group(group)) { [self] response in
+            guard let message = response?.message, message.errorCode == 0,
                 let found = message.topics.first?.partitions.first, found.errorCode == 0
             else {
                 client.forgetRoutes()
@@ -80,11 +80,11 @@ final class OffsetWorkload {
                 }
                 return
             }
-            let least = isSettled ? known.0 : known.1[answer?.node ?? -1] ?? -1
+            let minimum = isSettled ? known.0 : known.1[response?.node ?? -1] ?? -1
             let isLate = unanswered.contains(found.committedOffset)
-            if found.committedOffset < least && !isLate || found.committedOffset > asked {
+            if found.committedOffset < minimum && !isLate || found.committedOffset > asked {
                 world.violation(
-                    "\(group): fetched committed offset \(found.committedOffset), but \(least) "
+                    "\(group): fetched committed offset \(found.committedOffset), but \(minimum) "
                         + "was acknowledged and \(asked) was sent last")
             }
             isChecked = true

@@ -70,12 +70,12 @@ final class ProduceWorkload {
         client.call(
             InitProducerIDRequest(transactionalID: nil, transactionTimeoutMs: 60_000), version: 4
         ) {
-            [self] answer in
-            guard let message = answer?.message, message.errorCode == 0 else {
+            [self] response in
+            guard let message = response?.message, message.errorCode == 0 else {
                 return again { [self] in start() }
             }
             producerID = message.producerID
-            world.trace.note(
+            world.trace.record(
                 world.scheduler.now, "producer \(number) got producer id \(producerID)")
             epoch = message.producerEpoch
             pump()
@@ -156,8 +156,8 @@ final class ProduceWorkload {
                     partitionData: [.init(index: partition, records: .bytes(encode(batch)))])
             ])
         let key = PartitionKey(topic: topic, partition: partition)
-        client.call(request, version: 12, to: .leader(key)) { [self] answer in
-            let result = answer?.message.responses.first?.partitionResponses.first
+        client.call(request, version: 12, to: .leader(key)) { [self] response in
+            let result = response?.message.responses.first?.partitionResponses.first
             if let result { client.heard(of: result.currentLeader.leaderEpoch, of: key) }
             resolve(partition, batch.sequence, result)
         }
@@ -190,7 +190,7 @@ final class ProduceWorkload {
         }
         let key = PartitionKey(topic: topic, partition: partition)
         let error = result.map { KafkaError(rawValue: $0.errorCode) ?? .unknownServerError }
-        world.trace.note(
+        world.trace.record(
             world.scheduler.now,
             "producer \(number) to \(key), sequence \(sequence): "
                 + "\(error?.name ?? "-") at \(result?.baseOffset ?? -1)")

@@ -65,8 +65,8 @@ final class ReadWorkload {
             let life = world.node(id)?.generation
         else { return }
         client.call(request(maxBytes: 1000, waitMs: 0), version: 12, to: .node(id)) {
-            [self] answer in
-            let code = answer?.message.responses.first?.partitions.first?.errorCode
+            [self] response in
+            let code = response?.message.responses.first?.partitions.first?.errorCode
             guard let code, let error = KafkaError(rawValue: code),
                 error == .none || error == .offsetOutOfRange,
                 // Skip the check if the node has restarted: the response was correct for the
@@ -85,12 +85,12 @@ final class ReadWorkload {
         guard !isStopped else { return }
         if world.options.hasOperators, !world.isHealed, world.operators.chance(5) { probe() }
         let request = request(maxBytes: Int32(world.draw(1...60_000)), waitMs: 500)
-        client.call(request, version: 12, to: .leader(key)) { [self] answer in
-            guard let answer, let data = answer.message.responses.first?.partitions.first else {
+        client.call(request, version: 12, to: .leader(key)) { [self] response in
+            guard let response, let data = response.message.responses.first?.partitions.first else {
                 return again()
             }
             switch KafkaError(rawValue: data.errorCode) ?? .unknownServerError {
-            case .none: take(data, answer)
+            case .none: take(data, response)
             case .offsetOutOfRange: findStart()
             case .unknownTopicOrPartition, .notLeaderOrFollower, .kafkaStorageError,
                 .leaderNotAvailable, .fencedLeaderEpoch, .unknownLeaderEpoch, .offsetNotAvailable:
@@ -108,11 +108,11 @@ final class ReadWorkload {
     }
 
     private func take(
-        _ data: FetchResponse.PartitionData, _ answer: SimulatedClient.Answer<FetchResponse>
+        _ data: FetchResponse.PartitionData, _ response: SimulatedClient.Answer<FetchResponse>
     ) {
         world.history.countOperation()
         let before = position
-        for record in client.records(data.records, of: answer)
+        for record in client.records(data.records, of: response)
         where record.offset.rawValue >= position {
             take(record, highWatermark: data.highWatermark)
         }
@@ -141,7 +141,7 @@ final class ReadWorkload {
         }
         found[offset] = id
         if let fault = world.history.see(id, at: offset, of: key) { world.violation(fault) }
-        if let last = lastOf[id.producer], id.number != last.number + 1, !mayComeAgain(last.offset)
+        if let last = lastOf[id.producer], id.number != last.number + 1, !mayRepeat(last.offset)
         {
             world.violation(
                 "\(key): offset \(offset) has record \(id), out of order after "
@@ -153,7 +153,7 @@ final class ReadWorkload {
     /// Returns whether the state of a producer whose last write was at `offset` may be lost. A
     /// replica that was offline while all of the producer's records were deleted restarts after
     /// them and never learns of it (as in Kafka).
-    private func mayComeAgain(_ offset: Int64) -> Bool {
+    private func mayRepeat(_ offset: Int64) -> Bool {
         world.history.mayBeDeleted(before: offset + 1, of: key)
     }
 
@@ -171,8 +171,8 @@ final class ReadWorkload {
                             currentLeaderEpoch: client.leaderEpoch(of: key), timestamp: -2)
                     ])
             ])
-        client.call(request, version: 6, to: .leader(key)) { [self] answer in
-            guard let found = answer?.message.topics.first?.partitions.first, found.errorCode == 0
+        client.call(request, version: 6, to: .leader(key)) { [self] response in
+            guard let found = response?.message.topics.first?.partitions.first, found.errorCode == 0
             else {
                 client.forgetRoutes()
                 return again()

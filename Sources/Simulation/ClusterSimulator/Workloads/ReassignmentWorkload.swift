@@ -7,7 +7,7 @@ import KafkaWire
 ///
 /// At the end, each partition's replicas must match the last accepted plan.
 final class ReassignmentWorkload {
-    private struct Belief {
+    private struct Expectation {
         /// The possible replica sets after the last response.
         var expected: Set<[Int32]>
         /// The replica sets to which a cancellation may revert.
@@ -15,7 +15,7 @@ final class ReassignmentWorkload {
         /// Plans without a response, which may still take effect.
         var late: Set<[Int32]> = []
         /// Whether a plan was, or may have been, cancelled.
-        var isGivenUp = false
+        var isCancelled = false
 
         var all: Set<[Int32]> { earlier.union(expected).union(late) }
 
@@ -25,13 +25,13 @@ final class ReassignmentWorkload {
         /// the first plan added and the second was to remove (as in Kafka).
         func allows(_ replicas: [Int32]) -> Bool {
             if expected.union(late).contains(replicas) { return true }
-            guard isGivenUp, Set(all.joined()).isSuperset(of: replicas) else { return false }
+            guard isCancelled, Set(all.joined()).isSuperset(of: replicas) else { return false }
             return all.contains { Set(replicas).isSuperset(of: $0) }
         }
     }
     private let world: SimulatedWorld
     private let client: SimulatedClient
-    private var beliefs: [PartitionKey: Belief] = [:]
+    private var expectations: [PartitionKey: Expectation] = [:]
 
     /// Topics that exist for the whole simulation.
     private static let topics = [
@@ -50,21 +50,21 @@ final class ReassignmentWorkload {
         guard client.inFlight == 0 else { return }
         let all = world.checker.partitions(of: Self.topics)
         guard let (key, partition) = world.operators.pick(all) else { return }
-        if beliefs[key] == nil {
+        if expectations[key] == nil {
             let now: Set = [partition.replicas.sorted()]
-            beliefs[key] = Belief(expected: now, earlier: now)
+            expectations[key] = Expectation(expected: now, earlier: now)
         }
-        if partition.isReassigning, world.operators.chance(40) { return ask(key, nil) }
+        if partition.isReassigning, world.operators.chance(40) { return sendRequest(key, nil) }
         // Use at least two replicas, so that acknowledged records survive the loss of a disk.
         let brokers = world.options.topology.brokers.filter {
             world.checker.image.brokers[$0] != nil
         }
-        let least = min(2, brokers.count)
-        let count = world.operators.draw(Int64(least)...Int64(min(4, brokers.count)))
-        ask(key, world.operators.pick(Int(count), of: brokers))
+        let minimum = min(2, brokers.count)
+        let count = world.operators.draw(Int64(minimum)...Int64(min(4, brokers.count)))
+        sendRequest(key, world.operators.pick(Int(count), of: brokers))
     }
 
-    private func ask(_ key: PartitionKey, _ plan: [Int32]?) {
+    private func sendRequest(_ key: PartitionKey, _ plan: [Int32]?) {
         let text = plan.map { "is reassigned to \($0)" } ?? "has its reassignment cancelled"
         world.fault("\(key) \(text)")
         let request = AlterPartitionReassignmentsRequest(
@@ -74,9 +74,9 @@ final class ReassignmentWorkload {
                     name: key.topic,
                     partitions: [.init(partitionIndex: key.partition, replicas: plan)])
             ])
-        client.call(request, version: 0) { [self] answer in
-            let error = answer.flatMap { answer -> KafkaError? in
-                let message = answer.message
+        client.call(request, version: 0) { [self] response in
+            let error = response.flatMap { response -> KafkaError? in
+                let message = response.message
                 if message.errorCode != 0 { return KafkaError(rawValue: message.errorCode) }
                 let code = message.responses.first?.partitions.first?.errorCode
                 return code.flatMap { KafkaError(rawValue: $0) }
@@ -86,39 +86,39 @@ final class ReassignmentWorkload {
     }
 
     private func take(_ error: KafkaError?, of plan: [Int32]?, for key: PartitionKey) {
-        guard var belief = beliefs[key] else { return }
-        world.trace.note(world.scheduler.now, "\(key), reassignment: \(error?.name ?? "-")")
+        guard var belief = expectations[key] else { return }
+        world.trace.record(world.scheduler.now, "\(key), reassignment: \(error?.name ?? "-")")
         let all = belief.all
         switch error {
         case KafkaError.none?:
             world.history.countOperation()
             belief.earlier = all
             belief.expected = plan.map { [$0.sorted()] } ?? all
-            belief.isGivenUp = plan == nil || (belief.isGivenUp && !belief.late.isEmpty)
+            belief.isCancelled = plan == nil || (belief.isCancelled && !belief.late.isEmpty)
         case .unknownTopicOrPartition?: break
         // A cancellation that is forwarded again after a lost response finds no reassignment in
         // progress.
         case .noReassignmentInProgress?:
             belief.late.formUnion(all)
-            belief.isGivenUp = true
+            belief.isCancelled = true
         // Reverting may require a leader that lacks records.
         case .invalidReplicaAssignment? where plan == nil: break
         case .invalidReplicaAssignment?, .invalidRequest?:
             world.violation("\(key): a reassignment to registered brokers was rejected")
         default:
             belief.late.formUnion(plan.map { [$0.sorted()] } ?? all)
-            if plan == nil { belief.isGivenUp = true }
+            if plan == nil { belief.isCancelled = true }
         }
-        beliefs[key] = belief
+        expectations[key] = belief
     }
 
     // MARK: Final checks
 
     /// Returns whether the controller may have added replicas to a partition for which no plan is
     /// known to be in effect.
-    private func mayHaveGrown(_ key: PartitionKey, _ belief: Belief) -> Bool {
+    private func mayHaveGrown(_ key: PartitionKey, _ belief: Expectation) -> Bool {
         world.options.changes.joinMs > 0 && InternalTopic(named: key.topic) != nil
-            && (belief.earlier == belief.expected || !belief.late.isEmpty || belief.isGivenUp)
+            && (belief.earlier == belief.expected || !belief.late.isEmpty || belief.isCancelled)
     }
 
     /// Describes a reassignment or request still in progress; `nil` if there is none.
@@ -133,7 +133,7 @@ final class ReassignmentWorkload {
     }
 
     func check() {
-        for (key, belief) in beliefs.sorted(by: { $0.key < $1.key }) {
+        for (key, belief) in expectations.sorted(by: { $0.key < $1.key }) {
             let partition = world.checker.image.topics[key.topic]?[key.partition]
             let replicas = partition?.replicas.sorted() ?? []
             guard !belief.allows(replicas), !mayHaveGrown(key, belief) else { continue }

@@ -92,7 +92,7 @@ final class SwiftCopyWorkload {
 
     /// Stops the instance without cleanup and starts a new one after a delay.
     private func restart(_ cause: String) {
-        world.trace.note(world.scheduler.now, "Swift copier \(number) \(cause)")
+        world.trace.record(world.scheduler.now, "Swift copier \(number) \(cause)")
         generation += 1
         producer.stop()
         consumer.stop()
@@ -128,7 +128,7 @@ final class SwiftCopyWorkload {
         switch output {
         case .readable: copySoon()
         case .rebalance(let event, let ticket):
-            world.trace.note(world.scheduler.now, "Swift copier \(number): \(event)")
+            world.trace.record(world.scheduler.now, "Swift copier \(number): \(event)")
             guard let ticket else { return }
             if isBusy { return tickets.append(ticket) }
             consumer.enter { $0.finishRebalance(ticket, now: $1) }
@@ -225,7 +225,7 @@ final class SwiftCopyWorkload {
 
     private func ended(_ last: ConsumerBatch) {
         world.history.countOperation()
-        world.trace.note(
+        world.trace.record(
             world.scheduler.now,
             "Swift copier \(number) has copied \(last.partition) up to \(last.nextOffset)")
         isBusy = false
@@ -241,7 +241,7 @@ final class SwiftCopyWorkload {
 
     /// Aborts the open transaction and restarts from the group's committed offsets.
     private func abort(_ error: ClientError) {
-        world.trace.note(world.scheduler.now, "Swift copier \(number) aborts: \(error)")
+        world.trace.record(world.scheduler.now, "Swift copier \(number) aborts: \(error)")
         guard producer.look({ $0.isInTransaction }) else { return restart("restarts") }
         call {
             $0.endTransaction(commits: false, waiter: $1, now: $2)

@@ -173,7 +173,7 @@ final class SwiftCountWorkload {
 
     /// Stops the instance without cleanup and starts a new one after a delay.
     private func restart(_ cause: String) {
-        world.trace.note(world.scheduler.now, "Swift counter \(number) \(cause)")
+        world.trace.record(world.scheduler.now, "Swift counter \(number) \(cause)")
         generation += 1
         isBusy = true
         producer.stop()
@@ -191,7 +191,7 @@ final class SwiftCountWorkload {
     private func take(_ output: StreamsMember.Output) {
         switch output {
         case .assigned(let share):
-            world.trace.note(
+            world.trace.record(
                 world.scheduler.now, "Swift counter \(number) is assigned \(share.active.sorted())")
             target = share.active
             workSoon()
@@ -426,7 +426,7 @@ final class SwiftCountWorkload {
             } then: { [unowned self] error in
                 if let error { return abort(error) }
                 world.history.countOperation()
-                world.trace.note(
+                world.trace.record(
                     world.scheduler.now,
                     "Swift counter \(number) commits \(records.count) records")
                 committed.merge(offsets.mapValues(\.offset)) { $1 }
@@ -438,7 +438,7 @@ final class SwiftCountWorkload {
 
     /// Aborts the open transaction and restarts from the group's committed offsets.
     private func abort(_ error: ClientError) {
-        world.trace.note(world.scheduler.now, "Swift counter \(number) aborts: \(error)")
+        world.trace.record(world.scheduler.now, "Swift counter \(number) aborts: \(error)")
         guard producer.look({ $0.isInTransaction }) else { return restart("restarts") }
         call {
             $0.endTransaction(commits: false, waiter: $1, now: $2)

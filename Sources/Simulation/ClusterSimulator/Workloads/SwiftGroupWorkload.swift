@@ -28,15 +28,15 @@ final class SwiftGroupWorkload {
     func start() {
         for _ in 0..<world.options.clients.members { add() }
         world.repeating(world.options.clients.memberMs) { [weak self] in self?.replaceOne() }
-        askCommitted()
+        fetchCommitted()
     }
 
     /// Polls the committed offsets after healing, because the last member to commit may have been
     /// killed before it received the response.
-    private func askCommitted() {
+    private func fetchCommitted() {
         world.scheduler.after(500_000_000) { [weak self] in
             guard let self else { return }
-            guard world.isHealed else { return askCommitted() }
+            guard world.isHealed else { return fetchCommitted() }
             let request = OffsetFetchRequest(
                 groupID: Self.group,
                 topics: [
@@ -44,14 +44,14 @@ final class SwiftGroupWorkload {
                         name: topic,
                         partitionIndexes: Array(0..<world.options.clients.partitions))
                 ])
-            client.call(request, version: 7, to: .group(Self.group)) { [weak self] answer in
+            client.call(request, version: 7, to: .group(Self.group)) { [weak self] response in
                 guard let self else { return }
-                if answer?.message.errorCode != 0 { client.forgetRoutes() }
-                for found in answer?.message.topics.first?.partitions ?? []
+                if response?.message.errorCode != 0 { client.forgetRoutes() }
+                for found in response?.message.topics.first?.partitions ?? []
                 where found.errorCode == 0 {
                     committed[found.partitionIndex] = found.committedOffset
                 }
-                askCommitted()
+                fetchCommitted()
             }
         }
     }
@@ -85,7 +85,7 @@ final class SwiftGroupWorkload {
         guard let member = world.pick(members) else { return }
         members.removeAll { $0 === member }
         let leaves = world.chance(50)
-        world.trace.note(
+        world.trace.record(
             world.scheduler.now, "Swift reader \(member.number) \(leaves ? "leaves" : "is killed")")
         if leaves {
             leaving.append(member)
@@ -194,7 +194,7 @@ private final class SwiftMember {
     }
 
     private func change(_ event: RebalanceEvent) {
-        world.trace.note(world.scheduler.now, "Swift reader \(number): \(event)")
+        world.trace.record(world.scheduler.now, "Swift reader \(number): \(event)")
         switch event {
         case .assigned(let ids): for id in ids { next[id] = nil }
         case .revoked, .lost: break
@@ -236,7 +236,7 @@ private final class SwiftMember {
     /// Retries a failed commit. The offsets are eventually committed by this member or by the one
     /// that rereads the records.
     private func commitAgain(_ error: ClientError) {
-        world.trace.tell(world.scheduler.now, "Swift reader \(number): \(error)")
+        world.trace.log(world.scheduler.now, "Swift reader \(number): \(error)")
         world.scheduler.after(world.draw(100...1000) * 1_000_000) { [weak self] in
             guard let self, !shell.isStopped else { return }
             commit()

@@ -55,7 +55,7 @@ final class SwiftProduceWorkload {
             let id = RecordID(producer: number, number: count)
             counts[partition] = count + 1
             made += 1
-            handOver(
+            submitRecord(
                 ProducerRecord(
                     topic: topic, partition: partition,
                     value: id.bytes(padding: Int(count % 97))),
@@ -67,7 +67,7 @@ final class SwiftProduceWorkload {
         }
     }
 
-    private func handOver(_ record: ProducerRecord, _ place: Place) {
+    private func submitRecord(_ record: ProducerRecord, _ place: Place) {
         let workload = UncheckedReference(self)
         let outcome = shell.enter { core, now in
             let outcome = core.append(
@@ -94,9 +94,9 @@ final class SwiftProduceWorkload {
         case .failed(let error, _, _, let handlers):
             for handler in handlers { handler.end(.failure(error)) }
         case .resumed(_, let error):
-            if let error { world.trace.tell(world.scheduler.now, "producer \(number): \(error)") }
+            if let error { world.trace.log(world.scheduler.now, "producer \(number): \(error)") }
             guard let (record, place) = blocked.take() else { return }
-            handOver(record, place)
+            submitRecord(record, place)
             if blocked == nil { make() }
         case .flushed, .transaction: break
         }

@@ -12,7 +12,7 @@ final class TransactionWorkload {
     let number: UInt16
     private let partitions: Int32
     /// Whether to use transaction version 2 (KIP-890), in which Produce adds partitions implicitly.
-    private let isSecond: Bool
+    private let isVersion2: Bool
     private let transactions: Int
     private var remaining: Int
     private var next: UInt32 = 0
@@ -46,7 +46,7 @@ final class TransactionWorkload {
         self.partitions = partitions
         self.transactions = transactions
         remaining = transactions
-        isSecond = world.chance(60)
+        isVersion2 = world.chance(60)
         client = SimulatedClient(world, "txn-\(number)")
     }
 
@@ -54,7 +54,7 @@ final class TransactionWorkload {
     private var coordinator: SimulatedClient.Destination { .transaction(transactionalID) }
     var group: String { "group-of-\(number)" }
     var state: String {
-        "txn \(number) (v\(isSecond ? 2 : 1)): \(remaining) remaining, id \(producerID) epoch "
+        "txn \(number) (v\(isVersion2 ? 2 : 1)): \(remaining) remaining, id \(producerID) epoch "
             + "\(epoch)"
     }
 
@@ -63,13 +63,13 @@ final class TransactionWorkload {
     private func again(
         _ why: KafkaError?, _ step: StaticString = #function, _ action: @escaping () -> Void
     ) {
-        tell("retries \(step): \(why?.name ?? "no response")")
+        log("retries \(step): \(why?.name ?? "no response")")
         client.forgetRoutes()
         world.scheduler.after(world.draw(10...300) * 1_000_000, action)
     }
 
     /// Returns whether the error is transient, so that the same request should be retried.
-    private func isPassing(_ error: KafkaError?) -> Bool {
+    private func isRetriable(_ error: KafkaError?) -> Bool {
         switch error {
         case nil, .coordinatorLoadInProgress?, .notCoordinator?, .coordinatorNotAvailable?,
             .concurrentTransactions?, .unknownTopicOrPartition?, .notLeaderOrFollower?,
@@ -85,10 +85,10 @@ final class TransactionWorkload {
     private func initialize() {
         let request = InitProducerIDRequest(
             transactionalID: transactionalID, transactionTimeoutMs: 4000)
-        client.call(request, version: 4, to: coordinator) { [self] answer in
-            let error = answer.flatMap { KafkaError(rawValue: $0.message.errorCode) }
-            guard let message = answer?.message, error == KafkaError.none else {
-                if !isPassing(error), error != .invalidProducerEpoch, error != .producerFenced {
+        client.call(request, version: 4, to: coordinator) { [self] response in
+            let error = response.flatMap { KafkaError(rawValue: $0.message.errorCode) }
+            guard let message = response?.message, error == KafkaError.none else {
+                if !isRetriable(error), error != .invalidProducerEpoch, error != .producerFenced {
                     world.violation("txn \(number): InitProducerId: \(error?.name ?? "-")")
                 }
                 return again(error) { [self] in initialize() }
@@ -97,7 +97,7 @@ final class TransactionWorkload {
             producerID = message.producerID
             epoch = message.producerEpoch
             sequences = [:]
-            tell("got producer id \(producerID), epoch \(epoch)")
+            log("got producer id \(producerID), epoch \(epoch)")
             // The previous instance may still have an EndTxn request in flight, which must have no
             // effect.
             guard old != (producerID, epoch) else {
@@ -114,16 +114,16 @@ final class TransactionWorkload {
             transactionalID: transactionalID, producerID: old.id, producerEpoch: old.epoch,
             committed: world.chance(50))
         let end = { [self] in
-            client.call(request, version: isSecond ? 5 : 4, to: coordinator) { _ in }
+            client.call(request, version: isVersion2 ? 5 : 4, to: coordinator) { _ in }
         }
         guard world.options.hasOperators else { return end() }
         // Delay the request so that it hits the successor's transaction, and sometimes send a
         // zombie write too.
-        world.inOperatorsTime(ms: 0...400, end)
+        world.scheduleOperatorAction(ms: 0...400, end)
         guard let current, world.operators.chance(50) else { return }
         let partition = current.partitions[0]
         let batch = batch(current.id, 0, by: old)
-        world.inOperatorsTime(ms: 0...400) { [self] in
+        world.scheduleOperatorAction(ms: 0...400) { [self] in
             produce(batch, to: partition) { _ in }
         }
     }
@@ -149,15 +149,15 @@ final class TransactionWorkload {
     private func leaveOpen() {
         let current = Current(
             id: RecordID(producer: 1000 + number, number: next), partitions: [0], commits: false)
-        history.note(current.id, current.partitions, .abandoned)
-        tell("leaves \(current.id) open")
+        history.record(current.id, current.partitions, .abandoned)
+        log("leaves \(current.id) open")
         let batch = batch(current.id, sequences[0] ?? 0, by: (producerID, epoch))
-        if isSecond { return produce(batch, to: 0) { _ in } }
+        if isVersion2 { return produce(batch, to: 0) { _ in } }
         client.call(addition(of: current.partitions), version: 3, to: coordinator) {
-            [self] answer in
+            [self] response in
             // A write before the partitions are added would belong to the transaction that is still
             // being committed.
-            guard Self.error(in: answer?.message) == KafkaError.none else { return }
+            guard Self.error(in: response?.message) == KafkaError.none else { return }
             produce(batch, to: 0) { _ in }
         }
     }
@@ -169,21 +169,21 @@ final class TransactionWorkload {
         let current = Current(
             id: id, partitions: chosen.isEmpty ? [0] : chosen, commits: world.chance(75))
         self.current = current
-        history.note(id, current.partitions, .abandoned)
-        tell("begins \(id) for \(current.partitions)")
-        if isSecond { return write(current, current.partitions[...]) }
+        history.record(id, current.partitions, .abandoned)
+        log("begins \(id) for \(current.partitions)")
+        if isVersion2 { return write(current, current.partitions[...]) }
         addPartitions(current)
     }
 
     /// Abandons the transaction as a crashed client would, and starts a new instance.
     private func abandon() { again(nil) { [self] in initialize() } }
 
-    private func tell(_ text: @autoclosure () -> String) {
-        world.trace.note(world.scheduler.now, "txn \(number) \(text())")
+    private func log(_ text: @autoclosure () -> String) {
+        world.trace.record(world.scheduler.now, "txn \(number) \(text())")
     }
 
     private func fail(_ current: Current, _ what: String, _ error: KafkaError?) {
-        tell("\(current.id): \(what): \(error?.name ?? "-")")
+        log("\(current.id): \(what): \(error?.name ?? "-")")
         switch error {
         case .invalidProducerEpoch?, .producerFenced?, .invalidTxnState?,
             .invalidProducerIDMapping?, .transactionAbortable?:
@@ -205,18 +205,18 @@ final class TransactionWorkload {
 
     private func addPartitions(_ current: Current) {
         let request = addition(of: current.partitions)
-        client.call(request, version: 3, to: coordinator) { [self] answer in
-            let error = Self.error(in: answer?.message)
+        client.call(request, version: 3, to: coordinator) { [self] response in
+            let error = Self.error(in: response?.message)
             if error == KafkaError.none { return write(current, current.partitions[...]) }
-            if isPassing(error) { return again(error) { [self] in addPartitions(current) } }
+            if isRetriable(error) { return again(error) { [self] in addPartitions(current) } }
             fail(current, "AddPartitionsToTxn", error)
         }
     }
 
     /// Returns the first error or `none`, or `nil` if there was no response.
-    private static func error(in answer: AddPartitionsToTxnResponse?) -> KafkaError? {
-        guard let answer else { return nil }
-        let codes = answer.resultsByTopicV3AndBelow.flatMap(\.resultsByPartition)
+    private static func error(in response: AddPartitionsToTxnResponse?) -> KafkaError? {
+        guard let response else { return nil }
+        let codes = response.resultsByTopicV3AndBelow.flatMap(\.resultsByPartition)
         let failed = codes.first { $0.partitionErrorCode != KafkaError.none.rawValue }
         guard let failed else { return KafkaError.none }
         return KafkaError(rawValue: failed.partitionErrorCode) ?? .unknownServerError
@@ -228,13 +228,13 @@ final class TransactionWorkload {
         let sequence = sequences[partition] ?? 0
         let batch = batch(current.id, sequence, by: (producerID, epoch))
         produce(batch, to: partition) { [self] error in
-            tell("\(current.id) to \(partition), sequence \(sequence): \(error?.name ?? "-")")
+            log("\(current.id) to \(partition), sequence \(sequence): \(error?.name ?? "-")")
             if error == KafkaError.none || error == .duplicateSequenceNumber {
                 sequences[partition] = sequence + 1
                 world.history.countOperation()
                 return write(current, rest.dropFirst())
             }
-            if isPassing(error) { return again(error) { [self] in write(current, rest) } }
+            if isRetriable(error) { return again(error) { [self] in write(current, rest) } }
             fail(current, "Produce to \(partition)", error)
         }
     }
@@ -251,8 +251,8 @@ final class TransactionWorkload {
                     partitionData: [.init(index: partition, records: .bytes(batch))])
             ])
         let key = PartitionKey(topic: Self.topic, partition: partition)
-        client.call(request, version: isSecond ? 12 : 11, to: .leader(key)) { answer in
-            let result = answer?.message.responses.first?.partitionResponses.first
+        client.call(request, version: isVersion2 ? 12 : 11, to: .leader(key)) { response in
+            let result = response?.message.responses.first?.partitionResponses.first
             done(result.flatMap { KafkaError(rawValue: $0.errorCode) })
         }
     }
@@ -274,14 +274,14 @@ final class TransactionWorkload {
     }
 
     private func addOffsets(_ current: Current) {
-        if isSecond { return commitOffset(current) }
+        if isVersion2 { return commitOffset(current) }
         let request = AddOffsetsToTxnRequest(
             transactionalID: transactionalID, producerID: producerID, producerEpoch: epoch,
             groupID: group)
-        client.call(request, version: 3, to: coordinator) { [self] answer in
-            let error = answer.flatMap { KafkaError(rawValue: $0.message.errorCode) }
+        client.call(request, version: 3, to: coordinator) { [self] response in
+            let error = response.flatMap { KafkaError(rawValue: $0.message.errorCode) }
             if error == KafkaError.none { return commitOffset(current) }
-            if isPassing(error) { return again(error) { [self] in addOffsets(current) } }
+            if isRetriable(error) { return again(error) { [self] in addOffsets(current) } }
             fail(current, "AddOffsetsToTxn", error)
         }
     }
@@ -299,31 +299,31 @@ final class TransactionWorkload {
                             committedMetadata: "")
                     ])
             ])
-        client.call(request, version: isSecond ? 5 : 4, to: .group(group)) { [self] answer in
-            let result = answer?.message.topics.first?.partitions.first
+        client.call(request, version: isVersion2 ? 5 : 4, to: .group(group)) { [self] response in
+            let result = response?.message.topics.first?.partitions.first
             let error = result.flatMap { KafkaError(rawValue: $0.errorCode) }
             if error == KafkaError.none { return end(current) }
-            if isPassing(error) { return again(error) { [self] in commitOffset(current) } }
+            if isRetriable(error) { return again(error) { [self] in commitOffset(current) } }
             fail(current, "TxnOffsetCommit", error)
         }
     }
 
     private func end(_ current: Current) {
         if world.chance(3) { return abandon() }
-        if current.commits { history.note(current.id, current.partitions, .unknown) }
+        if current.commits { history.record(current.id, current.partitions, .unknown) }
         let request = EndTxnRequest(
             transactionalID: transactionalID, producerID: producerID, producerEpoch: epoch,
             committed: current.commits)
-        client.call(request, version: isSecond ? 5 : 4, to: coordinator) { [self] answer in
-            let error = answer.flatMap { KafkaError(rawValue: $0.message.errorCode) }
-            guard let message = answer?.message, error == KafkaError.none else {
-                if isPassing(error) { return again(error) { [self] in end(current) } }
+        client.call(request, version: isVersion2 ? 5 : 4, to: coordinator) { [self] response in
+            let error = response.flatMap { KafkaError(rawValue: $0.message.errorCode) }
+            guard let message = response?.message, error == KafkaError.none else {
+                if isRetriable(error) { return again(error) { [self] in end(current) } }
                 return fail(current, "EndTxn", error)
             }
-            history.note(current.id, current.partitions, current.commits ? .committed : .aborted)
-            tell("\(current.id) is \(current.commits ? "committed" : "aborted")")
+            history.record(current.id, current.partitions, current.commits ? .committed : .aborted)
+            log("\(current.id) is \(current.commits ? "committed" : "aborted")")
             world.history.countOperation()
-            if isSecond {
+            if isVersion2 {
                 producerID = message.producerID
                 epoch = message.producerEpoch
                 sequences = [:]

@@ -9,13 +9,13 @@ import MetadataQuorum
 /// voter.
 final class VoterWorkload {
     /// An acknowledged change, and the newest epoch at that time.
-    private struct Belief {
+    private struct Expectation {
         var votes: Bool
         var epoch: Int32
     }
     private let world: SimulatedWorld
     private let client: SimulatedClient
-    private var beliefs: [MemberKey: Belief] = [:]
+    private var expectations: [MemberKey: Expectation] = [:]
     /// Changes without a response, as whether the member is a voter after each. The network may
     /// deliver one at any time, even long after its sender is gone.
     private var inDoubt: [MemberKey: [Bool]] = [:]
@@ -30,7 +30,7 @@ final class VoterWorkload {
     func start() { look() }
 
     private func again(ms: ClosedRange<Int64>) {
-        world.inOperatorsTime(ms: ms) { [self] in look() }
+        world.scheduleOperatorAction(ms: ms) { [self] in look() }
     }
 
     private func pause() {
@@ -44,9 +44,9 @@ final class VoterWorkload {
             topics: [
                 .init(topicName: "__cluster_metadata", partitions: [.init(partitionIndex: 0)])
             ])
-        client.call(request, version: 2) { [self] answer in
-            guard let answer, answer.message.errorCode == 0,
-                let quorum = answer.message.topics.first?.partitions.first, quorum.errorCode == 0
+        client.call(request, version: 2) { [self] response in
+            guard let response, response.message.errorCode == 0,
+                let quorum = response.message.topics.first?.partitions.first, quorum.errorCode == 0
             else { return pause() }
             let voters = quorum.currentVoters.map {
                 MemberKey(BrokerID($0.replicaID), $0.replicaDirectoryID)
@@ -57,11 +57,11 @@ final class VoterWorkload {
     }
 
     private func compare(_ voters: [MemberKey], epoch: Int32) {
-        for (key, belief) in beliefs.sorted(by: { $0.key < $1.key })
+        for (key, belief) in expectations.sorted(by: { $0.key < $1.key })
         where epoch >= belief.epoch && voters.contains(key) != belief.votes {
             if let late = inDoubt[key]?.firstIndex(of: !belief.votes) {
                 inDoubt[key]?.remove(at: late)
-                beliefs[key] = nil
+                expectations[key] = nil
                 continue
             }
             world.violation(
@@ -100,8 +100,8 @@ final class VoterWorkload {
                     name: "CONTROLLER", host: "node-\(key.id.rawValue)",
                     port: NodeProcess.controllerPort)
             ])
-        client.call(request, version: 1) { [self] answer in
-            take(answer?.message.errorCode, key, votes: true)
+        client.call(request, version: 1) { [self] response in
+            take(response?.message.errorCode, key, votes: true)
         }
     }
 
@@ -111,8 +111,8 @@ final class VoterWorkload {
         let request = RemoveRaftVoterRequest(
             clusterID: SimulatedWorld.clusterID, voterID: key.id.rawValue,
             voterDirectoryID: key.directoryID)
-        client.call(request, version: 0) { [self] answer in
-            take(answer?.message.errorCode, key, votes: false)
+        client.call(request, version: 0) { [self] response in
+            take(response?.message.errorCode, key, votes: false)
         }
     }
 
@@ -121,7 +121,7 @@ final class VoterWorkload {
         // A request with an unknown outcome may still take effect.
         let isOpen = error == nil || error == .requestTimedOut
         world.isChangingVoters = isOpen
-        world.trace.note(world.scheduler.now, "voter \(key.id): \(error?.name ?? "-")")
+        world.trace.record(world.scheduler.now, "voter \(key.id): \(error?.name ?? "-")")
         // With auto-join, or without a successful response, there is no guarantee to check.
         if case KafkaError.none? = error, !world.options.changes.autoJoins {
             world.history.countOperation()
@@ -129,9 +129,9 @@ final class VoterWorkload {
                 .filter(\.leads).map(\.epoch)
             // Use the highest leader epoch, because a stale leader responds with the state of its
             // old epoch.
-            beliefs[key] = Belief(votes: votes, epoch: epochs.max() ?? .max)
+            expectations[key] = Expectation(votes: votes, epoch: epochs.max() ?? .max)
         } else {
-            beliefs[key] = nil
+            expectations[key] = nil
             if isOpen { inDoubt[key, default: []].append(votes) }
         }
         pause()

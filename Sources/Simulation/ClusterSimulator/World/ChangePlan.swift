@@ -72,7 +72,7 @@ public struct ChangePlan: Sendable {
     /// A one-line description of the plan.
     var summary: String {
         var parts: [String] = []
-        func add(_ text: String, _ isThere: Bool) { if isThere { parts.append(text) } }
+        func add(_ text: String, _ isPresent: Bool) { if isPresent { parts.append(text) } }
         add("\(directories) directories", directories > 1)
         add("drift \(driftPermille)", driftPermille > 0)
         add("\(firstVoters) dynamic voters", hasDynamicVoters)

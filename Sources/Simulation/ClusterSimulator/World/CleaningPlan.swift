@@ -10,7 +10,7 @@ struct CleaningPlan: Sendable {
     var checkpointMs: Int64
     /// The maximum pause between two steps of a round, as if throttled. Logs that the round has yet
     /// to clean grow in the meantime.
-    var restUs: Int64
+    var pauseUs: Int64
     /// Mean virtual time between two kills during a round.
     var killMs: Int64
     /// `delete.retention.ms`. As in Kafka, a replica that is offline for longer misses tombstones
@@ -30,7 +30,7 @@ struct CleaningPlan: Sendable {
         func drawn<T>(_ values: T...) -> T { values[Int(draws.draw(0...Int64(values.count - 1)))] }
         segmentBytes = drawn(700, 1500, 4000)
         roundMs = drawn(5000, 10_000)
-        restUs = drawn(2000, 100_000, 500_000)
+        pauseUs = drawn(2000, 100_000, 500_000)
         checkpointMs = drawn(1900, 60_000, 60_000)
         killMs = drawn(10_000, 20_000)
         keyedRecords = hasFollowers ? 30...70 : 150...250
@@ -48,7 +48,7 @@ struct CleaningPlan: Sendable {
 
     /// A one-line description of the plan.
     var summary: String {
-        "; compacted segments \(segmentBytes), round \(roundMs) ms, pause \(restUs) us, recovery "
+        "; compacted segments \(segmentBytes), round \(roundMs) ms, pause \(pauseUs) us, recovery "
             + "points \(checkpointMs) ms, killed \(killMs) ms"
     }
 }

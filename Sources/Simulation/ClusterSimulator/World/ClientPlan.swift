@@ -44,11 +44,11 @@ public struct ClientPlan: Sendable {
         counterMs = drawn(0, 4000, 12_000)
     }
 
-    var isThere: Bool { producers > 0 }
+    var isPresent: Bool { producers > 0 }
 
     /// A one-line description of the plan.
     var summary: String {
-        guard isThere else { return "" }
+        guard isPresent else { return "" }
         return "; \(producers) Swift producers x \(records), linger \(lingerMs) ms, "
             + "partitions \(partitions), \(members) members "
             + (usesConsumerProtocol ? "(consumer)" : "(classic)")

@@ -32,7 +32,7 @@ struct Faults {
 
     private func crash() {
         guard let node = anyNode(\.isUp) else { return }
-        if world.isDiskMissing { return stopInOrder(node) }
+        if world.isDiskMissing { return stopGracefully(node) }
         // Occasionally crash all nodes, as in a power outage.
         let all = world.nodes.count > 1 && world.chance(8) ? world.nodes.filter(\.isUp) : [node]
         let kind = world.draw(0...9)
@@ -51,8 +51,8 @@ struct Faults {
 
     /// Kills one node, or all at once, at a random disk call made by that node's compaction.
     private func killWhileCleaning() {
-        let most: [Int64] = [30, 200, 1000]
-        let calls = Int(world.draw(0...most[Int(world.draw(0...2))]))
+        let maximum: [Int64] = [30, 200, 1000]
+        let calls = Int(world.draw(0...maximum[Int(world.draw(0...2))]))
         let (takesAll, hasPower) = (world.chance(30), world.chance(70))
         guard let victim = anyNode(\.isUp) else { return }
         victim.dieWhileCleaning(after: calls) { [self] in
@@ -66,7 +66,7 @@ struct Faults {
 
     /// Stops a node cleanly, the only kind of stop allowed while another node has lost its disk:
     /// unclean shutdowns must be fewer than `min.insync.replicas` (KIP-966).
-    private func stopInOrder(_ node: SimulatedNode) {
+    private func stopGracefully(_ node: SimulatedNode) {
         world.fault("\(node.name) stops")
         node.stop { restart(node) }
     }
@@ -91,7 +91,7 @@ struct Faults {
         let isWhole = extra.isEmpty || draws.chance(50)
         guard let node = draws.pick(isWhole ? bare : world.nodes) else { return }
         world.fault("\(node.name) loses \(isWhole ? "its disk" : "a log directory")")
-        world.noteLostDisk()
+        world.recordLostDisk()
         world.crash(node)
         if let directory = draws.pick(Array(extra)), !isWhole {
             node.wipe(directory)
@@ -175,7 +175,7 @@ struct Faults {
         let isShort = world.chance(60)
         after(ms: isShort ? 50...2000 : 2000...15_000) {
             guard !world.isHealed else { return }
-            world.trace.note(world.scheduler.now, "network unblocks \(list)")
+            world.trace.record(world.scheduler.now, "network unblocks \(list)")
             world.network.unblock(ways)
         }
     }

@@ -49,8 +49,8 @@ final class LateProposals {
         world.network.block([attempt.fetches])
         wait(attempt, isInSync: false) { [self] _ in
             // The follower misses the records written from now on.
-            world.inOperatorsTime(ms: 10...2000) { [self] in end(endStall) }
-            world.inOperatorsTime(ms: 2000...3000) { [self] in unblock(attempt) }
+            world.scheduleOperatorAction(ms: 10...2000) { [self] in end(endStall) }
+            world.scheduleOperatorAction(ms: 2000...3000) { [self] in unblock(attempt) }
         }
     }
 

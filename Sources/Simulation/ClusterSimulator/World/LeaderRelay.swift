@@ -42,7 +42,7 @@ final class LeaderRelay {
         // truncate.
         let delayMs = world.operators.draw(isBack ? 100...1500 : 1500...2500)
         for way in ways(relay) { world.network.clog(way, by: delayMs * 1_000_000) }
-        world.inOperatorsTime(ms: delayMs / 2...delayMs) { [self] in elect(relay, delayMs, isBack) }
+        world.scheduleOperatorAction(ms: delayMs / 2...delayMs) { [self] in elect(relay, delayMs, isBack) }
     }
 
     private func ways(_ relay: Relay) -> [SimulatedNetwork.Way] {
@@ -58,12 +58,12 @@ final class LeaderRelay {
             timeoutMs: 5000)
         client.call(request, version: 2) { [self] _ in
             if isBack {
-                world.inOperatorsTime(ms: 10...delayMs) { [self] in fail(relay.to) }
+                world.scheduleOperatorAction(ms: 10...delayMs) { [self] in fail(relay.to) }
             } else if world.options.isFlushed, let tail = tail(of: relay) {
                 failWhenRewritten(
                     relay, tail, until: world.scheduler.now + 3 * delayMs * 1_000_000)
             }
-            world.inOperatorsTime(ms: delayMs...2 * delayMs) { [self] in
+            world.scheduleOperatorAction(ms: delayMs...2 * delayMs) { [self] in
                 for way in ways(relay) { world.network.unclog(way) }
             }
         }
@@ -83,7 +83,7 @@ final class LeaderRelay {
                 failWhenRewritten(relay, before, until: deadline)
                 return 0
             }
-            world.trace.note(
+            world.trace.record(
                 world.scheduler.now, "\(relay.key) on broker \(relay.from) is rewritten")
             return world.cutSoon(node) { [self] in restart(node) }
         }
@@ -106,6 +106,6 @@ final class LeaderRelay {
     }
 
     private func restart(_ node: SimulatedNode) {
-        world.inOperatorsTime(ms: 200...4000) { node.start() }
+        world.scheduleOperatorAction(ms: 200...4000) { node.start() }
     }
 }

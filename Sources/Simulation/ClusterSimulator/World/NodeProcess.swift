@@ -71,7 +71,7 @@ final class NodeProcess {
                 index: index, view: view, limits: limits,
                 random: SplitMix64(seed: node.world.random.next()))
         }
-        node.world.quorumChecker.note(controller.quorumPromises, of: node.id)
+        node.world.quorumChecker.record(controller.quorumPromises, of: node.id)
         timers = loops.map { _ in NodeTimer() }
         lastPosts = loops.map { _ in 0 }
     }
@@ -213,7 +213,7 @@ final class NodeProcess {
         case .send(let id, let response):
             connections[id]?.answered(ResponseBytes.all(of: response))
         case .close(let id, let reason):
-            world.trace.note(world.scheduler.now, "connection \(id.rawValue) closed: \(reason)")
+            world.trace.record(world.scheduler.now, "connection \(id.rawValue) closed: \(reason)")
             connections.removeValue(forKey: id)?.closeByServer()
         case .flush(let cell, let urgency):
             schedule.want(cell, urgency, now: world.scheduler.now)
@@ -292,7 +292,7 @@ final class NodeProcess {
     }
 
     private func carryOut(_ effects: NodeController.Effects) {
-        world.quorumChecker.note(controller.quorumPromises, of: node.id)
+        world.quorumChecker.record(controller.quorumPromises, of: node.id)
         if let view = effects.view {
             self.view = view
             world.checker.published(view, by: node.id)
@@ -369,19 +369,19 @@ final class NodeProcess {
         let stallUs = node.syncs()
         let began = world.scheduler.now
         after(us: stallUs + 1...stallUs + world.options.syncUs) { [self] in
-            let begun = round.compactMap { cell in
+            let start = round.compactMap { cell in
                 cell.locked { $0.beginFlush() }.map { (cell, $0) }
             }
-            finish(begun[...], began: began)
+            finish(start[...], began: began)
         }
     }
 
     /// Syncs the partitions sequentially, each with its own delay.
-    private func finish(_ begun: ArraySlice<(PartitionCell, FlushTicket)>, began: Int64) {
+    private func finish(_ start: ArraySlice<(PartitionCell, FlushTicket)>, began: Int64) {
         after(us: 1...world.options.syncUs) { [self] in
-            if let (cell, ticket) = begun.first {
+            if let (cell, ticket) = start.first {
                 sync(cell, ticket)
-                finish(begun.dropFirst(), began: began)
+                finish(start.dropFirst(), began: began)
             } else {
                 isFlushing = false
                 let waiting = afterFlush
@@ -421,7 +421,7 @@ final class NodeProcess {
             guard let cleaning else {
                 return betweenFlushes { [self] in cleaner.round(view, now: node.now.wallMs) }
             }
-            if cleaner.begin(view, now: node.now.wallMs) { clean(restUs: cleaning.restUs) }
+            if cleaner.begin(view, now: node.now.wallMs) { clean(pauseUs: cleaning.pauseUs) }
             return .init()
         }
         guard world.options.changes.directories > 1 else { return }
@@ -432,8 +432,8 @@ final class NodeProcess {
     }
 
     /// Continues a cleaner round a few steps at a time, interleaved with other work.
-    private func clean(restUs: Int64) {
-        after(us: 1...restUs) { [self] in
+    private func clean(pauseUs: Int64) {
+        after(us: 1...pauseUs) { [self] in
             let run = { [self] in
                 var outcome = NodeMaintenance.Outcome()
                 var stepsLeft = world.draw(1...50)
@@ -442,7 +442,7 @@ final class NodeProcess {
                 }
                 guard isAlive else { return }
                 carryOut(outcome)
-                if stepsLeft == 0 { clean(restUs: restUs) }
+                if stepsLeft == 0 { clean(pauseUs: pauseUs) }
             }
             if isFlushing { afterFlush.append(run) } else { run() }
         }
@@ -490,7 +490,7 @@ final class NodeProcess {
     // MARK: Shutdown
 
     /// Breaks retain cycles after the process has ended.
-    func letGo() {
+    func dropCallbacks() {
         connections = [:]
         afterFlush = []
     }
@@ -502,7 +502,7 @@ final class NodeProcess {
     func leave() {
         guard !isLeaving else { return }
         isLeaving = true
-        world.trace.note(world.scheduler.now, "\(node.name) starts a controlled shutdown")
+        world.trace.record(world.scheduler.now, "\(node.name) starts a controlled shutdown")
         onController { $0.leave() }
         awaitDeparture(until: world.scheduler.now + Self.departureMs * 1_000_000)
     }

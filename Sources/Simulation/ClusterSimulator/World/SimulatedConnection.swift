@@ -14,7 +14,7 @@ final class SimulatedConnection {
         var port: UInt16
         var description: String { "\(from)->\(to):\(port)" }
         var ask: SimulatedNetwork.Way { .init(from: from, to: to) }
-        var answer: SimulatedNetwork.Way { .init(from: to, to: from) }
+        var response: SimulatedNetwork.Way { .init(from: to, to: from) }
     }
 
     /// The callbacks of the connecting side.
@@ -65,7 +65,7 @@ final class SimulatedConnection {
     /// Whether traffic to the accepting side is held although the link is open.
     private var isStalled = false
     private let ask: Lane
-    private let answer: Lane
+    private let response: Lane
 
     /// The connection's id and event loop on the accepting side.
     var id = ConnectionID(0)
@@ -81,7 +81,7 @@ final class SimulatedConnection {
         self.route = route
         self.client = client
         ask = Lane(way: route.ask, goesToServer: true)
-        answer = Lane(way: route.answer, goesToServer: false)
+        response = Lane(way: route.response, goesToServer: false)
     }
 
     /// Whether the client has not closed the connection and it has not been lost or reset.
@@ -109,13 +109,13 @@ final class SimulatedConnection {
     func answered(_ bytes: [UInt8]?) {
         guard server != nil, !isReset else { return }
         guard let bytes else { return closeByServer() }
-        for part in world.split(bytes) { put(.bytes(part), answer) }
+        for part in world.split(bytes) { put(.bytes(part), response) }
     }
 
     func closeByServer() {
         guard server != nil else { return }
         server = nil
-        put(.close("closed by the peer"), answer)
+        put(.close("closed by the peer"), response)
     }
 
     // MARK: Stalling and breaking
@@ -134,7 +134,7 @@ final class SimulatedConnection {
         guard !isReset else { return }
         isReset = true
         ask.held = []
-        answer.held = []
+        response.held = []
         world.scheduler.after(world.latency()) { [self] in loseClient("connection reset") }
         world.scheduler.after(world.latency()) { [self] in
             loseServer()
@@ -143,7 +143,7 @@ final class SimulatedConnection {
     }
 
     /// Releases both sides, to break their retain cycles with the connection.
-    func letGo() {
+    func dropCallbacks() {
         isReset = true
         hasClient = false
         server = nil
@@ -197,7 +197,7 @@ final class SimulatedConnection {
 
     /// Delivers held items if the lane is open again. Later items queue behind them.
     func release() {
-        for lane in [ask, answer] where !lane.held.isEmpty {
+        for lane in [ask, response] where !lane.held.isEmpty {
             guard isOpen(lane) else { continue }
             world.scheduler.after(world.network.latency(lane.way)) { [self] in drain(lane) }
         }
@@ -222,7 +222,7 @@ final class SimulatedConnection {
 
     private func forgetIfDone() {
         let isQuiet =
-            ask.held.isEmpty && answer.held.isEmpty && ask.underWay == 0 && answer.underWay == 0
+            ask.held.isEmpty && response.held.isEmpty && ask.underWay == 0 && response.underWay == 0
         if !hasClient, server == nil, isQuiet { world.network.forget(self) }
     }
 
@@ -231,13 +231,13 @@ final class SimulatedConnection {
         switch item {
         case .open:
             guard let process = node?.process, process.accepts(route.port) else {
-                return put(.close("connection refused"), answer)
+                return put(.close("connection refused"), response)
             }
             server = (process, process.generation)
             node?.run(process.generation) { [self] in process.connect(self) }
-            put(.open, answer)
+            put(.open, response)
         case .bytes(let bytes):
-            guard let server else { return put(.close("connection reset"), answer) }
+            guard let server else { return put(.close("connection reset"), response) }
             world.trace.mix(bytes)
             node?.run(server.generation) { [self] in server.process.received(bytes, on: self) }
         case .close: loseServer()

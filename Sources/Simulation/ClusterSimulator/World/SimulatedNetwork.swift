@@ -40,8 +40,8 @@ final class SimulatedNetwork {
     func forget(_ connection: SimulatedConnection) { connections[connection.number] = nil }
 
     /// Releases all connections without notifying either side.
-    func letGo() {
-        for connection in connections.values { connection.letGo() }
+    func dropCallbacks() {
+        for connection in connections.values { connection.dropCallbacks() }
         connections = [:]
     }
 
@@ -59,7 +59,7 @@ final class SimulatedNetwork {
         guard !open.isEmpty else { return }
         let number = open[Int(world.draw(0...Int64(open.count - 1)))]
         guard let connection = connections[number] else { return }
-        world.trace.note(world.scheduler.now, "connection \(connection.route) breaks")
+        world.trace.record(world.scheduler.now, "connection \(connection.route) breaks")
         connection.reset()
     }
 

@@ -86,7 +86,7 @@ final class SimulatedNode {
             let process = try NodeProcess(self, generation)
             self.process = process
             process.begin()
-            world.trace.note(world.scheduler.now, "\(name) starts, process \(generation)")
+            world.trace.record(world.scheduler.now, "\(name) starts, process \(generation)")
         } catch {
             world.violation("\(name) failed to start: \(error)")
         }
@@ -112,9 +112,9 @@ final class SimulatedNode {
     }
 
     private func end(_ how: String, leaving left: MemoryFileSystem) {
-        world.trace.note(world.scheduler.now, "\(name): \(how)")
+        world.trace.record(world.scheduler.now, "\(name): \(how)")
         if let process { world.checker.ends(process, on: self) }
-        process?.letGo()
+        process?.dropCallbacks()
         process = nil
         generation += 1
         halted = nil
@@ -170,8 +170,8 @@ final class SimulatedNode {
     }
 
     /// Breaks retain cycles at the end of the simulation.
-    func letGo() {
-        process?.letGo()
+    func dropCallbacks() {
+        process?.dropCallbacks()
         process = nil
         generation += 1
         halted = nil
@@ -183,13 +183,13 @@ final class SimulatedNode {
     /// Pauses the process. Its events are deferred while the rest of the machine keeps running.
     func halt() {
         guard process != nil, halted == nil else { return }
-        world.trace.note(world.scheduler.now, "\(name) is halted")
+        world.trace.record(world.scheduler.now, "\(name) is halted")
         halted = []
     }
 
     func resume() {
         guard let events = halted else { return }
-        world.trace.note(world.scheduler.now, "\(name) resumes")
+        world.trace.record(world.scheduler.now, "\(name) resumes")
         halted = nil
         let generation = self.generation
         for event in events { run(generation, event) }
@@ -228,7 +228,7 @@ final class SimulatedNode {
             fileSystem: disk, makeLock: { NoLock() },
             report: { event in
                 let node = node.value
-                node.world.trace.note(
+                node.world.trace.record(
                     node.world.scheduler.now, "\(node.name) logs: \(event.words.text)")
             })
     }

@@ -11,7 +11,7 @@ public enum SimulatedPart: String, CaseIterable, Sendable {
 
 extension SimulationOptions {
     /// Removes a part from the world.
-    public mutating func leaveOut(_ part: SimulatedPart) {
+    public mutating func exclude(_ part: SimulatedPart) {
         guard has(part) else { return }
         switch part {
         case .crash: crashMs = 0
@@ -32,7 +32,7 @@ extension SimulationOptions {
         case .readers: clients.members = 0
         case .copiers: clients.copiers = 0
         }
-        leftOut.append(part)
+        excluded.append(part)
     }
 
     /// Whether the world has that part.
@@ -69,8 +69,8 @@ extension SimulationOptions {
         }
         if hasOperators { words += " --operators" }
         if hasSwiftClients { words += " --swift-clients" }
-        if !leftOut.isEmpty {
-            words += " --without " + leftOut.map(\.rawValue).joined(separator: ",")
+        if !excluded.isEmpty {
+            words += " --without " + excluded.map(\.rawValue).joined(separator: ",")
         }
         if let faults {
             words +=
@@ -110,7 +110,7 @@ extension SimulationOptions {
         guard let seed else { return nil }
         self.init(
             seed: seed, shape: shape, hasOperators: hasOperators, hasSwiftClients: hasSwiftClients)
-        for part in without { leaveOut(part) }
+        for part in without { exclude(part) }
         self.faults = faults
     }
 

@@ -79,7 +79,7 @@ final class SimulatedWorld {
 
     /// Records an invariant violation.
     func violation(_ text: String) {
-        trace.note(scheduler.now, "VIOLATION: \(text)")
+        trace.record(scheduler.now, "VIOLATION: \(text)")
         if violations.count < 10 { violations.append(text) }
     }
 
@@ -96,7 +96,7 @@ final class SimulatedWorld {
                 node.start()
                 continue
             }
-            inOperatorsTime(ms: 1...options.changes.joinMs) { node.start() }
+            scheduleOperatorAction(ms: 1...options.changes.joinMs) { node.start() }
         }
     }
 
@@ -123,7 +123,7 @@ final class SimulatedWorld {
 
     /// Kills a node's process after a fatal error, and restarts it after a delay.
     func nodeFailed(_ node: SimulatedNode, _ reason: String) {
-        trace.note(scheduler.now, "\(node.name) fails: \(reason)")
+        trace.record(scheduler.now, "\(node.name) fails: \(reason)")
         node.kill()
         scheduler.after(draw(100...2000) * 1_000_000) { node.start() }
     }
@@ -174,20 +174,20 @@ final class SimulatedWorld {
         repeating(meanMs) { [self] in
             dueFaults += 1
             guard options.faults?.contains(dueFaults) ?? true else { return }
-            trace.tell(scheduler.now, "fault \(dueFaults):")
+            trace.log(scheduler.now, "fault \(dueFaults):")
             action()
         }
     }
 
     /// Calls `action` after a delay drawn from the `operators` stream.
-    func inOperatorsTime(ms: ClosedRange<Int64>, _ action: @escaping () -> Void) {
+    func scheduleOperatorAction(ms: ClosedRange<Int64>, _ action: @escaping () -> Void) {
         scheduler.after(operators.draw(ms) * 1_000_000, action)
     }
 
     /// Like `repeating`, with intervals drawn from the `operators` stream.
     func operating(_ meanMs: Int64, _ action: @escaping () -> Void) {
         guard meanMs > 0 else { return }
-        inOperatorsTime(ms: meanMs / 4...meanMs * 2) { [self] in
+        scheduleOperatorAction(ms: meanMs / 4...meanMs * 2) { [self] in
             guard !isHealed else { return }
             action()
             operating(meanMs, action)
@@ -195,7 +195,7 @@ final class SimulatedWorld {
     }
 
     /// Records that a disk was lost and its data must be replicated from other nodes.
-    func noteLostDisk() { hasLostDisk = true }
+    func recordLostDisk() { hasLostDisk = true }
 
     /// Whether a lost disk's data has not been fully replicated yet.
     var isDiskMissing: Bool {
@@ -206,7 +206,7 @@ final class SimulatedWorld {
     /// Counts and traces a fault.
     func fault(_ text: @autoclosure () -> String) {
         faults += 1
-        trace.note(scheduler.now, text())
+        trace.record(scheduler.now, text())
     }
 
     /// Registers `client`, so that its pending requests are dropped when the simulation ends.
@@ -216,15 +216,15 @@ final class SimulatedWorld {
     func end() {
         for client in clients { client.end() }
         clients = []
-        for node in nodes { node.letGo() }
-        network.letGo()
+        for node in nodes { node.dropCallbacks() }
+        network.dropCallbacks()
         scheduler.clear()
     }
 
     /// Ends all faults. From now on, all work must complete.
     func heal() {
         isHealed = true
-        trace.note(scheduler.now, "healed")
+        trace.record(scheduler.now, "healed")
         network.heal()
         for node in nodes {
             node.resume()

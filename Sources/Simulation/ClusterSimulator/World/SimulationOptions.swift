@@ -14,8 +14,8 @@ public enum SimulatedShape: Sendable {
     case streams
 
     /// The minimum numbers of operations and faults in every short world.
-    public static let leastOperations = 500
-    public static let leastFaults = 10
+    public static let minOperations = 500
+    public static let minFaults = 10
 }
 
 /// The parameters that a seed determines: the world's shape and the severity of its faults.
@@ -72,7 +72,7 @@ public struct SimulationOptions: Sendable {
     var churns = true
     /// The shape that was requested, and the parts that were later removed.
     public private(set) var shape = SimulatedShape.any
-    var leftOut: [SimulatedPart] = []
+    var excluded: [SimulatedPart] = []
     /// The faults to inject, numbered from 1 in chronological order; `nil` for all.
     public var faults: Set<Int>?
     /// Whether administrative changes are enabled, and their plan.
@@ -146,10 +146,10 @@ public struct SimulationOptions: Sendable {
         configs["group.consumer.session.timeout.ms"] = "\(groupSessionMs)"
         configs["group.consumer.min.session.timeout.ms"] = "\(groupSessionMs)"
         if shape == .streams {
-            giveWorkToStreams()
+            addStreamsWorkload()
             return
         }
-        if hasSwiftClients { giveWorkToSwiftClients() }
+        if hasSwiftClients { addSwiftClientWorkloads() }
         cleaning = CleaningPlan(seed: seed, hasFollowers: topology.nodes.count > 1)
         guard hasOperators else { return }
         changes = ChangePlan(
@@ -164,17 +164,17 @@ public struct SimulationOptions: Sendable {
     /// How many records the compacted topic gets; `nil` when there is no such topic.
     var keyedWork: ClosedRange<Int64>? {
         if compacts { return keyedRecords }
-        return leftOut.contains(.compaction) ? nil : cleaning?.keyedRecords
+        return excluded.contains(.compaction) ? nil : cleaning?.keyedRecords
     }
 
     /// How many groups without members commit offsets. Swift clients have groups of their own.
     var committingGroups: Int {
-        cleaning == nil || hasSwiftClients || leftOut.contains(.offsets)
+        cleaning == nil || hasSwiftClients || excluded.contains(.offsets)
             ? offsetGroups : max(offsetGroups, CleaningPlan.groups)
     }
 
     /// Replaces most other workloads with ones that use the production client.
-    private mutating func giveWorkToSwiftClients() {
+    private mutating func addSwiftClientWorkloads() {
         clients = ClientPlan(seed: seed)
         producers = 1
         batches = 50...100
@@ -185,8 +185,8 @@ public struct SimulationOptions: Sendable {
     }
 
     /// Reduces the load to a stream-processing application and the producers of its input.
-    private mutating func giveWorkToStreams() {
-        giveWorkToSwiftClients()
+    private mutating func addStreamsWorkload() {
+        addSwiftClientWorkloads()
         (seconds, producers) = (30, 0)
         (clients.members, clients.copiers) = (0, 0)
         clients.counters = max(1, clients.counters)

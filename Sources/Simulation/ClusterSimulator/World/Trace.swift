@@ -28,13 +28,13 @@ struct Trace {
     }
 
     /// Adds an event's time to the hash and prints the event.
-    mutating func note(_ instant: Int64, _ text: @autoclosure () -> String) {
+    mutating func record(_ instant: Int64, _ text: @autoclosure () -> String) {
         mix(UInt64(bitPattern: instant))
-        tell(instant, text())
+        log(instant, text())
     }
 
     /// Prints a line without changing the hash, for information derived from recorded events.
-    func tell(_ instant: Int64, _ text: @autoclosure () -> String) {
+    func log(_ instant: Int64, _ text: @autoclosure () -> String) {
         guard let print else { return }
         let ms = instant / 1_000_000
         print("\(ms / 1000).\(String(ms % 1000 + 1000).dropFirst()) \(text())")

@@ -13,13 +13,13 @@ import Testing
         let operation: ACLOperation
         let resource: ACLResource
         let name: String
-        let refusal: KafkaError
+        let error: KafkaError
 
         init(_ operation: ACLOperation, _ resource: ACLResource, _ name: String) {
             self.operation = operation
             self.resource = resource
             self.name = name
-            refusal = resource.refusal
+            error = resource.refusal
         }
         static func cluster(_ operation: ACLOperation) -> Need {
             Need(operation, .cluster, ACLResource.clusterName)
@@ -74,34 +74,34 @@ import Testing
         .describeDelegationToken,
     ]
 
-    @Test func noAPIIsLeftOut() {
+    @Test func matrixCoversEveryAPI() {
         let covered = Set(Self.cases.map(\.api)).union(Self.open).union(Self.owned)
         #expect(API.all.map(\.key).filter { !covered.contains($0) } == [])
     }
 
-    @Test(arguments: cases) func everybodyGetsWhatTheRulesSay(_ one: Case) throws {
+    @Test(arguments: cases) func everyAPIEnforcesItsACLs(_ one: Case) throws {
         let node = try GuardedNode()
         let isForNodes = !one.api.listeners.contains(.broker)
         func codes(_ user: String?, _ rules: [ACL]) throws -> Set<KafkaError> {
             try node.set(rules)
             let client = node.connect(user, serves: isForNodes ? .controller : .broker)
-            let answer = try one.ask(client)
-            return errors(in: answer).intersection(AuthorizationMatrixTests.refusals)
+            let response = try one.ask(client)
+            return errors(in: response).intersection(AuthorizationMatrixTests.refusals)
         }
         let all = one.needs.map { $0.rule() }
         if !one.isFilter {
             for user in [nil, "alice"] {
-                #expect(try codes(user, []) == [one.needs[0].refusal], "without a rule")
+                #expect(try codes(user, []) == [one.needs[0].error], "without a rule")
             }
             for (index, missing) in one.needs.enumerated() {
                 var rules = all
                 rules.remove(at: index)
-                #expect(try codes("alice", rules) == [missing.refusal], "\(missing.operation)")
+                #expect(try codes("alice", rules) == [missing.error], "\(missing.operation)")
                 #expect(
-                    try codes("alice", all + [missing.rule(.deny)]) == [missing.refusal],
+                    try codes("alice", all + [missing.rule(.deny)]) == [missing.error],
                     "\(missing.operation) is denied")
             }
-            #expect(try codes("bob", all) == [one.needs[0].refusal], "the rules of another user")
+            #expect(try codes("bob", all) == [one.needs[0].error], "the rules of another user")
         }
         #expect(try codes("alice", all) == [])
         let wildcards = one.needs.map { $0.rule(for: "*", .literal) }

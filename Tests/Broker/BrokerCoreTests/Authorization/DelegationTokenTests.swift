@@ -30,7 +30,7 @@ import Testing
         return response.tokens.map(\.tokenID)
     }
 
-    @Test func ownersAndRenewersHaveThem() throws {
+    @Test func ownersAndRenewersCanUseTokens() throws {
         let token = try alice.call(
             CreateDelegationTokenRequest(
                 renewers: [.init(principalType: "User", principalName: "bob")], maxLifetimeMs: -1))
@@ -56,7 +56,7 @@ import Testing
         #expect(try alice.call(unknown).errorCode == code(.delegationTokenNotFound))
     }
 
-    @Test func anEndComesAtOnceOrLater() throws {
+    @Test func tokensExpireImmediatelyOrLater() throws {
         let token = try alice.call(CreateDelegationTokenRequest(maxLifetimeMs: 8_000))
         #expect(token.maxTimestampMs - token.issueTimestampMs == 8_000)
         let later = try alice.call(
@@ -68,7 +68,7 @@ import Testing
         #expect(try seen(by: alice) == [])
     }
 
-    @Test func forOthersTheyAreMadeByThoseWhoMay() throws {
+    @Test func creatingTokenForOthersRequiresPermission() throws {
         let request = CreateDelegationTokenRequest(
             ownerPrincipalType: "User", ownerPrincipalName: "bob", maxLifetimeMs: -1)
         #expect(
@@ -80,12 +80,12 @@ import Testing
         #expect(try seen(by: bob) == [token.tokenID])
     }
 
-    @Test func strangersGetNone() throws {
+    @Test func anonymousClientsGetNoToken() throws {
         let nobody = guarded.connect(nil)
-        let refusal = code(.delegationTokenRequestNotAllowed)
+        let error = code(.delegationTokenRequestNotAllowed)
         #expect(
-            try nobody.call(CreateDelegationTokenRequest(maxLifetimeMs: -1)).errorCode == refusal)
-        #expect(try nobody.call(DescribeDelegationTokenRequest(owners: nil)).errorCode == refusal)
+            try nobody.call(CreateDelegationTokenRequest(maxLifetimeMs: -1)).errorCode == error)
+        #expect(try nobody.call(DescribeDelegationTokenRequest(owners: nil)).errorCode == error)
         let group = CreateDelegationTokenRequest(
             renewers: [.init(principalType: "Group", principalName: "g")], maxLifetimeMs: -1)
         #expect(try alice.call(group).errorCode == code(.invalidPrincipalType))

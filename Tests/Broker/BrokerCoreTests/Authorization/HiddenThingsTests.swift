@@ -20,7 +20,7 @@ import Testing
         _ operation: ACLOperation, _ resource: ACLResource, _ name: String
     ) -> ACL { ACL(.allow, "User:alice", operation, resource, name) }
 
-    @Test func listsLeaveOutWhatNobodyMaySee() throws {
+    @Test func listingsOmitUnauthorizedResources() throws {
         try guarded.set([allow(.read, .topic, "orders")])
         let all = try alice.call(MetadataRequest(topics: nil))
         #expect(all.topics.compactMap(\.name) == ["orders"])
@@ -29,7 +29,7 @@ import Testing
     }
 
     /// An unauthorized client gets the same response whether or not the topic exists.
-    @Test func nobodyLearnsWhetherATopicIsThere() throws {
+    @Test func deniedClientCannotDetectTopicExistence() throws {
         try guarded.set([])
         let found = try alice.call(
             MetadataRequest(topics: [.init(name: "salaries"), .init(name: "nothing")]))
@@ -53,7 +53,7 @@ import Testing
     }
 
     /// Auto-creation requires `Create` on the topic or on the cluster.
-    @Test func topicsAreMadeForThoseWhoMay() throws {
+    @Test func autoCreationRequiresPermission() throws {
         try guarded.set([allow(.describe, .topic, "new")])
         let request = MetadataRequest(topics: [.init(name: "new")])
         #expect(try alice.call(request).topics.map(\.errorCode) == [29])
@@ -63,7 +63,7 @@ import Testing
         #expect(guarded.node.view.image.topics["new"] != nil)
     }
 
-    @Test func authorizedOperationsAreThoseThatRulesAllow() throws {
+    @Test func authorizedOperationsMatchACLs() throws {
         try guarded.set([
             allow(.write, .topic, "orders"), allow(.describe, .cluster, ACLResource.clusterName),
         ])
@@ -81,7 +81,7 @@ import Testing
     }
 
     /// A client that claims to be a replica can read no records, including uncommitted ones.
-    @Test func nobodyPosesAsAReplica() throws {
+    @Test func replicaFetchRequiresClusterAction() throws {
         try guarded.set([allow(.all, .topic, "*")])
         let asReplica = FetchRequest(
             replicaID: 2, topics: [.init(topic: "orders", partitions: [.init(partition: 0)])])
@@ -95,7 +95,7 @@ import Testing
     }
 
     /// A connection's cached grants are re-evaluated when the ACLs change.
-    @Test func aRuleThatIsGoneCountsNoMore() throws {
+    @Test func deletedACLNoLongerApplies() throws {
         let request = FetchRequest(
             topics: [.init(topic: "orders", partitions: [.init(partition: 0)])])
         func error() throws -> Int16? {
@@ -109,7 +109,7 @@ import Testing
     }
 
     /// A subscription pattern matches only topics that the member may describe.
-    @Test func patternsFindWhatTheirMemberMaySee() throws {
+    @Test func patternsMatchOnlyAuthorizedTopics() throws {
         try guarded.set([
             allow(.read, .group, "readers"), allow(.describe, .topic, "orders"),
             allow(.describe, .group, "readers"),
@@ -124,7 +124,7 @@ import Testing
     }
 
     /// A request for all offsets returns only topics that the client may describe.
-    @Test func offsetsOfHiddenTopicsAreNotTold() throws {
+    @Test func omitsOffsetsOfUnauthorizedTopics() throws {
         let commit = OffsetCommitRequest(
             groupID: "readers",
             topics: ["orders", "salaries"].map {
@@ -139,21 +139,21 @@ import Testing
     }
 
     /// The broker forwards the client's principal, and the controller authorizes that principal.
-    @Test func theControllerAsksWhetherTheClientOfABrokerMay() throws {
+    @Test func controllerAuthorizesForwardedClient() throws {
         try guarded.set([allow(.create, .topic, "alices")])
         let broker = guarded.node.connect(serves: .controller, as: Principal(user: "admin"))
         func create(_ topic: String, as user: String) throws -> Int16 {
             let request = CreateTopicsRequest(topics: [
                 .init(name: topic, numPartitions: 1, replicationFactor: 1)
             ])
-            let answer = try broker.call(
+            let response = try broker.call(
                 EnvelopeRequest(
                     requestData: try TestClient.frame(request, version: 7, correlation: 5),
                     requestPrincipal: try TestClient.principal(user),
                     clientHostAddress: [10, 0, 0, 1]))
-            #expect(answer.errorCode == 0)
+            #expect(response.errorCode == 0)
             // The header is a correlation id and an empty set of tagged fields.
-            let body = Array((answer.responseData ?? []).dropFirst(5))
+            let body = Array((response.responseData ?? []).dropFirst(5))
             return try CreateTopicsResponse(decoding: body, version: 7).topics[0].errorCode
         }
         #expect(try create("alices", as: "alice") == 0)

@@ -23,9 +23,9 @@ import Testing
     @Test func cve_2018_1288_fetchAsAReplica() throws {
         var forged = TestClient.fetchRequest("orders", from: 0)
         forged.replicaID = 1
-        let answer = try alice.call(forged, version: 12)
+        let response = try alice.call(forged, version: 12)
         #expect(
-            answer.responses.flatMap(\.partitions).map(\.errorCode)
+            response.responses.flatMap(\.partitions).map(\.errorCode)
                 == [KafkaError.topicAuthorizationFailed.rawValue])
         let honest = try alice.call(TestClient.fetchRequest("orders", from: 0), version: 12)
         #expect(honest.responses.flatMap(\.partitions).allSatisfy { $0.errorCode == 0 })
@@ -41,9 +41,9 @@ import Testing
         for id in ["writer", nil] {
             var request = TestClient.produceRequest(batch, to: "orders")
             request.transactionalID = id
-            let answer = try alice.call(request, version: 12)
+            let response = try alice.call(request, version: 12)
             #expect(
-                answer.responses.flatMap(\.partitionResponses).map(\.errorCode)
+                response.responses.flatMap(\.partitionResponses).map(\.errorCode)
                     == [KafkaError.transactionalIDAuthorizationFailed.rawValue])
         }
     }

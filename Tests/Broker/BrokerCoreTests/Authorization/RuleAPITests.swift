@@ -31,7 +31,7 @@ import Testing
         resourceTypeFilter: 1, resourceNameFilter: nil, patternTypeFilter: 1, principalFilter: nil,
         hostFilter: nil, operation: 1, permissionType: 1)
 
-    @Test func aRuleIsKeptOnce() throws {
+    @Test func storesDuplicateACLOnce() throws {
         #expect(try create { _ in }.0 == 0)
         #expect(try create { _ in }.0 == 0)
         let found = try describe(all)
@@ -39,7 +39,7 @@ import Testing
         #expect(guarded.node.view.image.security.acls.count == 1)
     }
 
-    @Test func whatMakesNoSenseIsNamed() throws {
+    @Test func rejectsInvalidACLWithReason() throws {
         let flaws: [(part: String, change: (inout Creation) -> Void)] = [
             ("resource type 1", { $0.resourceType = 1 }),
             ("resource type 99", { $0.resourceType = 99 }),
@@ -59,13 +59,13 @@ import Testing
 
     /// Brokers at an older metadata version would treat a range as a literal host that matches no
     /// client.
-    @Test func rangesOfHostsNeedALevel() throws {
+    @Test func hostRangesRequireMetadataVersion() throws {
         let (code, message) = try create { $0.host = "10.0.0.0/8" }
         #expect(code == KafkaError.unsupportedVersion.rawValue)
         #expect(message?.contains("metadata.version 4.4-IV1") == true)
     }
 
-    @Test func filtersSayWhichRulesGo() throws {
+    @Test func deletesACLsMatchingFilter() throws {
         for name in ["a", "b"] { #expect(try create { $0.resourceName = name }.0 == 0) }
         #expect(try create { $0.principal = "User:bob" }.0 == 0)
         let removed = try admin.call(
@@ -85,7 +85,7 @@ import Testing
         #expect(left.resources.flatMap(\.acls).map(\.principal) == ["User:bob"])
     }
 
-    @Test func rulesOutliveTheNode() throws {
+    @Test func aclsSurviveRestart() throws {
         #expect(try create { _ in }.0 == 0)
         let image = guarded.node.view.image.security.acls
         let again = try guarded.node.restarted()

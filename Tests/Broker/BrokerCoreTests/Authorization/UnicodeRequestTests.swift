@@ -75,7 +75,7 @@ import Testing
                 == [.unknownTopicOrPartition, .topicAuthorizationFailed])
     }
 
-    @Test func equivalentACLsAreNoDuplicates() throws {
+    @Test func equivalentACLsAreNotDuplicates() throws {
         let names = [decomposed, composed]
         try guarded.set(
             names.flatMap { group in names.map { ACL(.allow, "User:\($0)", .read, .group, group) } }

@@ -109,9 +109,9 @@ final class ConsumerDriver {
         if !isIdle { try read() }
         while let error = core.takeError() { errors.append(error) }
         for (id, client) in connections.sorted(by: { $0.key < $1.key }) {
-            while let answer = node.takeAnswer(client.id) {
+            while let response = node.takeAnswer(client.id) {
                 isBusy = true
-                try receive(answer, on: id)
+                try receive(response, on: id)
             }
         }
         return isBusy
@@ -152,14 +152,14 @@ final class ConsumerDriver {
     }
 
     private func limited(_ body: [UInt8], _ version: Int16) throws -> [UInt8] {
-        var answer = try ApiVersionsResponse(decoding: body, version: version)
-        for index in answer.apiKeys.indices {
-            guard let key = APIKey(rawValue: answer.apiKeys[index].apiKey),
+        var response = try ApiVersionsResponse(decoding: body, version: version)
+        for index in response.apiKeys.indices {
+            guard let key = APIKey(rawValue: response.apiKeys[index].apiKey),
                 let limit = versions[key]
             else { continue }
-            answer.apiKeys[index].maxVersion = min(answer.apiKeys[index].maxVersion, limit)
+            response.apiKeys[index].maxVersion = min(response.apiKeys[index].maxVersion, limit)
         }
-        return try answer.encoded(version: version)
+        return try response.encoded(version: version)
     }
 
     private func take(_ output: ConsumerCore.Output) {

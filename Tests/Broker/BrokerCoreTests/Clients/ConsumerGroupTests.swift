@@ -68,7 +68,7 @@ import Testing
     }
 
     @Test(arguments: Way.allCases)
-    func membersShareAndTakeOver(_ way: Way) throws {
+    func membersShareAndTakeOverPartitions(_ way: Way) throws {
         try producer.produce(["a0", "a1"], to: "words", partition: 0)
         try producer.produce(["b0", "b1"], to: "words", partition: 1)
         let first = try member(way)
@@ -107,7 +107,7 @@ import Testing
             .offsetCommit: 5, .findCoordinator: 1,
         ],
     ])
-    func olderCoordinatorsServe(_ versions: [APIKey: Int16]) throws {
+    func worksWithOlderCoordinators(_ versions: [APIKey: Int16]) throws {
         try producer.produce(["a0"], to: "words", partition: 0)
         let first = try member(.range, versions: versions)
         try world.run { first.all == ["a0"] }
@@ -124,7 +124,7 @@ import Testing
     }
 
     @Test(arguments: [Way.range, .consumer])
-    func whoIsSilentLosesItsPartitions(_ way: Way) throws {
+    func timedOutMemberLosesItsPartitions(_ way: Way) throws {
         let first = try member(way)
         try world.run { first.owned == Self.both }
         let second = try member(way)
@@ -139,7 +139,7 @@ import Testing
     }
 
     @Test(arguments: [Way.range, .cooperativeSticky, .consumer])
-    func newPartitionsAreTaken(_ way: Way) throws {
+    func assignsNewPartitions(_ way: Way) throws {
         let first = try member(way)
         try world.run { first.owned == Self.both }
         let grown = try producer.call(
@@ -151,7 +151,7 @@ import Testing
     }
 
     @Test(arguments: [Way.range, .consumer])
-    func aPatternFollowsTheTopics(_ way: Way) throws {
+    func patternSubscriptionTracksTopics(_ way: Way) throws {
         let consumer = try member(way)
         try consumer.core.subscribe(
             .pattern("wor.*", matches: { $0.hasPrefix("wor") }), now: consumer.now)
@@ -164,7 +164,7 @@ import Testing
 
     /// A static member that rejoins gets its previous partitions back.
     @Test(arguments: [Way.range, .consumer])
-    func aStaticMemberKeepsItsPlace(_ way: Way) throws {
+    func staticMemberKeepsItsAssignment(_ way: Way) throws {
         let first = try member(way, instance: "i1")
         try world.run { first.owned == Self.both }
         let second = try member(way, instance: "i2")
@@ -180,7 +180,7 @@ import Testing
         #expect(second.owned.count == 1)
     }
 
-    @Test func aStaticMemberWhoseNameIsTakenFails() throws {
+    @Test func fencedStaticMemberFails() throws {
         let first = try member(.range, instance: "i1")
         try world.run { first.owned == Self.both }
         let second = try member(.range, instance: "i1")
@@ -195,7 +195,7 @@ import Testing
     // MARK: Offsets
 
     @Test(arguments: [Way.range, .consumer])
-    func commitsAreFoundAgain(_ way: Way) throws {
+    func resumesFromCommittedOffsets(_ way: Way) throws {
         try producer.produce(["a0", "a1", "a2"], to: "words", partition: 0)
         let first = try member(way) { $0.commitsAutomatically = false }
         try world.run { first.all.count == 3 }
@@ -218,7 +218,7 @@ import Testing
     }
 
     /// A consumer with a manual assignment uses a group's offsets without joining the group.
-    @Test func aConsumerThatIsNoMemberCommits() throws {
+    @Test func commitsWithoutGroupMembership() throws {
         try producer.produce(["a0", "a1"], to: "words", partition: 0)
         let first = world.add(group: "g")
         try first.core.assign([Self.both[0]], now: first.now)
@@ -248,14 +248,14 @@ import Testing
     /// replaced. The member retries.
     @Test(
         arguments: [Way.range, .consumer], [KafkaError.notCoordinator, .coordinatorLoadInProgress])
-    func aCoordinatorThatCannotServeIsAskedAgain(_ way: Way, _ error: KafkaError) throws {
+    func retriesUnavailableCoordinator(_ way: Way, _ error: KafkaError) throws {
         try producer.produce(["a0"], to: "words", partition: 0)
         let consumer = try member(way)
-        var refused: [APIKey: Int] = [:]
+        var rejected: [APIKey: Int] = [:]
         consumer.distort = { key, version, body in
-            guard key != .metadata, refused[key, default: 0] < 2 else { return body }
+            guard key != .metadata, rejected[key, default: 0] < 2 else { return body }
             func count(_ body: [UInt8]) -> [UInt8] {
-                refused[key, default: 0] += 1
+                rejected[key, default: 0] += 1
                 return body
             }
             let code = error.code
@@ -297,11 +297,11 @@ import Testing
         try consumer.core.commit(nil, waiter: 1, now: consumer.now)
         try world.run { consumer.commits[1] == .some(nil) }
         #expect(consumer.errors.isEmpty)
-        #expect(refused[.findCoordinator] == 2 && refused[.offsetFetch] == 2)
+        #expect(rejected[.findCoordinator] == 2 && rejected[.offsetFetch] == 2)
     }
 
     @Test(arguments: [Way.range, .consumer])
-    func aRefusalOfTheGroupIsTold(_ way: Way) throws {
+    func reportsGroupError(_ way: Way) throws {
         let consumer = try member(way)
         let code = KafkaError.groupAuthorizationFailed.code
         consumer.distort = { key, version, body in
@@ -324,7 +324,7 @@ import Testing
 
     /// The member rejoins when the coordinator no longer knows its id.
     @Test(arguments: [Way.range, .consumer])
-    func whoIsForgottenJoinsAgain(_ way: Way) throws {
+    func unknownMemberRejoins(_ way: Way) throws {
         let consumer = try member(way)
         try world.run { consumer.owned == Self.both }
         var isForgotten = false
@@ -352,15 +352,15 @@ import Testing
 
     /// The coordinator sends an assignment only once, unless the member sends a full heartbeat
     /// (KIP-848).
-    @Test func anAssignmentThatGotLostIsToldAgain() throws {
+    @Test func lostAssignmentIsResent() throws {
         let first = try member(.consumer)
         try world.run { first.owned == Self.both }
         let second = try member(.consumer)
         var isLost = false
         second.distort = { key, version, body in
             guard key == .consumerGroupHeartbeat, !isLost else { return body }
-            let answer = try ConsumerGroupHeartbeatResponse(decoding: body, version: version)
-            guard answer.assignment?.topicPartitions.isEmpty == false else { return body }
+            let response = try ConsumerGroupHeartbeatResponse(decoding: body, version: version)
+            guard response.assignment?.topicPartitions.isEmpty == false else { return body }
             isLost = true
             return nil
         }
@@ -368,7 +368,7 @@ import Testing
         #expect(first.owned.count == 1)
     }
 
-    @Test func brokenConnectionsAreSurvived() throws {
+    @Test func survivesBrokenConnections() throws {
         try producer.produce(["a0", "a1"], to: "words", partition: 0)
         let consumer = try member(.range)
         var random = SplitMix64(seed: 7)

@@ -26,7 +26,7 @@ import Testing
         }
     }
 
-    @Test func everythingIsReadInOrder() throws {
+    @Test func readsAllRecordsInOrder() throws {
         try produce(0..<5)
         try produce(5..<8, to: 1)
         let consumer = world.add()
@@ -48,7 +48,7 @@ import Testing
         [APIKey.fetch: Int16(12)], [.fetch: 6, .listOffsets: 3, .metadata: 6],
         [.fetch: 4, .listOffsets: 1, .metadata: 4, .offsetForLeaderEpoch: 1],
     ])
-    func olderBrokersAreReadFrom(_ versions: [APIKey: Int16]) throws {
+    func readsFromOlderBrokers(_ versions: [APIKey: Int16]) throws {
         try produce(0..<3)
         let consumer = world.add(versions: versions)
         try consumer.core.assign([Self.first], now: consumer.now)
@@ -58,7 +58,7 @@ import Testing
         #expect(consumer.values[Self.first] == texts(0..<5))
     }
 
-    @Test func readingGoesOnWhereItIsTold() throws {
+    @Test func resumesAtSeekPosition() throws {
         try produce(0..<6)
         let consumer = world.add { $0.offsetReset = .latest }
         try consumer.core.assign([Self.first], now: consumer.now)
@@ -74,7 +74,7 @@ import Testing
         #expect(throws: ClientError.self) { try consumer.core.seek(Self.second, to: .zero) }
     }
 
-    @Test func aPausedPartitionGivesNothing() throws {
+    @Test func pausedPartitionReturnsNoRecords() throws {
         try produce(0..<2)
         let consumer = world.add()
         try consumer.core.assign([Self.first, Self.second], now: consumer.now)
@@ -90,7 +90,7 @@ import Testing
         #expect(consumer.values[Self.first] == texts(0..<4))
     }
 
-    @Test func aReaderThatStallsStopsTheFetching() throws {
+    @Test func stalledReaderStopsFetching() throws {
         for number in 0..<8 {
             try producer.produce([String(repeating: "x", count: 500 + number)], to: "words")
         }
@@ -107,7 +107,7 @@ import Testing
         #expect(consumer.core.bufferedBytes == 0)
     }
 
-    @Test func offsetsAreFoundByTime() throws {
+    @Test func findsOffsetsByTimestamp() throws {
         try produce(0..<2)
         world.node.advance(ms: 1000)
         let time = world.node.clock.now.wallMs
@@ -127,7 +127,7 @@ import Testing
         #expect(try consumer.partitions[1]?.get() == [0, 1])
     }
 
-    @Test func whatIsNotThereIsSaidInTheEnd() throws {
+    @Test func reportsMissingTopicEventually() throws {
         let nowhere = TopicPartition(topic: "nowhere", partition: 0)
         let consumer = world.add {
             $0.apiTimeout = .seconds(5)
@@ -143,7 +143,7 @@ import Testing
     }
 
     /// The partition never left the broker's fetch session, and it receives no new records.
-    @Test func theLagOfAPartitionThatComesBackIsKnown() throws {
+    @Test func knowsLagOfReassignedPartition() throws {
         try produce(0..<3)
         let consumer = world.add()
         try consumer.core.assign([Self.first, Self.second], now: consumer.now)
@@ -155,7 +155,7 @@ import Testing
         try world.run { consumer.core.lag(Self.second) == 0 }
     }
 
-    @Test func anOffsetOutOfRangeIsResetOrTold() throws {
+    @Test func resetsOrReportsOffsetOutOfRange() throws {
         try produce(0..<3)
         let bold = world.add()
         try bold.core.assign([Self.first], now: bold.now)
@@ -176,24 +176,24 @@ import Testing
     @Test(arguments: [
         KafkaError.notLeaderOrFollower, .fetchSessionIDNotFound, .invalidFetchSessionEpoch,
     ])
-    func aRefusedFetchIsMadeAgain(_ error: KafkaError) throws {
+    func retriesFailedFetch(_ error: KafkaError) throws {
         try produce(0..<2)
         let consumer = world.add()
         var refusals = 0
         consumer.distort = { key, version, body in
             guard key == .fetch, refusals < 3 else { return body }
             refusals += 1
-            return try edited(FetchResponse.self, body, version) { answer in
+            return try edited(FetchResponse.self, body, version) { response in
                 if error == .notLeaderOrFollower {
-                    for topic in answer.responses.indices {
-                        for part in answer.responses[topic].partitions.indices {
-                            answer.responses[topic].partitions[part].errorCode = error.code
-                            answer.responses[topic].partitions[part].records = .null
+                    for topic in response.responses.indices {
+                        for part in response.responses[topic].partitions.indices {
+                            response.responses[topic].partitions[part].errorCode = error.code
+                            response.responses[topic].partitions[part].records = .null
                         }
                     }
                 } else {
-                    answer.errorCode = error.code
-                    answer.responses = []
+                    response.errorCode = error.code
+                    response.responses = []
                 }
             }
         }
@@ -203,17 +203,17 @@ import Testing
         #expect(consumer.errors.isEmpty)
     }
 
-    @Test func aRefusalThatStaysIsTold() throws {
+    @Test func reportsPersistentFetchError() throws {
         try produce(0..<2)
         let consumer = world.add()
         consumer.distort = { key, version, body in
             guard key == .fetch else { return body }
-            return try edited(FetchResponse.self, body, version) { answer in
-                for topic in answer.responses.indices {
-                    for part in answer.responses[topic].partitions.indices {
-                        answer.responses[topic].partitions[part].errorCode =
+            return try edited(FetchResponse.self, body, version) { response in
+                for topic in response.responses.indices {
+                    for part in response.responses[topic].partitions.indices {
+                        response.responses[topic].partitions[part].errorCode =
                             KafkaError.topicAuthorizationFailed.code
-                        answer.responses[topic].partitions[part].records = .null
+                        response.responses[topic].partitions[part].records = .null
                     }
                 }
             }
@@ -225,7 +225,7 @@ import Testing
         #expect(consumer.errors.count == 1)
     }
 
-    @Test func brokenConnectionsAndNonsenseAreSurvived() throws {
+    @Test func survivesBrokenConnectionsAndGarbage() throws {
         try produce(0..<4)
         let consumer = world.add()
         var number = 0
@@ -241,7 +241,7 @@ import Testing
 
     /// After an election the new leader's log may be shorter (KIP-320).
     @Test(arguments: [OffsetReset.earliest, .none])
-    func aLogThatWasCutIsNoticed(_ reset: OffsetReset) throws {
+    func detectsLogTruncation(_ reset: OffsetReset) throws {
         try produce(0..<6)
         let consumer = world.add {
             $0.offsetReset = reset
@@ -253,18 +253,18 @@ import Testing
         consumer.distort = { key, version, body in
             switch key {
             case .metadata:
-                return try edited(MetadataResponse.self, body, version) { answer in
-                    for topic in answer.topics.indices {
-                        for part in answer.topics[topic].partitions.indices {
-                            answer.topics[topic].partitions[part].leaderEpoch += 1
+                return try edited(MetadataResponse.self, body, version) { response in
+                    for topic in response.topics.indices {
+                        for part in response.topics[topic].partitions.indices {
+                            response.topics[topic].partitions[part].leaderEpoch += 1
                         }
                     }
                 }
             case .offsetForLeaderEpoch:
-                return try edited(OffsetForLeaderEpochResponse.self, body, version) { answer in
-                    answer.topics[0].partitions[0].errorCode = 0
-                    answer.topics[0].partitions[0].leaderEpoch = 0
-                    answer.topics[0].partitions[0].endOffset = 4
+                return try edited(OffsetForLeaderEpochResponse.self, body, version) { response in
+                    response.topics[0].partitions[0].errorCode = 0
+                    response.topics[0].partitions[0].leaderEpoch = 0
+                    response.topics[0].partitions[0].endOffset = 4
                 }
             default: return body
             }
@@ -281,7 +281,7 @@ import Testing
         }
     }
 
-    @Test func theEndEndsAllThatIsAsked() throws {
+    @Test func closeCompletesPendingCalls() throws {
         let consumer = world.add(group: "g")
         try world.run(seconds: 1)
         consumer.isHalted = true

@@ -28,42 +28,42 @@ import Testing
         }
     }
 
-    @Test func brokersWithoutAVoteFollowAndServe() throws {
+    @Test func nonVotingBrokersFollowAndServe() throws {
         let cluster = try TestCluster(nodes: 3, voters: 1) { id, options in
             options.isBroker = id != 1
         }
         try cluster.run { cluster[1].view.image.brokers.values.filter(\.isActive).count == 2 }
-        let answer = try cluster.ask(1, creation("t", replicas: 2), controller: true)
-        #expect(answer.topics.map(\.errorCode) == [0])
+        let response = try cluster.ask(1, creation("t", replicas: 2), controller: true)
+        #expect(response.topics.map(\.errorCode) == [0])
         try cluster.run { cluster[2].view.topic(named: "t")?.partitions.count == 3 }
         #expect(cluster[1].view.topic(named: "t") == nil, "a controller-only node has no replicas")
     }
 
-    @Test func topicsAreThereOnceTheyAreCommitted() throws {
+    @Test func topicsAppearOnceCommitted() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
         let active = try #require(cluster.active)
-        let answer = try cluster.ask(active, creation("t"), controller: true)
-        #expect(answer.topics.map(\.errorCode) == [0])
+        let response = try cluster.ask(active, creation("t"), controller: true)
+        #expect(response.topics.map(\.errorCode) == [0])
         #expect(cluster[active].view.image.topics["t"] != nil)
         try cluster.run { cluster.nodes.values.allSatisfy { $0.view.image.topics["t"] != nil } }
         let leaders = cluster[active].view.image.topics["t"]?.partitions.map(\.leader)
         #expect(Set(leaders ?? []).count == 3)
     }
 
-    @Test func whoIsNotActiveRefuses() throws {
+    @Test func inactiveControllerRejectsRequests() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
         let active = try #require(cluster.active)
         let other = active % 3 + 1
-        let answer = try cluster.ask(other, creation("t"), controller: true)
-        #expect(answer.topics.map(\.errorCode) == [KafkaError.notController.rawValue])
+        let response = try cluster.ask(other, creation("t"), controller: true)
+        #expect(response.topics.map(\.errorCode) == [KafkaError.notController.rawValue])
         let heartbeat = try cluster.ask(
             other, BrokerHeartbeatRequest(brokerID: 1, brokerEpoch: 1), controller: true)
         #expect(heartbeat.errorCode == KafkaError.notController.rawValue)
     }
 
-    @Test func requestsInEnvelopesAreAnsweredInEnvelopes() throws {
+    @Test func envelopeRequestsGetEnvelopeResponses() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
         let active = try #require(cluster.active)
@@ -71,12 +71,12 @@ import Testing
         let envelope = EnvelopeRequest(
             requestData: inner, requestPrincipal: try TestClient.principal("alice"),
             clientHostAddress: [127, 0, 0, 1])
-        let refused = try cluster.ask(active % 3 + 1, envelope, controller: true)
-        #expect(refused.errorCode == KafkaError.notController.rawValue)
-        #expect(refused.responseData == nil)
-        let answer = try cluster.ask(active, envelope, controller: true)
-        #expect(answer.errorCode == 0)
-        let data = try #require(answer.responseData)
+        let rejected = try cluster.ask(active % 3 + 1, envelope, controller: true)
+        #expect(rejected.errorCode == KafkaError.notController.rawValue)
+        #expect(rejected.responseData == nil)
+        let result = try cluster.ask(active, envelope, controller: true)
+        #expect(result.errorCode == 0)
+        let data = try #require(result.responseData)
         let header = try ResponseHeader(decoding: Array(data.prefix(5)), version: 1)
         #expect(header.correlationID == 42)
         let response = try CreateTopicsResponse(decoding: Array(data.dropFirst(5)), version: 7)
@@ -86,7 +86,7 @@ import Testing
 
     /// Nothing commits without a majority, so the request waits and is eventually rejected. So is a
     /// repeated request, although the topic appeared to exist.
-    @Test func answersThatWaitAreRefusedWithTheLeadership() throws {
+    @Test func pendingResponsesFailOnLeadershipLoss() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
         let active = try #require(cluster.active)
@@ -97,12 +97,12 @@ import Testing
         #expect(cluster[active].controller.active?.image.topics["lost"] != nil)
         #expect(cluster[active].view.image.topics["lost"] == nil)
         for client in [client, second] {
-            var answer: CreateTopicsResponse?
+            var response: CreateTopicsResponse?
             try cluster.run {
-                answer = try client.receive(CreateTopicsResponse.self, version: 7)?.message
-                return answer != nil
+                response = try client.receive(CreateTopicsResponse.self, version: 7)?.message
+                return response != nil
             }
-            #expect(answer?.topics.map(\.errorCode) == [KafkaError.notController.rawValue])
+            #expect(response?.topics.map(\.errorCode) == [KafkaError.notController.rawValue])
         }
         try cluster.run { cluster.active != nil && cluster.active != active }
         cluster.isolated = []
@@ -116,7 +116,7 @@ import Testing
         for node in cluster.nodes.values { #expect(node.failure == nil) }
     }
 
-    @Test func anotherControllerTakesOverWhenTheActiveOneDies() throws {
+    @Test func failsOverWhenActiveControllerDies() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
         let dead = try #require(cluster.active)
@@ -138,7 +138,7 @@ import Testing
         #expect(cluster[dead].view.image == cluster[active].view.image)
     }
 
-    @Test func aBrokerWhoseProcessIsGoneIsFencedAtOnce() throws {
+    @Test func fencesDeadBrokerImmediately() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
         let active = try #require(cluster.active)
@@ -157,7 +157,7 @@ import Testing
         #expect((3000...3100).contains(cluster.clock.now.monotonicMs - before))
     }
 
-    @Test func aBrokerWhoseConnectionBreaksAndThatIsSilentIsFencedSoon() throws {
+    @Test func fencesDisconnectedSilentBrokerEarly() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
         let active = try #require(cluster.active)
@@ -169,7 +169,7 @@ import Testing
         #expect((500...600).contains(cluster.clock.now.monotonicMs - before))
     }
 
-    @Test func withoutFastFailoverTheSessionEnds() throws {
+    @Test func withoutFastFailoverWaitsForSessionTimeout() throws {
         let cluster = try TestCluster { _, options in
             options.staticConfigs["martlet.fast.failover.ms"] = "0"
         }
@@ -182,7 +182,7 @@ import Testing
         #expect((6_900...9_100).contains(cluster.clock.now.monotonicMs - before))
     }
 
-    @Test func aBrokerThatLeavesHandsOverFirst() throws {
+    @Test func controlledShutdownMovesLeadershipFirst() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
         let active = try #require(cluster.active)
@@ -203,15 +203,15 @@ import Testing
         try cluster.runUntilServing()
         var ids: Set<Int64> = []
         for id in [Int32(1), 2, 3, 1, 2, 3] {
-            let answer = try cluster.ask(
+            let response = try cluster.ask(
                 id, InitProducerIDRequest(transactionalID: nil), version: 4)
-            #expect(answer.errorCode == 0)
-            ids.insert(answer.producerID)
+            #expect(response.errorCode == 0)
+            ids.insert(response.producerID)
         }
         #expect(ids.count == 6)
     }
 
-    @Test func fixedVotersBecomeVotersThatChange() throws {
+    @Test func upgradesStaticQuorumToDynamic() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
         let active = try #require(cluster.active)
@@ -260,7 +260,7 @@ import Testing
         #expect(cluster[leader].controller.quorum.voters.ids.contains(BrokerID(active)) == false)
     }
 
-    @Test func aNodeThatWasAwayTakesASnapshot() throws {
+    @Test func laggingNodeFetchesSnapshot() throws {
         let cluster = try TestCluster { _, options in
             options.snapshotBytes = 2000
             options.quorum?.retentionBytes = 0
@@ -286,8 +286,8 @@ import Testing
     }
 
     /// Periodic records let quorum members distinguish an idle log from a stalled one.
-    @Test func anIdleLogGetsRecordsByTheClock() throws {
-        for (interval, least, most) in [("500", 8, 10), ("0", 0, 0)] {
+    @Test func idleLogGetsPeriodicNoOpRecords() throws {
+        for (interval, minimum, maximum) in [("500", 8, 10), ("0", 0, 0)] {
             let cluster = try TestCluster { _, options in
                 options.staticConfigs["metadata.max.idle.interval.ms"] = interval
             }
@@ -296,27 +296,27 @@ import Testing
             let quorum = cluster[active].controller.quorum
             let image = cluster[active].view.image
             let end = quorum.endOffset
-            let begun = cluster.clock.now.monotonicMs
-            try cluster.run { cluster.clock.now.monotonicMs >= begun + 5000 }
+            let start = cluster.clock.now.monotonicMs
+            try cluster.run { cluster.clock.now.monotonicMs >= start + 5000 }
             let written = Int(quorum.highWatermark.rawValue - end.rawValue)
-            #expect((least...most).contains(written), "\(written) records in 5 s")
+            #expect((minimum...maximum).contains(written), "\(written) records in 5 s")
             #expect(cluster[active].view.image == image)
         }
     }
 
     @Test(arguments: [(nodes: Int32(1), records: 0...0), (nodes: 2, records: 8...10)])
-    func theOnlyVoterWritesByTheClockForOthersAlone(nodes: Int32, records: ClosedRange<Int>) throws
+    func singleVoterWritesNoOpsOnlyForObservers(nodes: Int32, records: ClosedRange<Int>) throws
     {
         let cluster = try TestCluster(nodes: nodes, voters: 1)
         try cluster.runUntilServing()
         let quorum = cluster[1].controller.quorum
         let end = quorum.endOffset
-        let begun = cluster.clock.now.monotonicMs
-        try cluster.run { cluster.clock.now.monotonicMs >= begun + 4900 }
+        let start = cluster.clock.now.monotonicMs
+        try cluster.run { cluster.clock.now.monotonicMs >= start + 4900 }
         #expect(records.contains(Int(quorum.highWatermark.rawValue - end.rawValue)))
     }
 
-    @Test func aLogThatHardlyGrowsHasSnapshotsByTheClock() throws {
+    @Test func slowLogGetsPeriodicSnapshots() throws {
         let cluster = try TestCluster { _, options in options.snapshotMs = 3000 }
         try cluster.runUntilServing()
         try cluster.run(ms: 10_000) {
@@ -327,7 +327,7 @@ import Testing
     }
 
     /// The log still holds the snapshot's contents and is retained until a snapshot is written.
-    @Test func aSnapshotThatCannotBeWrittenIsTriedAgain() throws {
+    @Test func retriesFailedSnapshot() throws {
         let node = try TestNode { $0.snapshotMs = 3000 }
         let client = node.connect()
         func told() -> Int {
@@ -348,7 +348,7 @@ import Testing
     }
 
     /// Records committed while a snapshot is being written are in the log and in the next snapshot.
-    @Test func aLargeSnapshotIsWrittenAside() throws {
+    @Test func writesLargeSnapshotInBackground() throws {
         let cluster = try TestCluster { _, options in options.snapshotBytes = 1 }
         for node in cluster.nodes.values {
             node.controller.promptSnapshotPartitions = -1
@@ -374,7 +374,7 @@ import Testing
         #expect(cluster[active].view.image.topics["t"] != nil)
     }
 
-    @Test func theActiveControllerThatLeavesHasASuccessorAtOnce() throws {
+    @Test func resigningControllerHasImmediateSuccessor() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
         let leaving = try #require(cluster.active)
@@ -393,7 +393,7 @@ import Testing
         ])
     }
 
-    @Test func partitionsMoveAndLeadersComeBack() throws {
+    @Test func reassignsPartitionsAndElectsPreferredLeaders() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
         let active = try #require(cluster.active)
@@ -426,7 +426,7 @@ import Testing
         #expect(none.topics.isEmpty)
     }
 
-    @Test func aReassignmentThatCannotEndIsCancelled() throws {
+    @Test func cancelsStuckReassignment() throws {
         let cluster = try TestCluster(nodes: 4)
         try cluster.runUntilServing()
         let active = try #require(cluster.active)
@@ -451,7 +451,7 @@ import Testing
         try cluster.run { cluster[active].view.image.topics["t"]?[0]?.replicas == [2, 1] }
     }
 
-    @Test func leadersAreGivenBackByTheClock() throws {
+    @Test func rebalancesLeadersPeriodically() throws {
         let cluster = try TestCluster { _, options in
             options.staticConfigs["leader.imbalance.check.interval.seconds"] = "5"
         }

@@ -34,7 +34,7 @@ import Testing
     private func sees(_ name: String) -> Bool { follower.view.image.topics[name] != nil }
 
     /// The batches of a metadata transaction become visible atomically (KIP-868).
-    @Test func nobodySeesATransactionBeforeItsEnd() throws {
+    @Test func openTransactionIsInvisible() throws {
         try commit([.beginTransactionRecord(BeginTransactionRecord(name: "two")), topic("a")])
         #expect(!sees("a"))
         try commit([topic("bb")])
@@ -44,14 +44,14 @@ import Testing
         #expect(follower.failure == nil)
     }
 
-    @Test func whatIsAbortedIsNeverSeen() throws {
+    @Test func abortedTransactionIsNeverVisible() throws {
         try commit([.beginTransactionRecord(BeginTransactionRecord(name: "one")), topic("a")])
         try commit([.abortTransactionRecord(AbortTransactionRecord()), topic("bb")])
         #expect(!sees("a") && sees("bb"))
     }
 
     /// If the node continued, it would serve from a state that no other node has.
-    @Test func aLogThatContradictsItselfEndsTheNode() throws {
+    @Test func inconsistentLogStopsTheNode() throws {
         try commit([
             .partitionChangeRecord(
                 PartitionChangeRecord(partitionID: 0, topicID: KafkaUUID(high: 9, low: 9)))

@@ -5,7 +5,7 @@ import Testing
 
 /// Tests the metrics of the metadata quorum.
 @Suite struct QuorumMeasureTests {
-    @Test func aLeaderTellsHowLongItsRecordsWaitForAMajority() throws {
+    @Test func leaderReportsCommitLatency() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()
         let active = try #require(cluster.active)

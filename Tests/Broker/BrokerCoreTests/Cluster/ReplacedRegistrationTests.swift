@@ -35,13 +35,13 @@ import Testing
                 name: $0.key, minSupportedVersion: $0.value.min,
                 maxSupportedVersion: $0.value.max)
         }
-        let answer = try cluster.ask(active, request, controller: true)
-        try #require(answer.errorCode == 0)
-        return answer.brokerEpoch
+        let response = try cluster.ask(active, request, controller: true)
+        try #require(response.errorCode == 0)
+        return response.brokerEpoch
     }
 
     /// This happens when the registration request of a process that has since died is delayed.
-    @Test func aBrokerTakesItsIDBackFromAProcessThatIsGone() throws {
+    @Test func brokerReclaimsIDFromDeadProcess() throws {
         let epoch = try replace()
         cluster.isolated = []
         try cluster.run { cluster[active].view.image.brokers[4]?.isActive == true }
@@ -50,7 +50,7 @@ import Testing
         #expect(cluster[4].reports.all.contains { $0.contains("registered as broker 4") })
     }
 
-    @Test func aBrokerEndsWhereAnotherOneLivesInItsPlace() throws {
+    @Test func brokerStopsIfLiveProcessHasItsID() throws {
         let epoch = try replace()
         let other = cluster[active].connect(listener: "CONTROLLER", serves: .controller)
         let version = BrokerHeartbeatRequest.apiKey.validVersions.upperBound
@@ -59,8 +59,8 @@ import Testing
                 BrokerHeartbeatRequest(brokerID: 4, brokerEpoch: epoch), version: version)
             let next = cluster.clock.now.monotonicMs + 1000
             try cluster.run { cluster.clock.now.monotonicMs >= next }
-            let answer = try other.receive(BrokerHeartbeatResponse.self, version: version)
-            try #require(answer?.message.errorCode == 0)
+            let response = try other.receive(BrokerHeartbeatResponse.self, version: version)
+            try #require(response?.message.errorCode == 0)
             cluster.isolated = []
         }
         let failure = try #require(cluster[4].failure)

@@ -13,7 +13,7 @@ import Testing
 /// the file's comments list the decoded fields. `REWRITE=1` records the current requests. Review
 /// every change as an Apache Kafka broker would decode it.
 @Suite struct SentRequestTests {
-    @Test func everyKindOfRequestIsTheSameByteForByte() throws {
+    @Test func sentRequestsMatchGoldenBytes() throws {
         let cluster = try TestCluster { _, options in
             options.snapshotBytes = 2000
             options.quorum?.retentionBytes = 0

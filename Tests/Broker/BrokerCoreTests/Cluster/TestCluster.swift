@@ -98,7 +98,7 @@ final class TestCluster {
                 line.client.disconnect()
             } else {
                 for sent in line.sent {
-                    nodes[key.from]?.answerPeer(
+                    nodes[key.from]?.respondAsPeer(
                         (sent.loop, sent.request), .failed(.closed("killed")))
                 }
             }
@@ -121,9 +121,9 @@ final class TestCluster {
             passed += 5
             for id in nodes.keys.sorted() { nodes[id]?.runTimers() }
         }
-        let told = nodes.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value.reports.all)" }
+        let reported = nodes.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value.reports.all)" }
         Issue.record(
-            "condition not met within \(limit) ms: \(told)", sourceLocation: sourceLocation)
+            "condition not met within \(limit) ms: \(reported)", sourceLocation: sourceLocation)
         throw Unmet()
     }
 
@@ -150,11 +150,11 @@ final class TestCluster {
         let request = sent.request
         let target = Int32(request.to.host.dropFirst(5)) ?? 0
         guard !isolated.contains(id), !isolated.contains(target) else {
-            nodes[id]?.answerPeer(sent, .failed(.unreachable("cut off")))
+            nodes[id]?.respondAsPeer(sent, .failed(.unreachable("cut off")))
             return
         }
         guard let node = nodes[target] else {
-            nodes[id]?.answerPeer(sent, .failed(.refused("down")))
+            nodes[id]?.respondAsPeer(sent, .failed(.refused("down")))
             return
         }
         let key = LineID(from: id, loop: sent.loop, to: request.to, lane: request.lane)
@@ -193,12 +193,12 @@ final class TestCluster {
         else { return false }
         guard let sent = lines[key]?.sent.removeFirst() else { return false }
         if isolated.contains(key.from) || isolated.contains(line.target) {
-            nodes[key.from]?.answerPeer((sent.loop, sent.request), .failed(.closed("cut off")))
+            nodes[key.from]?.respondAsPeer((sent.loop, sent.request), .failed(.closed("cut off")))
             return true
         }
         let header = sent.request.apiKey.responseHeaderVersion(for: sent.version)
         let body = Array(frame.dropFirst(header == 0 ? 4 : 5))
-        nodes[key.from]?.answerPeer(
+        nodes[key.from]?.respondAsPeer(
             (sent.loop, sent.request), .answered(version: sent.version, body: body))
         return true
     }
@@ -234,14 +234,14 @@ final class TestCluster {
             serves: controller ? .controller : .broker)
         let version = version ?? Request.apiKey.validVersions.upperBound
         try client.send(request, version: version)
-        var answer: Request.Response?
+        var response: Request.Response?
         try run(
             until: {
-                answer = try client.receive(Request.Response.self, version: version)?.message
-                return answer != nil
+                response = try client.receive(Request.Response.self, version: version)?.message
+                return response != nil
             }, sourceLocation: sourceLocation)
         client.disconnect()
-        return try #require(answer, sourceLocation: sourceLocation)
+        return try #require(response, sourceLocation: sourceLocation)
     }
 }
 

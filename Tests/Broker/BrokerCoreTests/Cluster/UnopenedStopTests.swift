@@ -30,25 +30,25 @@ import Testing
         try TestNode(on: disk) { $0.quorum = .firstOfThree }
     }
 
-    @Test func afterACrashItIsNoProofOfAnOrderlyStop() throws {
+    @Test func stopAfterCrashWritesNoCleanMarker() throws {
         try startAndStop()
         #expect(try marker.read() == nil)
     }
 
-    @Test func anEarlierProofStands() throws {
+    @Test func keepsEarlierCleanMarker() throws {
         try marker.write(brokerEpoch: 42)
         try startAndStop()
         #expect(try marker.read()?.brokerEpoch == 42)
     }
 
     /// The controller treats any epoch other than the latest as an unclean shutdown.
-    @Test func anEarlierProofStandsForTheRegistrationSince() throws {
+    @Test func earlierCleanMarkerCoversLaterRegistration() throws {
         try marker.write(brokerEpoch: 42)
         try startAndStop(registered: 50)
         #expect(try marker.read()?.brokerEpoch == 50)
     }
 
-    @Test func aProofThatCannotBeRenewedIsNone() throws {
+    @Test func cleanMarkerThatCannotBeRenewedIsInvalid() throws {
         try marker.write(brokerEpoch: 42)
         let node = try start()
         disk.fail(.init(prefix: "/data/.kafka_cleanshutdown", isPermanent: true))
@@ -58,7 +58,7 @@ import Testing
         #expect(try marker.read() == nil)
     }
 
-    @Test func checkpointsStayAsTheyAre() throws {
+    @Test func leavesCheckpointsUnchanged() throws {
         let offsets = [TopicPartition(topic: "t", partition: 0): Offset(7)]
         for kind in [OffsetCheckpoint.Kind.recoveryPoint, .highWatermark, .logStartOffset] {
             try OffsetCheckpoint(kind, in: "/data", fileSystem: disk).write(offsets)

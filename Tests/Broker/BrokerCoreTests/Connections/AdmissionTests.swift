@@ -17,7 +17,7 @@ import Testing
                 nodeID: nodeID), version: version)
     }
 
-    @Test func whatIsServedIsAdvertised() throws {
+    @Test func advertisesEveryServedAPI() throws {
         let client = try TestNode().connect()
         for version in APIKey.apiVersions.validVersions {
             let response = try versions(client, version: version)
@@ -30,7 +30,7 @@ import Testing
         }
     }
 
-    @Test func aControllerListenerServesTheControllersAPIs() throws {
+    @Test func controllerListenerServesControllerAPIs() throws {
         let client = try TestNode().connect(listener: "CONTROLLER", serves: .controller)
         let served = try versions(client).apiKeys.compactMap { APIKey(rawValue: $0.apiKey) }
         #expect(served == API.served(on: .controller).map(\.key))
@@ -40,18 +40,18 @@ import Testing
     }
 
     @Test(arguments: [99, -1, Int16.min, .max])
-    func aNewerApiVersionsLearnsOurVersions(version: Int16) throws {
+    func newerApiVersionsGetsSupportedVersions(version: Int16) throws {
         let node = try TestNode()
         let client = node.connect()
         let header = RequestHeader(
             requestAPIKey: 18, requestAPIVersion: version, correlationID: 7, clientID: "new")
         client.send(raw: try header.encoded(version: 1) + [1, 2, 3])
-        let answer = try #require(
+        let response = try #require(
             try client.receive(ApiVersionsResponse.self, version: 0, correlation: 7))
-        #expect(answer.message.errorCode == KafkaError.unsupportedVersion.rawValue)
-        let only = try #require(answer.message.apiKeys.first)
+        #expect(response.message.errorCode == KafkaError.unsupportedVersion.rawValue)
+        let only = try #require(response.message.apiKeys.first)
         #expect(only.apiKey == 18 && only.maxVersion == APIKey.apiVersions.validVersions.upperBound)
-        #expect(answer.message.apiKeys.count == 1)
+        #expect(response.message.apiKeys.count == 1)
         #expect(client.closeReason == nil)
         node.loops[0].sent(now: node.clock.now.monotonicNs)
         let counted = node.loops[0].meter.metrics[RequestKind(apiKey: 18)]
@@ -59,7 +59,7 @@ import Testing
     }
 
     /// KIP-1242.
-    @Test func aMisroutedClientIsToldToBootstrapAnew() throws {
+    @Test func misroutedClientMustRebootstrap() throws {
         let node = try TestNode()
         let client = node.connect()
         let here = node.clusterID
@@ -99,7 +99,7 @@ import Testing
 
     /// A flexible version can encode a longer group id than an offset commit record can hold.
     @Test(arguments: [Int(Int16.max), Int(Int16.max) + 1])
-    func aNameIsNoLongerThanAString(_ length: Int) throws {
+    func rejectsOverlongNames(_ length: Int) throws {
         let node = try GroupNodeTests.node()
         let client = node.connect()
         let count = UInt32(length + 1)
@@ -113,9 +113,9 @@ import Testing
             + [2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 5, 0xFF, 0xFF, 0xFF, 0xFF, 0, 0, 0, 0]
         client.send(raw: header + varint + Array(repeating: 0x67, count: length) + rest)
         if length <= Int(Int16.max) {
-            let answer = try #require(
+            let response = try #require(
                 try client.receive(OffsetCommitResponse.self, version: 9, correlation: 1))
-            #expect(answer.message.topics[0].partitions.map(\.errorCode) == [0])
+            #expect(response.message.topics[0].partitions.map(\.errorCode) == [0])
         } else {
             #expect(client.closeReason?.contains("malformed") == true)
         }
@@ -130,7 +130,7 @@ import Testing
         #expect(try client.receive(MetadataResponse.self, version: 12) == nil)
     }
 
-    @Test func tooManyUnansweredRequestsPauseTheConnection() throws {
+    @Test func inFlightLimitPausesConnection() throws {
         var limits = LoopLimits()
         limits.outstandingPerConnection = 3
         let node = try TestNode(limits: limits)
@@ -170,12 +170,12 @@ import Testing
         #expect(late.closeReason != nil && waiting.closeReason != nil)
         var limits = LoopLimits()
         limits.idleNs = nil
-        let patient = try TestNode(limits: limits).connect()
-        patient.node.advance(ms: 1 << 40)
-        #expect(patient.closeReason == nil)
+        let untimed = try TestNode(limits: limits).connect()
+        untimed.node.advance(ms: 1 << 40)
+        #expect(untimed.closeReason == nil)
     }
 
-    @Test func aClientThatLeavesTakesItsRequestsAlong() throws {
+    @Test func disconnectDropsDelayedRequests() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")

@@ -15,7 +15,7 @@ import Testing
         counts.room(on: listener, limits, nowNs: ms * 1_000_000)
     }
 
-    @Test mutating func anAddressMayHaveItsNumber() {
+    @Test mutating func limitsConnectionsPerAddress() {
         limits.perAddress = 2
         limits.overrides = ["10.0.0.9": 1]
         #expect(accepted("10.0.0.1"))
@@ -26,7 +26,7 @@ import Testing
         #expect(!accepted("10.0.0.9"))
     }
 
-    @Test mutating func theRefusedCountUntilTheyHaveEnded() {
+    @Test mutating func rejectedConnectionsCountUntilClosed() {
         limits.perAddress = 1
         #expect(accepted("a"))
         #expect(!accepted("a"))
@@ -38,7 +38,7 @@ import Testing
         #expect(counts.total == 1)
     }
 
-    @Test mutating func inAllThereMayBeSoMany() {
+    @Test mutating func limitsTotalConnections() {
         limits.total = 2
         #expect(room() == .now)
         _ = accepted("a")
@@ -53,7 +53,7 @@ import Testing
         #expect(room() == .now)
     }
 
-    @Test mutating func aListenerMayHaveItsNumber() {
+    @Test mutating func limitsConnectionsPerListener() {
         limits.listenerTotal = 1
         _ = accepted("a")
         #expect(room("A") == .whenOneEnds)
@@ -64,7 +64,7 @@ import Testing
         #expect(room("A") == .now)
     }
 
-    @Test mutating func newOnesComeAtTheRate() {
+    @Test mutating func limitsConnectionCreationRate() {
         limits.rate = 4
         for _ in 0..<4 {
             #expect(room() == .now)
@@ -83,7 +83,7 @@ import Testing
         #expect(room(ms: 250) == .now)
     }
 
-    @Test mutating func aListenerHasItsOwnRate() {
+    @Test mutating func limitsCreationRatePerListener() {
         limits.listenerRate = 1
         limits.isProtected = true
         _ = accepted("a")
@@ -92,7 +92,7 @@ import Testing
         #expect(room("A", ms: 1000) == .now)
     }
 
-    @Test mutating func anAddressHasItsRate() {
+    @Test mutating func limitsCreationRatePerAddress() {
         limits.addressRate = { $0 == "10.0.0.9" ? 2 : .max }
         limits.rate = 3
         #expect(accepted("10.0.0.9"))
@@ -106,7 +106,7 @@ import Testing
     }
 
     /// When too many addresses are tracked, the idle ones are evicted.
-    @Test mutating func anAddressThatIsBusyIsNotForgotten() {
+    @Test mutating func keepsRateOfActiveAddress() {
         limits.addressRate = { _ in 2 }
         for number in 0..<4095 { #expect(accepted("\(number)")) }
         #expect(accepted("busy", ms: 1100))
@@ -118,7 +118,7 @@ import Testing
 
     // MARK: Settings
 
-    @Test func theLimitsAreThoseOfTheSettings() throws {
+    @Test func readsLimitsFromConfigs() throws {
         let node = try TestNode {
             $0.staticConfigs["max.connections"] = "10"
             $0.staticConfigs["max.connection.creation.rate"] = "5"
@@ -141,7 +141,7 @@ import Testing
         #expect(limits.addressRate("10.0.0.8") == 7 && limits.addressRate("10.0.0.9") == .max)
     }
 
-    @Test func theListenersOfBrokersAndControllersAreProtected() throws {
+    @Test func protectsInterBrokerAndControllerListeners() throws {
         let controller = try TestNode().controller.controller
         func isProtected(_ listener: String, _ brokers: [String]) -> Bool {
             ConnectionLimits(controller, listener: listener, brokerListeners: brokers).isProtected

@@ -5,7 +5,7 @@ import Testing
 
 /// Tests the timeouts of delayed requests.
 @Suite struct DeadlineTests {
-    @Test func thoseOfAnsweredRequestsAreForgottenAndOthersStay() throws {
+    @Test func prunesOnlyDeadlinesOfCompletedRequests() throws {
         let node = try TestNode()
         let (writer, reader) = (node.connect(), node.connect())
         try writer.createTopic("words", partitions: 2)
@@ -20,7 +20,7 @@ import Testing
         #expect(try reader.receive(FetchResponse.self, version: 12) != nil)
     }
 
-    @Test func oneTimerIsEnoughForAllThatWereAnswered() throws {
+    @Test func oneTimerDiscardsAllStaleDeadlines() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")

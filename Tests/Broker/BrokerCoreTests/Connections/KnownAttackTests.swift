@@ -84,8 +84,8 @@ import Testing
             for topics in [[], [FetchSnapshotRequest.TopicSnapshot(name: "__cluster_metadata")]] {
                 let request = FetchSnapshotRequest(
                     clusterID: node.clusterID, replicaID: 2, maxBytes: 1 << 20, topics: topics)
-                let answer = try controller.call(request, version: version)
-                #expect(answer.topics.allSatisfy { $0.partitions.isEmpty })
+                let response = try controller.call(request, version: version)
+                #expect(response.topics.allSatisfy { $0.partitions.isEmpty })
             }
         }
         #expect(controller.closeReason == nil)
@@ -122,8 +122,8 @@ import Testing
         }
         let bomb = try builder.finish()
         let request = TestClient.produceRequest(bomb, to: "compacted-\(type)")
-        let answer = try node.connect().call(request, version: 12)
-        let result = try #require(answer.responses.first?.partitionResponses.first)
+        let response = try node.connect().call(request, version: 12)
+        let result = try #require(response.responses.first?.partitionResponses.first)
         #expect(result.errorCode != 0 && result.baseOffset == -1)
         try stillServes()
     }

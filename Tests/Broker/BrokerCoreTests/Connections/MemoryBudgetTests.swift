@@ -17,13 +17,13 @@ import Testing
     }
     private mutating func check(now: Int64) -> [MemoryBudget.Order] { budget.check(now: now) }
 
-    @Test mutating func belowTheLimitNobodyIsPaused() {
+    @Test mutating func pausesNoConnectionBelowLimit() {
         #expect(holds(a, Self.limit / 2, now: 0) == [])
         #expect(holds(b, Self.limit / 2 - 1, now: 0) == [])
         #expect(budget.total == Self.limit - 1 && !budget.isShort)
     }
 
-    @Test mutating func atTheLimitOneGoesOn() {
+    @Test mutating func oneConnectionContinuesAtLimit() {
         _ = holds(a, Self.limit / 2, now: 0)
         #expect(
             holds(b, Self.limit / 2, now: 0) == [],
@@ -33,14 +33,14 @@ import Testing
         #expect(holds(b, 3 * Self.limit, now: 0) == [], "regardless of its frame size")
     }
 
-    @Test mutating func smallUsersGoOn() {
+    @Test mutating func smallConnectionsAreNotPaused() {
         _ = holds(a, Self.limit, now: 0)
         #expect(holds(b, Self.small, now: 0) == [])
         #expect(holds(b, Self.small + 1, now: 0) == [.pause(b)])
         #expect(holds(b, Self.small, now: 0) == [.resume(b)])
     }
 
-    @Test mutating func theNextIsTheLargest() {
+    @Test mutating func favoursLargestConnectionNext() {
         _ = holds(a, Self.limit, now: 0)
         _ = holds(b, 2 * Self.small, now: 0)
         _ = holds(c, 11 * Self.small, now: 0)
@@ -49,18 +49,18 @@ import Testing
         #expect(budget.total == 2 * Self.small)
     }
 
-    @Test mutating func whoMakesNoProgressIsClosed() {
-        let patience = MemoryBudget.patienceMs * 1_000_000
+    @Test mutating func closesStalledConnection() {
+        let timeout = MemoryBudget.stallTimeoutMs * 1_000_000
         _ = holds(a, Self.limit, now: 0)
         _ = holds(b, Self.limit, now: 0)
         #expect(holds(a, Self.limit + 1, now: 10) == [])
-        #expect(check(now: patience + 10) == [])
-        #expect(check(now: patience + 11) == [.close(a)])
-        #expect(holds(a, 0, now: patience + 12) == [.resume(b)])
-        #expect(check(now: patience + 13) == [], "the next connection gets its own timeout")
+        #expect(check(now: timeout + 10) == [])
+        #expect(check(now: timeout + 11) == [.close(a)])
+        #expect(holds(a, 0, now: timeout + 12) == [.resume(b)])
+        #expect(check(now: timeout + 13) == [], "the next connection gets its own timeout")
     }
 
-    @Test mutating func aPausedConnectionMayLeave() {
+    @Test mutating func pausedConnectionCanClose() {
         _ = holds(a, Self.limit, now: 0)
         _ = holds(b, Self.limit, now: 0)
         #expect(holds(b, 0, now: 0) == [])

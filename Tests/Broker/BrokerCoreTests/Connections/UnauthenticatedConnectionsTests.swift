@@ -3,7 +3,7 @@ import Testing
 @testable import BrokerCore
 
 @Suite struct UnauthenticatedConnectionsTests {
-    @Test func theSilentGoFirst() {
+    @Test func evictsLongestIdleConnectionFirst() {
         var connections = UnauthenticatedConnections(capacity: 2)
         func at(_ ms: Int64) -> ClockReading { ClockReading(wallMs: 0, monotonicNs: ms) }
         let ids = (1...5).map { ConnectionID(UInt64($0)) }

@@ -14,7 +14,7 @@ import Testing
         return request
     }
 
-    @Test func aGroupIsJoinedDescribedAndCommittedTo() throws {
+    @Test func joinsDescribesAndCommitsToGroup() throws {
         let node = try GroupNodeTests.node()
         let client = node.connect()
         let id = try #require(node.view.topic(named: "words")).id
@@ -49,7 +49,7 @@ import Testing
         #expect(bare.groups.first?.authorizedOperations == .min)
     }
 
-    @Test func whoAsksTheWrongBrokerIsToldSo() throws {
+    @Test func wrongBrokerReturnsNotCoordinator() throws {
         let client = try TestNode().connect()
         let wrong = KafkaError.notCoordinator.rawValue
         #expect(try client.call(Self.join("g")).errorCode == wrong)
@@ -59,7 +59,7 @@ import Testing
     }
 
     /// The error message includes the group id, so it exceeds the maximum string length.
-    @Test func anAnswerThatCannotBeWrittenClosesItsConnection() throws {
+    @Test func unencodableResponseClosesConnection() throws {
         let node = try GroupNodeTests.node()
         let client = node.connect()
         let longest = String(repeating: "g", count: Int(Int16.max))
@@ -69,7 +69,7 @@ import Testing
         #expect(try node.connect().call(ListGroupsRequest()).errorCode == 0)
     }
 
-    @Test func aBrokerMayNotSpeakTheProtocol() throws {
+    @Test func protocolCanBeDisabled() throws {
         let node = try TestNode {
             $0.staticConfigs["group.coordinator.rebalance.protocols"] = "classic"
             $0.staticConfigs["offsets.topic.replication.factor"] = "1"

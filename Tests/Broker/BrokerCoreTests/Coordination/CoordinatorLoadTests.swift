@@ -17,7 +17,7 @@ import Testing
         return (work.load() != nil, reports.all)
     }
 
-    @Test func whatALaterVersionWroteIsPassedOver() throws {
+    @Test func skipsRecordsOfNewerVersions() throws {
         let node = try GroupNodeTests.node()
         let client = node.connect()
         try client.commit(3, group: "g-1")
@@ -30,28 +30,28 @@ import Testing
             Issue.record("the log accepts coordinator records")
             return
         }
-        let told = load(cell)
-        #expect(told.isLoaded && told.reports.count == 1)
-        #expect(told.reports.first?.contains("skipped 1 unreadable records while loading") == true)
+        let reported = load(cell)
+        #expect(reported.isLoaded && reported.reports.count == 1)
+        #expect(reported.reports.first?.contains("skipped 1 unreadable records while loading") == true)
         let next = try node.restarted()
         #expect(next.reports.all.contains { $0.contains("skipped 1 unreadable records") })
         #expect(try next.connect().committed(group: "g-1") == 3)
     }
 
-    @Test func aLogThatCannotBeReadIsReported() throws {
+    @Test func reportsUnreadableLog() throws {
         let node = try GroupNodeTests.node()
         try node.connect().commit(3, group: "g-1")
         let cell = try #require(node.view.groupShard(of: "g-1"))
         node.fileSystem.fail(.init(operation: "read", suffix: ".log", isPermanent: true))
-        let told = load(cell)
-        #expect(!told.isLoaded)
-        #expect(told.reports.first?.contains("cannot load coordinator state") == true)
+        let reported = load(cell)
+        #expect(!reported.isLoaded)
+        #expect(reported.reports.first?.contains("cannot load coordinator state") == true)
         node.fileSystem.fail(nil)
         #expect(load(cell) == (true, []))
     }
 
     /// A commit that could not be written has no effect, not even in memory.
-    @Test func aCoordinatorWhoseDiskFailsLetsGoOfItsGroups() throws {
+    @Test func diskFailureUnloadsGroups() throws {
         let node = try GroupNodeTests.node()
         let client = node.connect()
         try client.commit(3, group: "g-1")

@@ -41,7 +41,7 @@ import Testing
         #expect(try next.committed(group: "g-1") == 5)
     }
 
-    @Test func aReadWaitsForTheWritesThatItSees() throws {
+    @Test func readWaitsForUncommittedWrites() throws {
         let node = try Self.node(loops: 2)
         let writer = node.connect()
         let reader = node.connect(loop: 1)
@@ -83,7 +83,7 @@ import Testing
         #expect(try client.call(ListGroupsRequest()).groups.isEmpty)
     }
 
-    @Test func aTopicThatIsDeletedTakesItsOffsetsOnAllShards() throws {
+    @Test func topicDeletionRemovesOffsetsOnAllShards() throws {
         let node = try Self.node()
         let client = node.connect()
         for name in Self.names { try client.commit(3, group: name) }
@@ -96,7 +96,7 @@ import Testing
         for name in Self.names { #expect(try next.committed(group: name) == -1) }
     }
 
-    @Test func aMemberThatDisconnectsWhileItWaitsIsReplacedInTime() throws {
+    @Test func replacesMemberThatDisconnectsDuringJoin() throws {
         let node = try Self.node()
         let gone = node.connect()
         let stays = node.connect()
@@ -122,7 +122,7 @@ import Testing
         #expect(second.members.map(\.memberID) == [first.memberID])
     }
 
-    @Test func whoAsksTheWrongBrokerIsToldSo() throws {
+    @Test func wrongBrokerReturnsNotCoordinator() throws {
         let client = try TestNode().connect()
         let beat = HeartbeatRequest(groupID: "g", generationID: 1, memberID: "m")
         let wrong = KafkaError.notCoordinator.rawValue
@@ -144,10 +144,10 @@ import Testing
         #expect(try client.call(OffsetDeleteRequest(groupID: "g")).errorCode == wrong)
     }
 
-    @Test func offsetsAreDeletedOneByOne() throws {
+    @Test func deletesOffsetsPerPartition() throws {
         let client = try Self.node().connect()
         try client.commit(3, group: "g-1")
-        let answer = try client.call(
+        let response = try client.call(
             OffsetDeleteRequest(
                 groupID: "g-1",
                 topics: [
@@ -155,9 +155,9 @@ import Testing
                         name: "words",
                         partitions: [.init(partitionIndex: 0), .init(partitionIndex: 9)])
                 ]))
-        #expect(answer.errorCode == 0)
+        #expect(response.errorCode == 0)
         #expect(
-            answer.topics[0].partitions.map { KafkaError(code: $0.errorCode) }
+            response.topics[0].partitions.map { KafkaError(code: $0.errorCode) }
                 == [KafkaError.none, .unknownTopicOrPartition])
         #expect(try client.committed(group: "g-1") == -1)
         #expect(
@@ -167,7 +167,7 @@ import Testing
 
     /// A shard that has moved is listed by its new coordinator, but the groups of a loading shard
     /// could be missed.
-    @Test func shardsThatAreGoneAreLeftOutAndThoseThatLoadAreWaitedFor() throws {
+    @Test func listingSkipsUnloadedShardsAndReportsLoading() throws {
         let node = try Self.node()
         let client = node.connect()
         for name in Self.names { try client.commit(1, group: name) }
@@ -179,8 +179,8 @@ import Testing
         #expect(listed.groups.map(\.groupID).sorted() == ["g-0", "g-2", "g-3"])
         _ = loading.beginLoading(LeaderEpoch(99))
         let loads = KafkaError.coordinatorLoadInProgress.rawValue
-        let refused = try client.call(ListGroupsRequest())
-        #expect(refused.errorCode == loads && refused.groups.isEmpty)
+        let rejected = try client.call(ListGroupsRequest())
+        #expect(rejected.errorCode == loads && rejected.groups.isEmpty)
         let described = try client.call(DescribeGroupsRequest(groups: ["g-0", "g-1", "g-2"]))
         #expect(
             described.groups.map(\.errorCode) == [0, KafkaError.notCoordinator.rawValue, loads])
@@ -201,10 +201,10 @@ extension TestClient {
     func commit(
         _ offset: Int64, group: String, sourceLocation: SourceLocation = #_sourceLocation
     ) throws {
-        let answer = try call(
+        let response = try call(
             Self.commitRequest(offset, group: group), version: 9, sourceLocation: sourceLocation)
         #expect(
-            answer.topics.first?.partitions.first?.errorCode == 0, sourceLocation: sourceLocation)
+            response.topics.first?.partitions.first?.errorCode == 0, sourceLocation: sourceLocation)
     }
 
     static func offsetFetchRequest(group: String) -> OffsetFetchRequest {
@@ -216,10 +216,10 @@ extension TestClient {
     func committed(
         group: String, sourceLocation: SourceLocation = #_sourceLocation
     ) throws -> Int64 {
-        let answer = try call(
+        let response = try call(
             Self.offsetFetchRequest(group: group), version: 7, sourceLocation: sourceLocation)
-        let partition = try #require(answer.topics.first?.partitions.first)
-        #expect(partition.errorCode == 0 && answer.errorCode == 0, sourceLocation: sourceLocation)
+        let partition = try #require(response.topics.first?.partitions.first)
+        #expect(partition.errorCode == 0 && response.errorCode == 0, sourceLocation: sourceLocation)
         return partition.committedOffset
     }
 }

@@ -27,19 +27,19 @@ import Testing
         #expect(response.errorCode == KafkaError.clusterAuthorizationFailed.rawValue)
     }
 
-    @Test func recordsOfTwoProducersInOneRequestAreRefused() throws {
+    @Test func rejectsTwoProducersInOneRequest() throws {
         var one = try TestProducer(client, "one")
         var two = try TestProducer(client, "two")
         var request = try one.request(["x"], to: "a")
         let other = try two.request(["y"], to: "a", partition: 1)
         request.topicData[0].partitionData += other.topicData[0].partitionData
-        let refused = KafkaError.invalidProducerIDMapping
-        #expect(try errors(request, version: 12) == [refused, refused])
+        let rejected = KafkaError.invalidProducerIDMapping
+        #expect(try errors(request, version: 12) == [rejected, rejected])
         #expect(try client.fetch("a").isEmpty)
         #expect(try client.fetch("a", partition: 1).isEmpty)
     }
 
-    @Test func recordsOutsideOfTheTransactionMayGoWithIt() throws {
+    @Test func acceptsNonTransactionalRecordsInSameRequest() throws {
         var producer = try TestProducer(client, "tx")
         var request = try producer.request(["inside"], to: "a")
         let plain = try TestRecords.batch(["outside"], timestamp: node.clock.now.wallMs)
@@ -52,7 +52,7 @@ import Testing
     }
 
     /// An older client does not know that its last transaction may not be complete yet.
-    @Test func anOlderClientTriesAgainWhileTheTransactionBeforeIsCompleted() throws {
+    @Test func olderClientRetriesConcurrentTransaction() throws {
         var producer = try TestProducer(client, "tx")
         producer.raisesEpochs = false
         #expect(try producer.add("a", [0, 1]) == [KafkaError.none, KafkaError.none])
@@ -65,7 +65,7 @@ import Testing
         #expect(try client.committed("a") == ["one"])
     }
 
-    @Test func offsetsAreTakenUnseenWhereVerificationIsTurnedOff() throws {
+    @Test func acceptsOffsetsWithVerificationDisabled() throws {
         let node = try TestNode {
             $0.staticConfigs["transaction.partition.verification.enable"] = "false"
         }
@@ -73,20 +73,20 @@ import Testing
         try client.createTopic("a")
         _ = try client.call(FindCoordinatorRequest(keyType: 0, coordinatorKeys: ["group"]))
         let producer = try TestProducer(client, "tx")
-        let answer = try client.call(
+        let response = try client.call(
             TxnOffsetCommitRequest(
                 transactionalID: "tx", groupID: "group", producerID: producer.id,
                 producerEpoch: producer.epoch,
                 topics: [
                     .init(name: "a", partitions: [.init(partitionIndex: 0, committedOffset: 1)])
                 ]), version: 4)
-        #expect(answer.topics[0].partitions.map(\.errorCode) == [0])
+        #expect(response.topics[0].partitions.map(\.errorCode) == [0])
         #expect(
             try client.state(of: "tx").transactionState == "Empty",
             "the coordinator was not consulted")
     }
 
-    @Test func aMarkerThatIsNotReplicatedInTimeIsTriedAgain() throws {
+    @Test func retriesMarkerAfterReplicationTimeout() throws {
         var producer = try TestProducer(client, "tx")
         #expect(try producer.produce(["one"], to: "a") == KafkaError.none)
         let request = WriteTxnMarkersRequest(markers: [
@@ -97,14 +97,14 @@ import Testing
         let version = APIKey.writeTxnMarkers.validVersions.upperBound
         node.holdsFlushes = true
         try client.send(request, version: version)
-        let patience = node.view.transactionSettings.markerTimeoutMs
-        node.advance(ms: patience - 1)
+        let timeout = node.view.transactionSettings.markerTimeoutMs
+        node.advance(ms: timeout - 1)
         #expect(try client.receive(WriteTxnMarkersResponse.self, version: version) == nil)
         node.advance(ms: 1)
-        let answer = try #require(
+        let response = try #require(
             try client.receive(WriteTxnMarkersResponse.self, version: version))
         #expect(
-            answer.message.markers[0].topics[0].partitions.map(\.errorCode)
+            response.message.markers[0].topics[0].partitions.map(\.errorCode)
                 == [KafkaError.requestTimedOut.rawValue])
         node.holdsFlushes = false
         node.flush()
@@ -115,8 +115,8 @@ import Testing
         _ = try TestProducer(client, "tx")
         let shard = try #require(node.view.transactionShard(of: "other"))
         _ = shard.beginLoading(LeaderEpoch(99))
-        let answer = try client.call(ListTransactionsRequest())
-        #expect(answer.errorCode == KafkaError.coordinatorLoadInProgress.rawValue)
-        #expect(answer.transactionStates.isEmpty)
+        let response = try client.call(ListTransactionsRequest())
+        #expect(response.errorCode == KafkaError.coordinatorLoadInProgress.rawValue)
+        #expect(response.transactionStates.isEmpty)
     }
 }

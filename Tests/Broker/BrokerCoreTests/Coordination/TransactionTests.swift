@@ -20,12 +20,12 @@ struct TestProducer {
         self.client = client
         self.transactionalID = transactionalID
         _ = try client.call(FindCoordinatorRequest(keyType: 1, coordinatorKeys: [transactionalID]))
-        let answer = try client.call(
+        let response = try client.call(
             InitProducerIDRequest(
                 transactionalID: transactionalID, transactionTimeoutMs: timeoutMs), version: 5)
-        #expect(KafkaError(rawValue: answer.errorCode) == KafkaError.none)
-        id = answer.producerID
-        epoch = answer.producerEpoch
+        #expect(KafkaError(rawValue: response.errorCode) == KafkaError.none)
+        id = response.producerID
+        epoch = response.producerEpoch
     }
 
     mutating func request(
@@ -49,20 +49,20 @@ struct TestProducer {
     mutating func produce(
         _ values: [String], to topic: String, partition: Int32 = 0, version: Int16? = nil
     ) throws -> KafkaError? {
-        let answer = try client.call(
+        let response = try client.call(
             try request(values, to: topic, partition: partition),
             version: version ?? (raisesEpochs ? 12 : 11))
-        return answer.responses.first?.partitionResponses.first
+        return response.responses.first?.partitionResponses.first
             .flatMap { KafkaError(rawValue: $0.errorCode) }
     }
 
     func add(_ topic: String, _ partitions: [Int32], version: Int16 = 3) throws -> [KafkaError?] {
-        let answer = try client.call(
+        let response = try client.call(
             AddPartitionsToTxnRequest(
                 v3AndBelowTransactionalID: transactionalID, v3AndBelowProducerID: id,
                 v3AndBelowProducerEpoch: epoch,
                 v3AndBelowTopics: [.init(name: topic, partitions: partitions)]), version: version)
-        return answer.resultsByTopicV3AndBelow.flatMap(\.resultsByPartition).map {
+        return response.resultsByTopicV3AndBelow.flatMap(\.resultsByPartition).map {
             KafkaError(rawValue: $0.partitionErrorCode)
         }
     }
@@ -76,33 +76,33 @@ struct TestProducer {
     mutating func end(commits: Bool) throws -> KafkaError? {
         var request = endRequest
         request.committed = commits
-        let answer = try client.call(request, version: raisesEpochs ? 5 : 4)
-        if answer.errorCode == 0, raisesEpochs {
-            id = answer.producerID
-            epoch = answer.producerEpoch
+        let response = try client.call(request, version: raisesEpochs ? 5 : 4)
+        if response.errorCode == 0, raisesEpochs {
+            id = response.producerID
+            epoch = response.producerEpoch
             sequences = [:]
         }
-        return KafkaError(rawValue: answer.errorCode)
+        return KafkaError(rawValue: response.errorCode)
     }
 }
 
 extension TestClient {
     /// Returns the values that one `read_committed` fetch delivers, without aborted records.
     func committed(_ topic: String, partition: Int32 = 0) throws -> [String?] {
-        let answer = try exchange(
+        let response = try exchange(
             Self.fetchRequest(topic, partition: partition, readCommitted: true), version: 12)
-        let data = try #require(answer.message.responses.first?.partitions.first)
+        let data = try #require(response.message.responses.first?.partitions.first)
         var aborted = data.abortedTransactions ?? []
         var texts: [String?] = []
         guard case .inFrame(let range) = data.records else { return [] }
-        let bytes = Array(answer.body[range])
+        let bytes = Array(response.body[range])
         var open: Set<Int64> = []
         var batches = BatchIterator(bytes.span.bytes)
         while let batch = try batches.next() {
             let producer = batch.header.producerID.rawValue
-            let begun = aborted.filter { $0.firstOffset <= batch.header.baseOffset.rawValue }
+            let start = aborted.filter { $0.firstOffset <= batch.header.baseOffset.rawValue }
             aborted.removeAll { $0.firstOffset <= batch.header.baseOffset.rawValue }
-            open.formUnion(begun.map(\.producerID))
+            open.formUnion(start.map(\.producerID))
             if batch.header.isControl {
                 open.remove(producer)
             } else if !batch.header.isTransactional || !open.contains(producer) {
@@ -115,13 +115,13 @@ extension TestClient {
     }
 
     func state(of id: String) throws -> DescribeTransactionsResponse.TransactionState {
-        let answer = try call(DescribeTransactionsRequest(transactionalIDs: [id]))
-        return try #require(answer.transactionStates.first)
+        let response = try call(DescribeTransactionsRequest(transactionalIDs: [id]))
+        return try #require(response.transactionStates.first)
     }
 
     /// Returns the last stable offset from ListOffsets.
     func stableOffset(_ topic: String, partition: Int32 = 0) throws -> Int64? {
-        let answer = try call(
+        let response = try call(
             ListOffsetsRequest(
                 replicaID: -1, isolationLevel: 1,
                 topics: [
@@ -129,7 +129,7 @@ extension TestClient {
                         name: topic,
                         partitions: [.init(partitionIndex: partition, timestamp: -1)])
                 ]), version: 7)
-        return answer.topics.first?.partitions.first?.offset
+        return response.topics.first?.partitions.first?.offset
     }
 }
 
@@ -147,7 +147,7 @@ extension TestClient {
 
     // MARK: Outcomes
 
-    @Test func whatIsCommittedIsReadAndWhatIsAbortedIsNot() throws {
+    @Test func readsCommittedButNotAbortedRecords() throws {
         var producer = try TestProducer(client, "tx")
         #expect(try producer.produce(["one"], to: "a") == KafkaError.none)
         #expect(try producer.produce(["two"], to: "a", partition: 1) == KafkaError.none)
@@ -198,18 +198,18 @@ extension TestClient {
     @Test func transactionalRecordsNeedATransactionalID() throws {
         var producer = try TestProducer(client, "tx")
         let request = try producer.request(["one"], to: "a", named: false)
-        let answer = try client.call(request, version: 12)
+        let response = try client.call(request, version: 12)
         #expect(
-            answer.responses[0].partitionResponses[0].errorCode
+            response.responses[0].partitionResponses[0].errorCode
                 == KafkaError.transactionalIDAuthorizationFailed.rawValue)
     }
 
     @Test func aZombieIsFencedEverywhere() throws {
         var zombie = try TestProducer(client, "tx")
         #expect(try zombie.produce(["open"], to: "a") == KafkaError.none)
-        let answer = try client.call(
+        let response = try client.call(
             InitProducerIDRequest(transactionalID: "tx", transactionTimeoutMs: 60000), version: 5)
-        #expect(answer.errorCode == KafkaError.concurrentTransactions.rawValue)
+        #expect(response.errorCode == KafkaError.concurrentTransactions.rawValue)
         var next = try TestProducer(client, "tx")
         #expect(try zombie.produce(["late"], to: "a") == .invalidProducerEpoch)
         #expect(try zombie.produce(["late"], to: "a", partition: 1) == .invalidProducerEpoch)
@@ -219,7 +219,7 @@ extension TestClient {
         #expect(try client.committed("a") == ["new"])
     }
 
-    @Test func theCoordinatorAbortsWhatIsOverItsTime() throws {
+    @Test func abortsTimedOutTransaction() throws {
         var producer = try TestProducer(client, "tx", timeoutMs: 12000)
         #expect(try producer.produce(["slow"], to: "a") == KafkaError.none)
         node.advance(ms: 10000)
@@ -233,7 +233,7 @@ extension TestClient {
 
     // MARK: Waiting
 
-    @Test func requestsKeepTheirOrderWhileTheCoordinatorIsAsked() throws {
+    @Test func requestsStayOrderedDuringVerification() throws {
         var producer = try TestProducer(client, "tx")
         node.holdsFlushes = true
         let first = try client.send(try producer.request(["one"], to: "a"), version: 12)
@@ -242,19 +242,19 @@ extension TestClient {
         node.holdsFlushes = false
         node.flush()
         for (correlation, offset) in [(first, 0), (second, 1)] {
-            let answer = try #require(
+            let response = try #require(
                 try client.receive(ProduceResponse.self, version: 12, correlation: correlation))
-            #expect(answer.message.responses[0].partitionResponses[0].baseOffset == offset)
+            #expect(response.message.responses[0].partitionResponses[0].baseOffset == offset)
         }
         #expect(try producer.end(commits: true) == KafkaError.none)
         #expect(try client.committed("a") == ["one", "two"])
     }
 
-    @Test func whatWaitsForTheCoordinatorIsCountedAsMemory() throws {
+    @Test func waitingRequestsCountAsHeldMemory() throws {
         var producer = try TestProducer(client, "tx")
-        let most = LoopLimits().heldBytesPerConnection
+        let maximum = LoopLimits().heldBytesPerConnection
         node.holdsFlushes = true
-        let half = String(repeating: "x", count: most / 2)
+        let half = String(repeating: "x", count: maximum / 2)
         try client.send(try producer.request([half], to: "a"), version: 12)
         #expect(!node.paused.contains(client.id))
         try client.send(try producer.request([half], to: "a"), version: 12)
@@ -266,7 +266,7 @@ extension TestClient {
         #expect(try client.receive(ProduceResponse.self, version: 12) != nil)
     }
 
-    @Test func aClientThatLeavesWhileItWaitsHarmsNobody() throws {
+    @Test func disconnectDuringVerificationIsHarmless() throws {
         var producer = try TestProducer(client, "tx")
         let other = node.connect()
         node.holdsFlushes = true
@@ -286,7 +286,7 @@ extension TestClient {
 
     /// The markers are rewritten after a crash at any step between the decision and the completion.
     @Test(arguments: [true, false], [0, 1, 2])
-    func aDecisionOutlivesAPowerCut(commits: Bool, steps: Int) throws {
+    func outcomeSurvivesPowerCut(commits: Bool, steps: Int) throws {
         var producer = try TestProducer(client, "tx")
         #expect(try producer.produce(["one"], to: "a") == KafkaError.none)
         #expect(try producer.produce(["two"], to: "a", partition: 1) == KafkaError.none)
@@ -295,8 +295,8 @@ extension TestClient {
         request.committed = commits
         try client.send(request, version: 5)
         for _ in 0..<steps { node.flush() }
-        let isAnswered = try client.receive(EndTxnResponse.self, version: 5) != nil
-        #expect(isAnswered == (steps > 0))
+        let hasResponse = try client.receive(EndTxnResponse.self, version: 5) != nil
+        #expect(hasResponse == (steps > 0))
         let restarted = try node.restartedAfterPowerCut()
         let next = restarted.connect()
         if steps == 0 {
@@ -316,7 +316,7 @@ extension TestClient {
         }
     }
 
-    @Test func aTopicThatIsDeletedHoldsNothingUp() throws {
+    @Test func deletedTopicDoesNotBlockCompletion() throws {
         try client.createTopic("b")
         var producer = try TestProducer(client, "tx")
         #expect(try producer.produce(["one"], to: "a") == KafkaError.none)
@@ -330,7 +330,7 @@ extension TestClient {
 
     /// Follows the Java producer's order: AddOffsetsToTxn first, then FindCoordinator for the
     /// group.
-    @Test func aGroupJoinsBeforeAnybodyHasLookedForItsCoordinator() throws {
+    @Test func addsOffsetsBeforeFindCoordinator() throws {
         var producer = try TestProducer(client, "tx")
         producer.raisesEpochs = false
         let added = try client.call(
@@ -349,12 +349,12 @@ extension TestClient {
         #expect(committed.topics.first?.partitions.first?.errorCode == 0)
         #expect(try producer.end(commits: true) == KafkaError.none)
         #expect(try client.state(of: "tx").transactionState == "CompleteCommit")
-        let answer = try client.call(
+        let response = try client.call(
             OffsetFetchRequest(
                 groups: [
                     .init(groupID: "group", topics: [.init(name: "a", partitionIndexes: [0])])
                 ]), version: 8)
-        #expect(answer.groups.first?.topics.first?.partitions.first?.committedOffset == 7)
+        #expect(response.groups.first?.topics.first?.partitions.first?.committedOffset == 7)
     }
 
     @Test func offsetsPartitionsGetTheirMarkersToo() throws {
@@ -371,11 +371,11 @@ extension TestClient {
         #expect(try client.state(of: "tx").transactionState == "CompleteCommit")
     }
 
-    @Test func offsetsJoinATransactionAndCountWhenItCommits() throws {
+    @Test func transactionalOffsetsApplyOnCommit() throws {
         _ = try client.call(FindCoordinatorRequest(keyType: 0, coordinatorKeys: ["group"]))
         var producer = try TestProducer(client, "tx")
         func commit(_ offset: Int64, version: Int16) throws -> KafkaError? {
-            let answer = try client.call(
+            let response = try client.call(
                 TxnOffsetCommitRequest(
                     transactionalID: "tx", groupID: "group", producerID: producer.id,
                     producerEpoch: producer.epoch,
@@ -384,19 +384,19 @@ extension TestClient {
                             name: "a",
                             partitions: [.init(partitionIndex: 0, committedOffset: offset)])
                     ]), version: version)
-            return answer.topics.first?.partitions.first.flatMap {
+            return response.topics.first?.partitions.first.flatMap {
                 KafkaError(rawValue: $0.errorCode)
             }
         }
         func committed() throws -> Int64? {
-            let answer = try client.call(
+            let response = try client.call(
                 OffsetFetchRequest(
                     groups: [
                         .init(
                             groupID: "group",
                             topics: [.init(name: "a", partitionIndexes: [0])])
                     ]), version: 8)
-            return answer.groups.first?.topics.first?.partitions.first?.committedOffset
+            return response.groups.first?.topics.first?.partitions.first?.committedOffset
         }
         // An older client has to add the group first.
         #expect(try commit(1, version: 4) == .transactionAbortable)
@@ -424,9 +424,9 @@ extension TestClient {
         _ = try TestProducer(client, "tx-2")
         #expect(try one.produce(["one"], to: "a", partition: 1) == KafkaError.none)
         func list(_ request: ListTransactionsRequest) throws -> [String] {
-            let answer = try client.call(request)
-            #expect(answer.errorCode == 0)
-            return answer.transactionStates.map(\.transactionalID).sorted()
+            let response = try client.call(request)
+            #expect(response.errorCode == 0)
+            return response.transactionStates.map(\.transactionalID).sorted()
         }
         #expect(try list(ListTransactionsRequest()) == ["tx-1", "tx-2"])
         #expect(try list(ListTransactionsRequest(stateFilters: ["Ongoing"])) == ["tx-1"])
@@ -481,7 +481,7 @@ extension TestClient {
         #expect(try client.committed("a") == [])
     }
 
-    @Test func badRequestsAreTold() throws {
+    @Test func rejectsInvalidRequests() throws {
         _ = try TestProducer(client, "tx")
         func initialize(_ request: InitProducerIDRequest) throws -> KafkaError? {
             KafkaError(rawValue: try client.call(request, version: 5).errorCode)

@@ -8,7 +8,7 @@ import Testing
 @Suite struct ACLAPITests {
     private let disabled = KafkaError.securityDisabled.rawValue
 
-    @Test func theyAreAdvertisedInKafkasVersions() throws {
+    @Test func advertisesKafkasVersions() throws {
         let node = try TestNode()
         for listener in [APIListeners.broker, .controller] {
             let shown = ApiVersionsHandler(loop: node.loops[0]).apiVersionsResponse(
@@ -22,7 +22,7 @@ import Testing
     }
 
     @Test(arguments: 1...3 as ClosedRange<Int16>)
-    func allSayThatThereIsNone(version: Int16) throws {
+    func returnsSecurityDisabledWithoutAuthorizer(version: Int16) throws {
         let node = try TestNode()
         let client = node.connect()
         let found = try client.call(DescribeAclsRequest(), version: version)

@@ -8,7 +8,7 @@ import Testing
     private func keys(_ apis: [API]) -> [Int16] { apis.map(\.key.rawValue) }
 
     /// APIs that earlier releases served must remain available.
-    @Test func listenersServeWhatTheyDid() {
+    @Test func listenersServeExpectedAPIs() {
         #expect(
             keys(API.served(on: .broker)) == [
                 0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25,
@@ -24,7 +24,7 @@ import Testing
             ])
     }
 
-    @Test func whatOnlyTheControllerDecidesIsForwarded() {
+    @Test func forwardsControllerOnlyAPIs() {
         #expect(
             keys(API.served(on: .broker).filter(\.isForwarded)) == [
                 19, 20, 30, 31, 33, 37, 38, 39, 40, 43, 44, 45, 46, 49, 51, 55, 57, 64, 80, 81,
@@ -32,7 +32,7 @@ import Testing
             ])
     }
 
-    @Test func eachKeyHasOneRow() {
+    @Test func eachKeyIsDeclaredOnce() {
         let all = keys(API.all)
         #expect(Set(all).count == all.count)
         #expect(API.all.allSatisfy { API.with(key: $0.key.rawValue)?.key == $0.key })
@@ -41,7 +41,7 @@ import Testing
 
     /// ApiVersions and SASL requests precede authentication, any client may push metrics, and
     /// tokens are authorized by owner.
-    @Test func fewAPIsAreOpenToAll() {
+    @Test func onlyExpectedAPIsNeedNoPermission() {
         let open = API.all.filter { api in
             switch api.access {
             case .open: true
@@ -57,7 +57,7 @@ import Testing
     }
 
     /// APIs served only on controller listeners are called by nodes and require `ClusterAction`.
-    @Test func nodesActForTheCluster() {
+    @Test func interNodeAPIsRequireClusterAction() {
         for api in API.served(on: .controller) where !api.isServed(on: .broker) {
             guard case .cluster(let operations) = api.access else {
                 Issue.record("\(api.key.name) requires no cluster permission")

@@ -12,28 +12,28 @@ import Testing
         _ node: TestNode, _ name: String, to value: String?, operation: Int8 = 0,
         node id: String = "1", validateOnly: Bool = false
     ) throws -> (error: KafkaError?, message: String?) {
-        let answer = try node.connect().call(
+        let response = try node.connect().call(
             IncrementalAlterConfigsRequest(
                 resources: [
                     .init(
                         resourceType: 8, resourceName: id,
                         configs: [.init(name: name, configOperation: operation, value: value)])
                 ], validateOnly: validateOnly))
-        let result = try #require(answer.responses.first)
+        let result = try #require(response.responses.first)
         return (KafkaError(rawValue: result.errorCode), result.errorMessage)
     }
 
     private func levels(_ node: TestNode) throws -> [String: String?] {
-        let answer = try node.connect().call(
+        let response = try node.connect().call(
             DescribeConfigsRequest(resources: [
                 .init(resourceType: 8, resourceName: "1", configurationKeys: nil)
             ]))
-        let result = try #require(answer.results.first)
+        let result = try #require(response.results.first)
         #expect(result.errorCode == 0 && result.configs.allSatisfy { $0.configSource == 6 })
         return Dictionary(uniqueKeysWithValues: result.configs.map { ($0.name, $0.value) })
     }
 
-    @Test func levelsAreChangedAndTold() throws {
+    @Test func altersAndDescribesLevels() throws {
         let node = try TestNode()
         #expect(try levels(node).count == EventComponent.allCases.count)
         #expect(try levels(node)["martlet.storage"] == "INFO")
@@ -46,7 +46,7 @@ import Testing
         #expect(try levels(node)["martlet.storage"] == "ERROR")
     }
 
-    @Test func badChangesAreRefused() throws {
+    @Test func rejectsInvalidChanges() throws {
         let node = try TestNode()
         let unknown = try change(node, "kafka.server", to: "DEBUG")
         #expect(unknown.error == .invalidConfig)

@@ -16,7 +16,7 @@ import Testing
         }
     }
 
-    @Test func everyVersionOfEveryAPIIsAnswered() throws {
+    @Test func respondsToEveryVersionOfEveryAPI() throws {
         let client = try TestNode().connect()
         try client.createTopic("words")
         try sweep(MetadataRequest(topics: [.init(name: "words")]), client)
@@ -43,7 +43,7 @@ import Testing
         #expect(client.closeReason == nil)
     }
 
-    @Test func theClusterIsDescribed() throws {
+    @Test func describesCluster() throws {
         let node = try TestNode { $0.rack = "r1" }
         let client = node.connect()
         let response = try client.call(DescribeClusterRequest())
@@ -89,7 +89,7 @@ import Testing
         #expect(bad.topics.allSatisfy { code($0.errorCode) == .invalidRequest })
     }
 
-    @Test func directoriesTellWhatLiesInThem() throws {
+    @Test func describesLogDirectoryContents() throws {
         let node = try TestNode(directories: ["/a", "/b"])
         let client = node.connect()
         try client.createTopic("words", partitions: 2)
@@ -104,7 +104,7 @@ import Testing
         #expect(try sizes([.init(topic: "missing", partitions: [0])]).isEmpty)
     }
 
-    @Test func aReplicaIsMovedOnlyWhereItCanGo() throws {
+    @Test func movesReplicaOnlyToValidDirectory() throws {
         let node = try TestNode(directories: ["/a", "/b"])
         let client = node.connect()
         try client.createTopic("words")
@@ -140,7 +140,7 @@ import Testing
         #expect(code(odd.errorCode) == .unsupportedVersion)
     }
 
-    @Test func legacyAlterConfigsReplaceAllThatIsSet() throws {
+    @Test func legacyAlterConfigsReplacesAllValues() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words", configs: ["retention.ms": "1000", "segment.ms": "2000"])
@@ -160,7 +160,7 @@ import Testing
                 == [.invalidRequest, .invalidRequest])
     }
 
-    @Test func featuresAreUpdatedAllOrNone() throws {
+    @Test func updatesFeaturesAtomically() throws {
         let node = try TestNode()
         let client = node.connect()
         func update(_ feature: String, _ level: Int16, dry: Bool = false) throws -> KafkaError? {

@@ -40,7 +40,7 @@ import Testing
         return cell.locked { ($0.log.config.maxMessageBytes, $0.log.config.retentionMs) }
     }
 
-    @Test func theNearestLayerWins() throws {
+    @Test func mostSpecificConfigSourceWins() throws {
         let node = try TestNode { $0.staticConfigs["log.retention.hours"] = "1" }
         let client = node.connect()
         try client.createTopic("words")
@@ -58,7 +58,7 @@ import Testing
         }
     }
 
-    @Test func aBrokersOwnConfigBeatsThatOfAll() throws {
+    @Test func perBrokerConfigOverridesClusterDefault() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")
@@ -67,8 +67,8 @@ import Testing
         #expect(try logConfig(node).maxMessageBytes == 500)
         let large = TestClient.produceRequest(
             try TestRecords.batch([String(repeating: "x", count: 600)]), to: "words")
-        let refused = try client.call(large, version: 12).responses[0].partitionResponses[0]
-        #expect(KafkaError(rawValue: refused.errorCode) == .messageTooLarge)
+        let rejected = try client.call(large, version: 12).responses[0].partitionResponses[0]
+        #expect(KafkaError(rawValue: rejected.errorCode) == .messageTooLarge)
         let entry = try #require(
             try describe(client, Kind.broker, "1", ["message.max.bytes"]).configs.first)
         #expect(entry.value == "500" && entry.configSource == 2)
@@ -92,7 +92,7 @@ import Testing
         (2, "", "retention.ms", "1", .invalidRequest),
         (99, "x", "retention.ms", "1", .invalidRequest),
     ])
-    func aChangeThatCannotBeIsRefused(
+    func rejectsInvalidChange(
         type: Int8, name: String, key: String, value: String, error: KafkaError
     ) throws {
         let node = try TestNode()
@@ -117,7 +117,7 @@ import Testing
                 == .invalidConfig)
     }
 
-    @Test func describedKeysAreThoseAskedFor() throws {
+    @Test func describesOnlyRequestedKeys() throws {
         let client = try TestNode().connect()
         try client.createTopic("words")
         #expect(try describe(client, Kind.topic, "words", nil).configs.count > 20)
@@ -154,7 +154,7 @@ import Testing
         #expect(try set(client, Kind.topic, "words", "retention.ms", "5000") == KafkaError.none)
         node.maintain { $0.applyRetention(now: node.clock.now.wallMs) }
         let request = TestClient.fetchRequest("words")
-        let answer = try client.call(request, version: 12).responses[0].partitions[0]
-        #expect(KafkaError(rawValue: answer.errorCode) == .offsetOutOfRange)
+        let response = try client.call(request, version: 12).responses[0].partitions[0]
+        #expect(KafkaError(rawValue: response.errorCode) == .offsetOutOfRange)
     }
 }

@@ -28,7 +28,7 @@ import Testing
         Array(repeating: 0, count: 11) + [23, 0, 0, 0, 0, 1, 0]
         + Array(repeating: 0, count: 8) + [0xFF, 0xFF, 0xFF, 0xFF, 0, 0, 0, 1, 0x78]
 
-    @Test func eachFlawOfAProduceRequestHasItsCode() throws {
+    @Test func invalidProduceGetsSpecificErrorCode() throws {
         let client = try TestNode().connect()
         try client.createTopic("words")
         try client.createTopic("__consumer_offsets")
@@ -67,7 +67,7 @@ import Testing
         #expect(try produce(KafkaUUID(high: 8, low: 8)) == .unknownTopicID)
     }
 
-    @Test func acksZeroHasNoAnswerAndErrorsCloseTheConnection() throws {
+    @Test func acksZeroHasNoResponseAndErrorsCloseConnection() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")
@@ -89,22 +89,22 @@ import Testing
         node.advance(ms: 999)
         #expect(try client.receive(ProduceResponse.self, version: 12) == nil)
         node.advance(ms: 1)
-        let answer = try #require(try client.receive(ProduceResponse.self, version: 12))
+        let response = try #require(try client.receive(ProduceResponse.self, version: 12))
         #expect(
-            code(answer.message.responses[0].partitionResponses[0].errorCode) == .requestTimedOut)
+            code(response.message.responses[0].partitionResponses[0].errorCode) == .requestTimedOut)
     }
 
-    @Test func anIdempotentProducerIsNeverDoubled() throws {
+    @Test func deduplicatesIdempotentProducer() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")
-        let made = try client.call(InitProducerIDRequest(transactionalID: nil))
-        #expect(made.errorCode == 0 && made.producerEpoch == 0)
+        let created = try client.call(InitProducerIDRequest(transactionalID: nil))
+        #expect(created.errorCode == 0 && created.producerEpoch == 0)
         func batch(_ sequence: Int32) throws -> [UInt8] {
             try TestRecords.batch(
                 ["s\(sequence)"],
                 .init(
-                    producerID: ProducerID(made.producerID), producerEpoch: made.producerEpoch,
+                    producerID: ProducerID(created.producerID), producerEpoch: created.producerEpoch,
                     baseSequence: sequence))
         }
         #expect(try produce(client, batch(0)) == KafkaError.none)
@@ -122,7 +122,7 @@ import Testing
         #expect(code(partitions[1].errorCode) == .unknownTopicOrPartition)
         // Producer ids are never reused, even after a restart.
         let other = try next.connect().call(InitProducerIDRequest(transactionalID: nil))
-        #expect(other.producerID > made.producerID)
+        #expect(other.producerID > created.producerID)
     }
 
     // MARK: Fetch
@@ -131,7 +131,7 @@ import Testing
         code(try client.call(request, version: 12).responses[0].partitions[0].errorCode)
     }
 
-    @Test func offsetsOutOfRangeAreTold() throws {
+    @Test func reportsOffsetOutOfRange() throws {
         let client = try TestNode().connect()
         try client.createTopic("words")
         try client.produce(["a", "b"], to: "words")
@@ -148,7 +148,7 @@ import Testing
     }
 
     /// An unknown partition must not make the client fetch in a tight loop.
-    @Test func anUnknownPartitionDoesNotCutTheWaitShort() throws {
+    @Test func unknownPartitionDoesNotEndFetchWait() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")
@@ -157,16 +157,16 @@ import Testing
         try client.send(request, version: 12)
         #expect(try client.receive(FetchResponse.self, version: 12) == nil)
         node.advance(ms: 500)
-        let answer = try #require(try client.receive(FetchResponse.self, version: 12))
+        let response = try #require(try client.receive(FetchResponse.self, version: 12))
         #expect(
-            answer.message.responses.map { code($0.partitions[0].errorCode) }
+            response.message.responses.map { code($0.partitions[0].errorCode) }
                 == [KafkaError.none, .unknownTopicOrPartition])
         // With no other partition to wait for, the broker responds immediately.
         let alone = TestClient.fetchRequest("missing", maxWaitMs: 500)
         #expect(try fetchCode(client, alone) == .unknownTopicOrPartition)
     }
 
-    @Test func moreBytesThanFitAreNotWaitedFor() throws {
+    @Test func doesNotWaitForMoreThanMaxBytes() throws {
         let client = try TestNode().connect()
         try client.createTopic("words")
         try client.produce([String(repeating: "x", count: 300)], to: "words")
@@ -175,7 +175,7 @@ import Testing
         #expect(try fetchCode(client, request) == KafkaError.none)
     }
 
-    @Test func aSessionTellsOnlyWhatIsNew() throws {
+    @Test func incrementalFetchReturnsOnlyChanges() throws {
         let client = try TestNode().connect()
         let id = try client.createTopic("words", partitions: 3)
         func request(_ session: Int32, _ epoch: Int32, _ partitions: [Int32]) -> FetchRequest {
@@ -209,10 +209,10 @@ import Testing
         #expect(code(gone.errorCode) == .fetchSessionIDNotFound)
     }
 
-    @Test func aSessionOfNothingIsNone() throws {
+    @Test func emptyFetchCreatesNoSession() throws {
         let client = try TestNode().connect()
-        let answer = try client.call(FetchRequest(sessionID: 0, sessionEpoch: 0), version: 16)
-        #expect(answer.errorCode == 0 && answer.sessionID == 0 && answer.responses.isEmpty)
+        let response = try client.call(FetchRequest(sessionID: 0, sessionEpoch: 0), version: 16)
+        #expect(response.errorCode == 0 && response.sessionID == 0 && response.responses.isEmpty)
     }
 
     // MARK: Offsets
@@ -224,7 +224,7 @@ import Testing
             .partitions.first?.offset
     }
 
-    @Test func whatIsWrittenCountsForTheLatestOffsetOnceItIsSynced() throws {
+    @Test func latestOffsetIncludesRecordsOnceSynced() throws {
         let node = try TestNode()
         let writer = node.connect()
         let reader = node.connect()
@@ -249,7 +249,7 @@ import Testing
         #expect(try latest(reader) == nil)
     }
 
-    @Test func whatMayNotBeAskedIsRefused() throws {
+    @Test func rejectsInvalidOffsetLookups() throws {
         let client = try TestNode().connect()
         try client.createTopic("words")
         try client.createTopic("__consumer_offsets")
@@ -286,7 +286,7 @@ import Testing
         }
     }
 
-    @Test func everySpecialTimestampIsAnswered() throws {
+    @Test func resolvesEverySentinelTimestamp() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")
@@ -312,7 +312,7 @@ import Testing
         #expect(code(try list(client, [-1], partition: 9)[0].errorCode) == .unknownTopicOrPartition)
     }
 
-    @Test func aPartitionAskedForTwiceIsRefused() throws {
+    @Test func rejectsDuplicatePartition() throws {
         let client = try TestNode().connect()
         try client.createTopic("words", partitions: 2)
         let request = ListOffsetsRequest(
@@ -321,9 +321,9 @@ import Testing
                     name: "words",
                     partitions: [0, 0, 1].map { .init(partitionIndex: $0, timestamp: -1) })
             ])
-        let answer = try client.call(request).topics[0].partitions
-        #expect(answer.map(\.partitionIndex) == [0, 1])
-        #expect(answer.map { code($0.errorCode) } == [.invalidRequest, KafkaError.none])
+        let response = try client.call(request).topics[0].partitions
+        #expect(response.map(\.partitionIndex) == [0, 1])
+        #expect(response.map { code($0.errorCode) } == [.invalidRequest, KafkaError.none])
     }
 
     @Test func epochsEndWhereTheNextBegins() throws {
@@ -391,7 +391,7 @@ import Testing
 
     /// Checkpoints are keyed by topic name, so the entries of a deleted topic must not apply to its
     /// successor.
-    @Test(arguments: [false, true]) func aTopicOfADeletedOnesNameBeginsAnew(
+    @Test(arguments: [false, true]) func recreatedTopicStartsEmpty(
         isKilledBetween: Bool
     ) throws {
         var node = try TestNode()

@@ -23,7 +23,7 @@ import Testing
     }
 
     private func subscribe(_ node: TestNode, _ name: String, _ configs: [String: String]) throws {
-        let answer = try node.connect().call(
+        let response = try node.connect().call(
             IncrementalAlterConfigsRequest(resources: [
                 .init(
                     resourceType: 16, resourceName: name,
@@ -31,7 +31,7 @@ import Testing
                         .init(name: $0.key, configOperation: 0, value: $0.value)
                     })
             ]))
-        #expect(answer.responses.map(\.errorCode) == [0])
+        #expect(response.responses.map(\.errorCode) == [0])
     }
 
     private func push(
@@ -44,13 +44,13 @@ import Testing
             compressionType: compression, metrics: metrics)
     }
 
-    @Test func aClientLearnsWhatIsWanted() throws {
+    @Test func clientGetsItsSubscription() throws {
         let node = try node()
-        let answer = try node.connect().call(GetTelemetrySubscriptionsRequest())
-        #expect(answer.errorCode == 0 && answer.clientInstanceID != .zero)
-        #expect(answer.requestedMetrics == ["kafka.a", "kafka.b"])
-        #expect(answer.pushIntervalMs == 10_000 && answer.telemetryMaxBytes == 1_048_576)
-        #expect(answer.acceptedCompressionTypes == [4, 3, 1, 2])
+        let response = try node.connect().call(GetTelemetrySubscriptionsRequest())
+        #expect(response.errorCode == 0 && response.clientInstanceID != .zero)
+        #expect(response.requestedMetrics == ["kafka.a", "kafka.b"])
+        #expect(response.pushIntervalMs == 10_000 && response.telemetryMaxBytes == 1_048_576)
+        #expect(response.acceptedCompressionTypes == [4, 3, 1, 2])
         // A client that does not match gets no requested metrics and a five-minute interval.
         try subscribe(node, "own", ["match": "client_id=other"])
         let none = try node.connect().call(GetTelemetrySubscriptionsRequest())
@@ -58,25 +58,25 @@ import Testing
     }
 
     /// The APIs are advertised only when a subscription exists.
-    @Test func nobodyIsBotheredWithoutASubscription() throws {
+    @Test func hidesAPIsWithoutSubscription() throws {
         func offered(_ node: TestNode) throws -> Bool {
             try node.connect().call(ApiVersionsRequest(), version: 2).apiKeys
                 .contains { $0.apiKey == APIKey.pushTelemetry.rawValue }
         }
-        let silent = try TestNode()
-        #expect(try !offered(silent))
-        try subscribe(silent, "own", ["metrics": "*"])
-        #expect(try offered(silent))
+        let idlest = try TestNode()
+        #expect(try !offered(idlest))
+        try subscribe(idlest, "own", ["metrics": "*"])
+        #expect(try offered(idlest))
     }
 
-    @Test func subscriptionsAreJoined() throws {
+    @Test func mergesMatchingSubscriptions() throws {
         let node = try node()
         try subscribe(node, "all", ["metrics": "*", "interval.ms": "60000"])
-        let answer = try node.connect().call(GetTelemetrySubscriptionsRequest())
-        #expect(answer.requestedMetrics == ["*"] && answer.pushIntervalMs == 10_000)
+        let response = try node.connect().call(GetTelemetrySubscriptionsRequest())
+        #expect(response.requestedMetrics == ["*"] && response.pushIntervalMs == 10_000)
     }
 
-    @Test func clientsKeepToTheirInterval() throws {
+    @Test func enforcesPushInterval() throws {
         let node = try node()
         let client = node.connect()
         let subscription = try client.call(GetTelemetrySubscriptionsRequest())
@@ -96,13 +96,13 @@ import Testing
     }
 
     /// A client can fetch a changed subscription immediately.
-    @Test func changesAreNoticed() throws {
+    @Test func detectsSubscriptionChanges() throws {
         let node = try node()
         let client = node.connect()
         let old = try client.call(GetTelemetrySubscriptionsRequest())
         try subscribe(node, "own", ["metrics": "kafka.c"])
-        let refused = try client.call(push(old))
-        #expect(refused.errorCode == KafkaError.unknownSubscriptionID.rawValue)
+        let rejected = try client.call(push(old))
+        #expect(rejected.errorCode == KafkaError.unknownSubscriptionID.rawValue)
         let new = try client.call(
             GetTelemetrySubscriptionsRequest(clientInstanceID: old.clientInstanceID))
         #expect(new.errorCode == 0 && new.requestedMetrics == ["kafka.c"])
@@ -111,23 +111,23 @@ import Testing
 
     /// Covers the limit and one byte more, both as sent and after decompression.
     @Test(arguments: [(1000, KafkaError.none), (1001, .telemetryTooLarge)])
-    func largePushesAreRefused(size: Int, expected: KafkaError) throws {
+    func rejectsOversizedPush(size: Int, expected: KafkaError) throws {
         let client = try node(maxBytes: 1000).connect()
         let subscription = try client.call(GetTelemetrySubscriptionsRequest())
-        let answer = try client.call(push(subscription, padding(size)))
-        #expect(answer.errorCode == expected.rawValue)
+        let response = try client.call(push(subscription, padding(size)))
+        #expect(response.errorCode == expected.rawValue)
     }
 
     @Test(arguments: [
         (1000, KafkaError.none), (1001, .invalidRecord), (100_000_000, .invalidRecord),
     ])
-    func pushesInflateToNoMore(size: Int, expected: KafkaError) throws {
+    func limitsDecompressedSize(size: Int, expected: KafkaError) throws {
         let client = try node(maxBytes: 1000).connect()
         let subscription = try client.call(GetTelemetrySubscriptionsRequest())
         let packed = try Compression.compress(padding(size).span.bytes, as: .zstd)
         let sent = size > 1_000_000 ? Array(packed.prefix(1000)) : packed
-        let answer = try client.call(push(subscription, sent, compression: 4))
-        #expect(answer.errorCode == expected.rawValue)
+        let response = try client.call(push(subscription, sent, compression: 4))
+        #expect(response.errorCode == expected.rawValue)
     }
 
     /// Returns a protobuf message of `size` bytes that has one unknown field.
@@ -139,11 +139,11 @@ import Testing
         return message.bytes
     }
 
-    @Test func garbageIsRefused() throws {
+    @Test func rejectsMalformedMetrics() throws {
         let client = try node().connect()
         let subscription = try client.call(GetTelemetrySubscriptionsRequest())
-        let answer = try client.call(push(subscription, [10, 200, 1]))
-        #expect(answer.errorCode == KafkaError.invalidRecord.rawValue)
+        let response = try client.call(push(subscription, [10, 200, 1]))
+        #expect(response.errorCode == KafkaError.invalidRecord.rawValue)
         let stranger = try client.call(PushTelemetryRequest(metrics: [1]))
         #expect(stranger.errorCode == KafkaError.invalidRequest.rawValue)
     }

@@ -32,7 +32,7 @@ import Testing
         #expect(try client.call(MetadataRequest(topics: []), version: 0).topics.count == 2)
     }
 
-    @Test func topicsAreCreatedWhenAskedFor() throws {
+    @Test func autoCreatesRequestedTopics() throws {
         let node = try TestNode()
         let client = node.connect()
         let request = MetadataRequest(topics: [.init(name: "made"), .init(name: "bad name")])
@@ -41,9 +41,9 @@ import Testing
             uniqueKeysWithValues: response.topics.map { ($0.name ?? "", $0.errorCode) })
         #expect(codes["made"] == 0)
         #expect(codes["bad name"] == KafkaError.invalidTopicException.rawValue)
-        let asked = MetadataRequest(topics: [.init(name: "not")], allowAutoTopicCreation: false)
+        let requested = MetadataRequest(topics: [.init(name: "not")], allowAutoTopicCreation: false)
         #expect(
-            try client.call(asked).topics.map(\.errorCode)
+            try client.call(requested).topics.map(\.errorCode)
                 == [KafkaError.unknownTopicOrPartition.rawValue])
         let strict = try TestNode {
             $0.staticConfigs["auto.create.topics.enable"] = "false"
@@ -52,35 +52,35 @@ import Testing
     }
 
     /// An internal topic created with default configs would lose the coordinator's state.
-    @Test func internalTopicsAreMadeAsTheirCoordinatorsNeedThem() throws {
+    @Test func createsInternalTopicsWithCoordinatorConfigs() throws {
         let node = try TestNode {
             $0.staticConfigs["offsets.topic.num.partitions"] = "3"
         }
         let names = ["__consumer_offsets", "__share_group_state"]
         let response = try node.connect().call(
             MetadataRequest(topics: names.map { .init(name: $0) }))
-        let made = try #require(response.topics.first { $0.name == names[0] })
-        #expect(made.partitions.count == 3 && made.isInternal)
+        let created = try #require(response.topics.first { $0.name == names[0] })
+        #expect(created.partitions.count == 3 && created.isInternal)
         #expect(
             node.view.controller.topicConfigs(of: names[0]).list("cleanup.policy") == ["compact"])
         #expect(node.view.image.topics[names[1]] == nil)
     }
 
-    @Test func authorizedOperationsAreToldWhenAskedFor() throws {
+    @Test func returnsAuthorizedOperationsOnRequest() throws {
         let client = try TestNode().connect()
         try client.createTopic("words")
         var request = MetadataRequest(topics: [.init(name: "words")])
         for version in Int16(8)...APIKey.metadata.validVersions.upperBound {
             request.includeTopicAuthorizedOperations = false
             request.includeClusterAuthorizedOperations = false
-            let silent = try client.call(request, version: version)
-            #expect(silent.topics[0].topicAuthorizedOperations == Int32.min)
-            #expect(silent.clusterAuthorizedOperations == Int32.min)
+            let idlest = try client.call(request, version: version)
+            #expect(idlest.topics[0].topicAuthorizedOperations == Int32.min)
+            #expect(idlest.clusterAuthorizedOperations == Int32.min)
             request.includeTopicAuthorizedOperations = true
             request.includeClusterAuthorizedOperations = version <= 10
-            let told = try client.call(request, version: version)
-            #expect(told.topics[0].topicAuthorizedOperations == 3576)
-            if version <= 10 { #expect(told.clusterAuthorizedOperations == 8096) }
+            let reported = try client.call(request, version: version)
+            #expect(reported.topics[0].topicAuthorizedOperations == 3576)
+            if version <= 10 { #expect(reported.clusterAuthorizedOperations == 8096) }
         }
         var cluster = DescribeClusterRequest()
         #expect(try client.call(cluster).clusterAuthorizedOperations == Int32.min)
@@ -103,7 +103,7 @@ import Testing
             })
     }
 
-    @Test func topicsAreRefusedOneByOne() throws {
+    @Test func rejectsTopicsIndividually() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("there")
@@ -168,7 +168,7 @@ import Testing
         #expect(try client.produce(["x"], to: "words", partition: 2) == 0)
     }
 
-    @Test func aDeletedTopicIsGoneAndItsNameFree() throws {
+    @Test func deletedTopicNameCanBeReused() throws {
         let node = try TestNode()
         let client = node.connect()
         let first = try client.createTopic("words")

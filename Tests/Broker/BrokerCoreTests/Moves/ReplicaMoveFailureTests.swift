@@ -26,7 +26,7 @@ import Testing
         #expect(!mover.hasWork(node.view))
     }
 
-    @Test func aFullTargetThatCannotBeClearedIsOffline() throws {
+    @Test func fullTargetGoesOfflineIfCleanupFails() throws {
         #expect(try ReplicaMoveTests.alter(node, to: "/b") == KafkaError.none)
         node.fileSystem.fail(.init(prefix: "/b/words", code: 28, isPermanent: true))
         ReplicaMoveTests.run(node, mover)
@@ -34,7 +34,7 @@ import Testing
         try expectServed()
     }
 
-    @Test func aCancelledCopyThatCannotBeSetAsideTakesItsDirectoryOffline() throws {
+    @Test func failedRenameOfCancelledCopyTakesDirectoryOffline() throws {
         #expect(try ReplicaMoveTests.alter(node, to: "/b") == KafkaError.none)
         node.fileSystem.fail(.init(prefix: "/b/words", isPermanent: true))
         #expect(
@@ -44,7 +44,7 @@ import Testing
     }
 
     /// The target's checkpoint entries from the replica's earlier stay there must be removed first.
-    @Test func aTargetThatCannotForgetIsRefused() throws {
+    @Test func rejectsTargetWhoseCheckpointCannotBeUpdated() throws {
         #expect(try ReplicaMoveTests.alter(node, to: "/b") == KafkaError.none)
         ReplicaMoveTests.run(node, mover)
         #expect(try ReplicaMoveTests.alter(node, to: "/a") == KafkaError.none)
@@ -55,7 +55,7 @@ import Testing
         try expectServed()
     }
 
-    @Test func theCopyOfADeletedTopicThatCannotBeSetAsideTakesItsDirectoryOffline() throws {
+    @Test func failedRenameOfDeletedCopyTakesDirectoryOffline() throws {
         #expect(try ReplicaMoveTests.alter(node, to: "/b") == KafkaError.none)
         node.fileSystem.fail(.init(prefix: "/b/words", isPermanent: true))
         let deleted = try node.connect().call(
@@ -65,7 +65,7 @@ import Testing
         #expect(!mover.hasWork(node.view))
     }
 
-    @Test func aTopicMayBeDeletedAsItsReplicaArrives() throws {
+    @Test func topicCanBeDeletedAsMoveCompletes() throws {
         #expect(try ReplicaMoveTests.alter(node, to: "/b") == KafkaError.none)
         let outcome = mover.round(node.view, now: node.clock.now)
         #expect(outcome.moved.count == 1)

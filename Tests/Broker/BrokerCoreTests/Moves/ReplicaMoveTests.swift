@@ -77,7 +77,7 @@ import Testing
 
     // MARK: Move lifecycle
 
-    @Test func aReplicaGoesToTheOtherDirectory() throws {
+    @Test func movesReplicaToOtherDirectory() throws {
         let node = try Self.makeNode()
         let target = try Self.other(node)
         let source = try Self.cell(node).logDirectory
@@ -114,7 +114,7 @@ import Testing
         #expect(try Self.texts(next) == (0..<7).map { "v\($0)" })
     }
 
-    @Test func itGoesBackToo() throws {
+    @Test func movesReplicaBack() throws {
         let node = try Self.makeNode(configs: ["segment.bytes": "1048576"])
         let source = try Self.cell(node).logDirectory
         let target = try Self.other(node)
@@ -129,7 +129,7 @@ import Testing
         #expect(try Self.texts(try node.restartedAfterKill()) == (0..<9).map { "v\($0)" })
     }
 
-    @Test func toNameItsDirectoryCancelsTheMove() throws {
+    @Test func requestingCurrentDirectoryCancelsMove() throws {
         let node = try Self.makeNode()
         let source = try Self.cell(node).logDirectory
         let target = try Self.other(node)
@@ -145,7 +145,7 @@ import Testing
         #expect(try Self.names(node.fileSystem) == ["\(source)/words-0"])
     }
 
-    @Test func refusalsAreKafkas() throws {
+    @Test func errorCodesMatchKafka() throws {
         let node = try Self.makeNode()
         let target = try Self.other(node)
         #expect(try Self.alter(node, to: "/elsewhere") == .logDirNotFound)
@@ -158,7 +158,7 @@ import Testing
         #expect(try Self.alter(node, to: target) == .kafkaStorageError, "the directory is offline")
     }
 
-    @Test func aReplicaToComeIsMadeWhereItWasAskedFor() throws {
+    @Test func createsFutureReplicaInPreferredDirectory() throws {
         let node = try TestNode(directories: Self.directories)
         for partition in Int32(0)..<3 {
             #expect(
@@ -172,7 +172,7 @@ import Testing
     /// A client can name any partition, so the number of stored directory preferences is limited.
     @Test(
         arguments: [(9998, ["/b", "/b"]), (10_000, ["/a", "/b"])] as [(Int32, [String])])
-    func replicasToComeAreRememberedUpToALimit(_ others: Int32, _ expected: [String]) throws {
+    func limitsStoredDirectoryPreferences(_ others: Int32, _ expected: [String]) throws {
         #expect(ReplicaMoves.preferenceLimit == 10_000)
         let node = try TestNode(directories: Self.directories)
         let filler = AlterReplicaLogDirsRequest(
@@ -205,7 +205,7 @@ import Testing
 
     // MARK: Events during a move
 
-    @Test func aDeletedTopicTakesItsCopyAlong() throws {
+    @Test func topicDeletionRemovesCopy() throws {
         let node = try Self.makeNode()
         #expect(try Self.alter(node, to: try Self.other(node)) == KafkaError.none)
         _ = try node.connect().call(
@@ -220,7 +220,7 @@ import Testing
         #expect(try Self.names(node.fileSystem).count == 1)
     }
 
-    @Test func recordsThatAreDeletedMeanwhileStayDeleted() throws {
+    @Test func recordsDeletedDuringMoveStayDeleted() throws {
         let node = try Self.makeNode()
         #expect(try Self.alter(node, to: try Self.other(node)) == KafkaError.none)
         let request = DeleteRecordsRequest(
@@ -234,7 +234,7 @@ import Testing
     }
 
     @Test(arguments: ["/a", "/b"])
-    func aFailingDirectoryEndsTheMove(_ failing: String) throws {
+    func directoryFailureCancelsMove(_ failing: String) throws {
         let node = try Self.makeNode()
         let source = try Self.cell(node).logDirectory
         let target = try Self.other(node)
@@ -258,7 +258,7 @@ import Testing
         #expect(try Self.cell(next).logDirectory == target)
     }
 
-    @Test func aFullTargetOnlyEndsTheMove() throws {
+    @Test func fullTargetOnlyCancelsMove() throws {
         let node = try Self.makeNode()
         let source = try Self.cell(node).logDirectory
         let target = try Self.other(node)
@@ -275,7 +275,7 @@ import Testing
         #expect(try Self.cell(node).logDirectory == target)
     }
 
-    @Test func aRestartGoesOn() throws {
+    @Test func moveResumesAfterRestart() throws {
         for isClean in [true, false] {
             let node = try Self.makeNode()
             let target = try Self.other(node)
@@ -294,7 +294,7 @@ import Testing
     /// Crashes the node at each file system call of the move. After recovery, every acknowledged
     /// record exists exactly once, a retry is deduplicated, and the move can complete.
     @Test(arguments: [Durability.flushed, .replicated])
-    func aCrashAtAnyCallIsRecoveredFrom(_ durability: Durability) throws {
+    func recoversFromCrashAtAnyCall(_ durability: Durability) throws {
         var count = 0
         while try crash(at: count, durability) { count += 1 }
         #expect(count > 30, "a move makes file system calls")
@@ -308,9 +308,9 @@ import Testing
         let target = try Self.other(node)
         let mover = ReplicaMover(surroundings: node.controller.surroundings)
         node.fileSystem.fail(.init(after: count, isPermanent: true, partialBytes: 5))
-        let asked = try Self.alter(node, to: target)
+        let requested = try Self.alter(node, to: target)
         var acknowledged = 5
-        if asked == KafkaError.none {
+        if requested == KafkaError.none {
             Self.run(node, mover)
             if node.failure == nil, try Self.write(5, client) == (KafkaError.none, 5) {
                 acknowledged = 6
@@ -318,44 +318,44 @@ import Testing
         }
         let isWhole = try Self.cell(node).logDirectory == target && acknowledged == 6
         node.fileSystem.fail(nil)
-        let place = "\(durability) at call \(count)"
+        let index = "\(durability) at call \(count)"
         // With `replicated` durability, acknowledged records survive a kill but not a power
         // failure.
         let left =
             durability == .replicated || count % 3 == 2
             ? node.fileSystem.afterKill()
             : node.fileSystem.afterPowerCut(seed: count % 3 == 0 ? nil : UInt64(count))
-        try check(left, node.options, node.clock, acknowledged, target, place)
+        try check(left, node.options, node.clock, acknowledged, target, index)
         return !isWhole
     }
 
     private func check(
         _ files: MemoryFileSystem, _ options: NodeOptions, _ clock: VirtualClock,
-        _ acknowledged: Int, _ target: String, _ place: String
+        _ acknowledged: Int, _ target: String, _ index: String
     ) throws {
         let next = try TestNode(on: files, clock: clock) { $0 = options }
-        #expect(next.reports.all.filter { $0.contains("offline") } == [], "\(place)")
+        #expect(next.reports.all.filter { $0.contains("offline") } == [], "\(index)")
         let texts = try Self.texts(next)
-        #expect(texts.prefix(5) == (0..<5).map { "v\($0)" }[...], "\(place)")
-        #expect(texts.count >= acknowledged && texts.count <= 6, "\(place): \(texts)")
+        #expect(texts.prefix(5) == (0..<5).map { "v\($0)" }[...], "\(index)")
+        #expect(texts.count >= acknowledged && texts.count <= 6, "\(index): \(texts)")
         let client = next.connect()
         let last = texts.count - 1
-        #expect(try Self.write(last, client) == (KafkaError.none, Int64(last)), "\(place)")
-        #expect(try Self.write(last + 1, client) == (KafkaError.none, Int64(last + 1)), "\(place)")
+        #expect(try Self.write(last, client) == (KafkaError.none, Int64(last)), "\(index)")
+        #expect(try Self.write(last + 1, client) == (KafkaError.none, Int64(last + 1)), "\(index)")
 
         let mover = ReplicaMover(surroundings: next.controller.surroundings)
         Self.run(next, mover)
-        #expect(try Self.alter(next, to: target) == KafkaError.none, "\(place)")
+        #expect(try Self.alter(next, to: target) == KafkaError.none, "\(index)")
         Self.run(next, mover)
-        #expect(try Self.cell(next).logDirectory == target, "\(place)")
+        #expect(try Self.cell(next).logDirectory == target, "\(index)")
         let all = (0...last + 1).map { "v\($0)" }
-        #expect(try Self.texts(next) == all, "\(place)")
+        #expect(try Self.texts(next) == all, "\(index)")
         next.advance(ms: 60_001)
         next.removeDueFiles()
-        #expect(try Self.names(next.fileSystem) == ["\(target)/words-0"], "\(place)")
+        #expect(try Self.names(next.fileSystem) == ["\(target)/words-0"], "\(index)")
         let durable =
             options.durability == .flushed
             ? try next.restartedAfterPowerCut() : try next.restartedAfterKill()
-        #expect(try Self.texts(durable) == all, "\(place)")
+        #expect(try Self.texts(durable) == all, "\(index)")
     }
 }

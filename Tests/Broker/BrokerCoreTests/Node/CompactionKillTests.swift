@@ -31,8 +31,8 @@ import Testing
                 [(key: "key", value: "\(number)")], timestamp: node.clock.now.wallMs)
             let request = TestClient.produceRequest(
                 batch, to: "words", partition: Int32(number) % Self.partitions)
-            let answer = try client.call(request, version: 12)
-            #expect(answer.responses[0].partitionResponses[0].errorCode == 0)
+            let response = try client.call(request, version: 12)
+            #expect(response.responses[0].partitionResponses[0].errorCode == 0)
         }
     }
 
@@ -62,7 +62,7 @@ import Testing
         return (before, isCut ? [] : ends(next))
     }
 
-    @Test func everyLogIsWholeWhereverTheProcessEnds() throws {
+    @Test func logIsIntactAfterKillAtAnyCall() throws {
         var tried = 0
         while let (before, after) = try endsAfterKill(at: tried * 5) {
             #expect(before == after, "after \(tried * 5) calls")
@@ -72,7 +72,7 @@ import Testing
     }
 
     /// Reproduces the released bug, which truncated data that the checkpoints did not yet cover.
-    @Test func theSimulatorsBugIsThisOne() throws {
+    @Test func reproducesPlantedCompactionBug() throws {
         try PlantedBug.$active.withValue(.unexplainedGap) {
             var hasLost = false
             var calls = 0

@@ -26,7 +26,7 @@ import Testing
 
     // MARK: Static config file
 
-    @Test func blanksAndCapitalsOfTheFileCount() throws {
+    @Test func normalizesWhitespaceAndCaseOfStaticConfigs() throws {
         let node = try TestNode {
             $0.staticConfigs = [
                 "log.retention.ms": "31536000000 ", "min.insync.replicas": " 1\t",
@@ -47,7 +47,7 @@ import Testing
             deletion.responses.map(\.errorCode) == [KafkaError.topicDeletionDisabled.rawValue])
     }
 
-    @Test func theListenerBetweenBrokersIsFoundInAnyCase() throws {
+    @Test func interBrokerListenerIsCaseInsensitive() throws {
         let node = try TestNode {
             $0.staticConfigs["inter.broker.listener.name"] = " internal "
         }
@@ -57,7 +57,7 @@ import Testing
     // MARK: Topics
 
     @Test(arguments: [true, false])
-    func blanksAndCapitalsOfTopicsCount(whenCreated: Bool) throws {
+    func normalizesWhitespaceAndCaseOfTopicConfigs(whenCreated: Bool) throws {
         let configs = [
             "retention.ms": "-1 ", "segment.bytes": " 2097152", "cleanup.policy": " compact ",
             "compression.type": "\tlz4 ", "message.timestamp.type": "LogAppendTime ",
@@ -120,7 +120,7 @@ import Testing
         LogEffect("producer.id.expiration.ms", "7 ") { $0.producerIDExpirationMs == 7 },
     ]
 
-    @Test func dynamicDefaultsReachLogsThatAreOpen() throws {
+    @Test func dynamicDefaultsApplyToOpenLogs() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")
@@ -131,7 +131,7 @@ import Testing
         }
     }
 
-    @Test func compressionLevelsReachLogsThatAreOpen() throws {
+    @Test func compressionLevelsApplyToOpenLogs() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")
@@ -144,7 +144,7 @@ import Testing
 
     // MARK: Other broker configs
 
-    @Test func dynamicLimitsReachTheNode() throws {
+    @Test func dynamicLimitsApplyToNode() throws {
         let node = try TestNode()
         let client = node.connect()
         for (key, value) in [
@@ -170,7 +170,7 @@ import Testing
     }
 
     /// Topic configs have a minimum segment size, but these two broker configs do not.
-    @Test func smallSegmentsOfInternalTopicsAreMade() throws {
+    @Test func createsInternalTopicsWithSmallSegments() throws {
         let node = try TestNode { $0.staticConfigs["offsets.topic.segment.bytes"] = "1000 " }
         let response = try node.connect().call(
             MetadataRequest(topics: [.init(name: "__consumer_offsets")]))
@@ -179,7 +179,7 @@ import Testing
     }
 
     /// Earlier releases accepted such values, and Apache Kafka's own data may contain them.
-    @Test func storedConfigsThatAreNotTakenAreReported() throws {
+    @Test func reportsUnappliedDynamicConfigs() throws {
         let node = try TestNode()
         _ = node.controller.active?.write([
             .configRecord(
@@ -195,7 +195,7 @@ import Testing
 
     // MARK: Cleaners
 
-    @Test func cleanersShareTheLogs() {
+    @Test func cleanersDivideTheLogs() {
         for count in 1...5 {
             let shares = (0..<count).map { CleanerShare(index: $0, of: count) }
             var taken = Array(repeating: 0, count: count)

@@ -47,7 +47,7 @@ import Testing
     }
 
     @Test(arguments: [("write", Int32(28)), ("write", 5), ("sync", 5)])
-    func aFailedDiskIsTakenOfflineAndTheRestServesOn(operation: String, code: Int32) throws {
+    func failedDiskGoesOfflineWhileOthersServe(operation: String, code: Int32) throws {
         let node = try makeNode()
         let client = node.connect()
         let lost = partitions(on: "/b", of: node)
@@ -68,7 +68,7 @@ import Testing
         #expect(node.reports.all.contains { $0.contains("/b failed and was taken offline") })
     }
 
-    @Test func clientsLearnThatTheLeadersAreGone() throws {
+    @Test func metadataShowsLostLeaders() throws {
         let node = try makeNode()
         let client = node.connect()
         let lost = partitions(on: "/b", of: node)
@@ -91,7 +91,7 @@ import Testing
         #expect(Set(listed) == Set(partitions(on: "/a", of: node)))
     }
 
-    @Test func newPartitionsGoToTheDisksThatAreLeft() throws {
+    @Test func newPartitionsUseRemainingDisks() throws {
         let node = try makeNode()
         let client = node.connect()
         breakDisk(node)
@@ -104,7 +104,7 @@ import Testing
         }
     }
 
-    @Test func aDiskThatFailsWhileATopicIsCreatedIsPassedOver() throws {
+    @Test func topicCreationSkipsFailingDisk() throws {
         let node = try makeNode()
         let client = node.connect()
         breakDisk(node)
@@ -115,7 +115,7 @@ import Testing
         #expect(node.reports.all.contains { $0.contains("/b failed and was taken offline") })
     }
 
-    @Test func whatWaitsForTheSyncIsToldOfItsFailure() throws {
+    @Test func failedSyncFailsWaitingRequests() throws {
         let node = try makeNode()
         let client = node.connect()
         let lost = partitions(on: "/b", of: node)[0]
@@ -125,9 +125,9 @@ import Testing
                 try TestRecords.batch(["x"]), to: "words", partition: lost), version: 12)
         breakDisk(node, operation: "sync")
         node.flush()
-        let answer = try #require(try client.receive(ProduceResponse.self, version: 12))
+        let response = try #require(try client.receive(ProduceResponse.self, version: 12))
         #expect(
-            answer.message.responses[0].partitionResponses[0].errorCode
+            response.message.responses[0].partitionResponses[0].errorCode
                 == KafkaError.kafkaStorageError.rawValue)
     }
 
@@ -147,7 +147,7 @@ import Testing
     }
 
     /// A partition whose directory is offline must not be recreated empty in another directory.
-    @Test func aDiskThatIsAwayAtTheStartKeepsItsPartitionsOffline() throws {
+    @Test func diskMissingAtStartupKeepsPartitionsOffline() throws {
         let node = try makeNode()
         let lost = partitions(on: "/b", of: node)
         let disks = node.fileSystem.afterKill()
@@ -171,7 +171,7 @@ import Testing
         }
     }
 
-    @Test func deletionsThatCannotBeKeptAreNotAnswered() throws {
+    @Test func deleteRecordsFailsIfCheckpointFails() throws {
         let node = try makeNode()
         let client = node.connect()
         let lost = partitions(on: "/b", of: node)[0]
@@ -181,8 +181,8 @@ import Testing
             topics: [
                 .init(name: "words", partitions: [.init(partitionIndex: lost, offset: 1)])
             ])
-        let answer = try client.call(request).topics[0].partitions[0]
-        #expect(answer.errorCode == KafkaError.kafkaStorageError.rawValue)
+        let response = try client.call(request).topics[0].partitions[0]
+        #expect(response.errorCode == KafkaError.kafkaStorageError.rawValue)
         #expect(node.reports.all.contains { $0.contains("/b failed and was taken offline") })
     }
 
@@ -239,7 +239,7 @@ import Testing
     }
 
     /// The stale checkpoints would make the new log start at the old log's offsets.
-    @Test func aPartitionIsNotMadeWhereTheCheckpointsNameOneOfItsName() throws {
+    @Test func staleCheckpointEntryBlocksPartitionCreation() throws {
         let node = try makeNode()
         let client = node.connect()
         node.maintain { $0.checkpoint(.recoveryPoint) }
@@ -259,7 +259,7 @@ import Testing
         }
     }
 
-    @Test func withoutItsMetadataLogTheNodeEnds() throws {
+    @Test func nodeStopsWhenMetadataLogFails() throws {
         let node = try makeNode()
         node.fileSystem.fail(.init(prefix: "/a/__cluster_metadata-0", isPermanent: true))
         let response = try node.connect().call(
@@ -270,7 +270,7 @@ import Testing
         node.stop()
     }
 
-    @Test func theMetadataLogMayLieApartAndIsLockedToo() throws {
+    @Test func separateMetadataDirectoryIsLocked() throws {
         let node = try TestNode { $0.metadataDirectory = "/meta" }
         try node.connect().createTopic("words")
         #expect(try node.fileSystem.list("/meta").contains("__cluster_metadata-0"))
@@ -283,7 +283,7 @@ import Testing
         #expect(next.view.topic(named: "words") != nil)
     }
 
-    @Test func withoutAnyDirectoryTheNodeEnds() throws {
+    @Test func nodeStopsWhenAllDirectoriesFail() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")
@@ -294,7 +294,7 @@ import Testing
 
     // MARK: Requests
 
-    @Test func whatIsAskedOfAnOfflinePartitionIsRefused() throws {
+    @Test func rejectsRequestsForOfflinePartition() throws {
         let node = try makeNode()
         let client = node.connect()
         let lost = partitions(on: "/b", of: node)[0]
@@ -315,7 +315,7 @@ import Testing
     }
 
     /// The offline directory may hold a copy of the partition.
-    @Test func nothingIsMovedWhileADirectoryIsAway() throws {
+    @Test func rejectsMovesWhileDirectoryIsOffline() throws {
         let node = try TestNode(directories: ["/a", "/b", "/c"])
         try node.connect().createTopic("words", partitions: 3)
         node.controller.fail(directory: "/b", reason: "test")
@@ -329,7 +329,7 @@ import Testing
         #expect(kept.logDirectory == "/a")
     }
 
-    @Test func aDiskThatCannotBeReadIsToldOf() throws {
+    @Test func reportsUnreadableDisk() throws {
         let node = try makeNode()
         let client = node.connect()
         let lost = partitions(on: "/b", of: node)[0]
@@ -347,7 +347,7 @@ import Testing
         #expect(try client.fetch("words", partition: partitions(on: "/a", of: node)[0]).count == 1)
     }
 
-    @Test func segmentsThatCannotBeRemovedTakeTheirDirectoryOffline() throws {
+    @Test func failedSegmentDeletionTakesDirectoryOffline() throws {
         let node = try TestNode(directories: Self.directories)
         let client = node.connect()
         try client.createTopic(
@@ -369,7 +369,7 @@ import Testing
                 == .offsetOutOfRange)
     }
 
-    @Test func withoutItsMetadataDirectoryANodeDoesNotStart() throws {
+    @Test func doesNotStartWithoutMetadataDirectory() throws {
         let node = try makeNode()
         let disks = node.fileSystem.afterKill()
         try disks.rename("/a", to: "/unplugged")

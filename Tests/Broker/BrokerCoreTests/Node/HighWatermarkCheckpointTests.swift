@@ -18,7 +18,7 @@ import Testing
         node.maintain { $0.checkpoint(.highWatermark) }
     }
 
-    @Test func isWrittenOnlyWithNews() throws {
+    @Test func isWrittenOnlyWhenChanged() throws {
         // The node would write different contents, so a rewrite is detectable.
         try file.write([:])
         node.maintain { $0.checkpoint(.highWatermark) }
@@ -28,7 +28,7 @@ import Testing
         #expect(try file.read() == [words: Offset(2)])
     }
 
-    @Test func isWrittenAgainWhenItIsGone() throws {
+    @Test func isRewrittenWhenMissing() throws {
         try node.fileSystem.remove(file.path)
         node.maintain { $0.checkpoint(.highWatermark) }
         #expect(try file.read() == [words: Offset(1)])

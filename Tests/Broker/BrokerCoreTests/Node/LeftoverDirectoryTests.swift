@@ -39,7 +39,7 @@ import Testing
         node.view.directories.statuses().map(\.error)
     }
 
-    @Test func copiesOfNothingAreRemoved() throws {
+    @Test func removesOrphanedCopies() throws {
         let node = try Self.node(in: "/b")
         node.stop()
         let files = node.fileSystem
@@ -56,7 +56,7 @@ import Testing
         #expect(errors(next) == [.none, .none])
     }
 
-    @Test func theOnlyCopyThatIsLeftCounts() throws {
+    @Test func adoptsOnlyRemainingCopy() throws {
         let node = try Self.node(in: "/b")
         node.stop()
         try node.fileSystem.rename("/b/words-0", to: "/b/\(future("words"))")
@@ -68,7 +68,7 @@ import Testing
 
     /// A log directory goes offline if a partition directory in it cannot be renamed.
     @Test(arguments: ["words-0.", "gone-0.", "gone-0"])
-    func whatCannotBeRenamedTakesItsDirectoryOffline(_ prefix: String) throws {
+    func failedRenameTakesDirectoryOffline(_ prefix: String) throws {
         let node = try Self.node(in: "/b")
         node.stop()
         let files = node.fileSystem
@@ -89,7 +89,7 @@ import Testing
     }
 
     /// The original is in an offline directory, so its copy is not promoted to a replica.
-    @Test func aCopyWaitsForItsOriginal() throws {
+    @Test func keepsCopyWhileOriginalIsOffline() throws {
         let node = try Self.node(in: "/b")
         #expect(try ReplicaMoveTests.alter(node, to: "/a") == KafkaError.none)
         let files = node.fileSystem.afterKill()
@@ -106,7 +106,7 @@ import Testing
         #expect(try ReplicaMoveTests.texts(back) == texts)
     }
 
-    @Test func aCopyThatCannotBeOpenedTakesItsDirectoryOffline() throws {
+    @Test func unopenableCopyTakesDirectoryOffline() throws {
         let node = try Self.node(in: "/a")
         #expect(try ReplicaMoveTests.alter(node, to: "/b") == KafkaError.none)
         let files = node.fileSystem.afterKill()

@@ -22,8 +22,8 @@ import Testing
                 [(key: "k", value: value)], timestamp: node.clock.now.wallMs)
             let request = TestClient.produceRequest(
                 batch, to: "words", partition: Int32(number % 2))
-            let answer = try client.call(request, version: 12)
-            #expect(answer.responses[0].partitionResponses[0].errorCode == 0)
+            let response = try client.call(request, version: 12)
+            #expect(response.responses[0].partitionResponses[0].errorCode == 0)
         }
         return node
     }
@@ -42,7 +42,7 @@ import Testing
         return sizes
     }
 
-    @Test func onlyTheLastOfEachKeyIsKept() throws {
+    @Test func keepsLatestRecordOfEachKey() throws {
         let node = try makeNode()
         clean(node)
         #expect(sizes(node).values.allSatisfy { $0 < 1_300_000 })
@@ -55,7 +55,7 @@ import Testing
         #expect(sizes(node) == before && before.values.allSatisfy { $0 > 2_400_000 })
     }
 
-    @Test func aDirectoryThatCannotTellHowFarItIsCleanIsOffline() throws {
+    @Test func failedCleanerCheckpointTakesDirectoryOffline() throws {
         let node = try makeNode()
         node.fileSystem.fail(
             .init(suffix: "cleaner-offset-checkpoint.tmp", prefix: "/b", isPermanent: true))
@@ -65,7 +65,7 @@ import Testing
         #expect(node.failure == nil)
     }
 
-    @Test func aLogThatCannotBeReadIsNotCompactedAnyMore() throws {
+    @Test func marksCorruptLogUncleanable() throws {
         let node = try makeNode()
         let cell = try #require(
             node.view.topic(named: "words")?.partitions.compactMap { $0 }

@@ -30,7 +30,7 @@ import Testing
 
     private let traffic = "kafka_server_brokertopicmetrics_"
 
-    @Test func trafficIsThatOfTheClients() throws {
+    @Test func countsClientTraffic() throws {
         let node = try TestNode(loops: 2)
         let client = node.connect()
         try client.createTopic("words", partitions: 2)
@@ -53,7 +53,7 @@ import Testing
         #expect(found[traffic + #"bytesout_total{topic="words"}"#] == logs.last)
     }
 
-    @Test func refusalsAreCounted() throws {
+    @Test func countsFailedRequests() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")
@@ -69,7 +69,7 @@ import Testing
 
     /// A long poll that is still below `minBytes` counts no bytes out, however often it reads the
     /// log.
-    @Test func fetchesThatFindTooLittleSendNothing() throws {
+    @Test func waitingFetchesCountNoBytes() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")
@@ -115,7 +115,7 @@ import Testing
         #expect(samples(node)[count] == 1)
     }
 
-    @Test func topicsThatMoveAwayTakeNothingFromTheSum() throws {
+    @Test func totalsSurviveTopicRemoval() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")
@@ -126,7 +126,7 @@ import Testing
         #expect(found[traffic + #"messagesin_total{topic="words"}"#] == nil)
     }
 
-    @Test func connectionsAreToldByListener() throws {
+    @Test func countsConnectionsByListener() throws {
         let node = try TestNode()
         let first = node.connect()
         _ = try first.call(
@@ -145,7 +145,7 @@ import Testing
         #expect(found[name + client] == 1)
     }
 
-    @Test func theNodeIsItsOwnController() throws {
+    @Test func reportsControllerMetrics() throws {
         let node = try TestNode()
         try node.connect().createTopic("words", partitions: 3)
         let found = samples(node)
@@ -174,7 +174,7 @@ import Testing
 
     // MARK: Groups
 
-    @Test func lagIsInRecordsAndInTime() throws {
+    @Test func reportsLagInRecordsAndSeconds() throws {
         let node = try GroupNodeTests.node()
         let client = node.connect()
         let lags = GroupLags()
@@ -203,7 +203,7 @@ import Testing
     }
 
     /// The age of a record written before the first sample is derived from its timestamp.
-    @Test func lagIsKnownAtTheFirstLook() throws {
+    @Test func reportsLagOnFirstSample() throws {
         let node = try GroupNodeTests.node()
         let client = node.connect()
         try client.produce(["a"], to: "words")

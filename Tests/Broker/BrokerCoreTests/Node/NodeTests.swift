@@ -6,7 +6,7 @@ import Testing
 
 /// Tests a single node from startup to restart.
 @Suite struct NodeTests {
-    @Test func whatIsProducedIsFetched() throws {
+    @Test func fetchesProducedRecords() throws {
         let client = try TestNode().connect()
         try client.createTopic("words")
         #expect(try client.produce(["a", "b"], to: "words") == 0)
@@ -35,12 +35,12 @@ import Testing
         #expect(try client.receive(ProduceResponse.self, version: 12) == nil)
         #expect(try node.connect().fetch("words").isEmpty)
         node.flush()
-        let answer = try #require(try client.receive(ProduceResponse.self, version: 12))
-        #expect(answer.message.responses[0].partitionResponses[0].baseOffset == 0)
+        let response = try #require(try client.receive(ProduceResponse.self, version: 12))
+        #expect(response.message.responses[0].partitionResponses[0].baseOffset == 0)
         #expect(try node.connect().fetch("words").map(\.text) == ["a"])
     }
 
-    @Test func acksOneAnswersBeforeTheSync() throws {
+    @Test func acksOneRespondsBeforeTheSync() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")
@@ -48,7 +48,7 @@ import Testing
         #expect(try client.produce(["a"], to: "words", acks: 1) == 0)
     }
 
-    @Test func anOrderlyStopKeepsEverything() throws {
+    @Test func cleanShutdownKeepsAllData() throws {
         let node = try TestNode()
         let client = node.connect()
         let id = try client.createTopic("words", partitions: 3)
@@ -66,7 +66,7 @@ import Testing
 
     /// A killed node is elected uncleanly because it may have lost records. It then reports that it
     /// has recovered.
-    @Test func theMarkOfAnUncleanElectionIsCleared() throws {
+    @Test func clearsLeaderRecoveryState() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words", partitions: 3)
@@ -81,7 +81,7 @@ import Testing
             partitions[0].partitionEpoch > node.view.image.topics["words"]?[0]?.partitionEpoch ?? 0)
     }
 
-    @Test func aNodeTellsWhenItsControllerWasLastHeardOf() throws {
+    @Test func reportsLastControllerContact() throws {
         let node = try TestNode()
         let first = node.controller.lastHeardMs
         node.advance(ms: 60_000)
@@ -89,7 +89,7 @@ import Testing
         #expect(node.controller.lastHeardMs >= first + 60_000)
     }
 
-    @Test func answersLeaveInTheOrderOfTheRequests() throws {
+    @Test func sendsResponsesInRequestOrder() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("words")

@@ -48,7 +48,7 @@ import Testing
         return try .answer(EnvelopeResponse(responseData: inner), version: 0)
     }
 
-    @Test func theRequestGoesAsItCameAndSoDoesItsAnswer() throws {
+    @Test func forwardsRequestAndResponseUnchanged() throws {
         show(.at(BrokerID(2), other))
         let correlation = try client.send(request, version: 7)
         let sent = try takeOne()
@@ -61,13 +61,13 @@ import Testing
         let principal = try DefaultPrincipalData(
             decoding: Array(try #require(envelope.requestPrincipal).dropFirst(2)), version: 0)
         #expect(principal == DefaultPrincipalData(type: "User", name: "ANONYMOUS"))
-        node.answerPeer(sent, try enclosed(correlation))
-        let answer = try #require(
+        node.respondAsPeer(sent, try enclosed(correlation))
+        let response = try #require(
             try client.receive(CreateTopicsResponse.self, version: 7, correlation: correlation))
-        #expect(answer.message.topics.first?.numPartitions == 7)
+        #expect(response.message.topics.first?.numPartitions == 7)
     }
 
-    @Test func itIsTriedAgainUntilSomebodyDecides() throws {
+    @Test func retriesUntilControllerResponds() throws {
         show(.at(BrokerID(2), other))
         let correlation = try client.send(request, version: 7)
         let notActive = EnvelopeResponse(errorCode: KafkaError.notController.rawValue)
@@ -75,7 +75,7 @@ import Testing
             .failed(.unreachable("refused")), .failed(.closed("reset")),
             try .answer(notActive, version: 0),
         ] as [PeerOutcome] {
-            node.answerPeer(try takeOne(), outcome)
+            node.respondAsPeer(try takeOne(), outcome)
             #expect(node.takePeerRequests().isEmpty, "the retry backs off first")
             node.advance(ms: 50)
         }
@@ -85,7 +85,7 @@ import Testing
     }
 
     /// The controller does not know this node's static configuration.
-    @Test func aBrokersOwnConfigsAreCheckedBeforeTheyGo() throws {
+    @Test func validatesOwnConfigsBeforeForwarding() throws {
         show(.at(BrokerID(2), other))
         func change(_ value: String) -> IncrementalAlterConfigsRequest {
             IncrementalAlterConfigsRequest(resources: [
@@ -94,9 +94,9 @@ import Testing
                     configs: [.init(name: "num.io.threads", configOperation: 0, value: value)])
             ])
         }
-        let refused = try client.call(change("17"), version: 1).responses[0]
-        #expect(KafkaError(rawValue: refused.errorCode) == .invalidRequest)
-        #expect(refused.errorMessage?.contains("double the current value 8") == true)
+        let rejected = try client.call(change("17"), version: 1).responses[0]
+        #expect(KafkaError(rawValue: rejected.errorCode) == .invalidRequest)
+        #expect(rejected.errorMessage?.contains("double the current value 8") == true)
         #expect(node.takePeerRequests().isEmpty)
         _ = try client.send(change("16"), version: 1)
         _ = try takeOne()
@@ -156,14 +156,14 @@ import Testing
             DeleteTopicsRequest(topics: [.init(name: "t")], timeoutMs: 1000), version: 6)
     }
 
-    @Test func whenThisNodeBecomesActiveItDecidesItself() throws {
+    @Test func handlesRequestLocallyOnBecomingActive() throws {
         show(.unknown)
         try client.send(request, version: 7)
         #expect(node.takePeerRequests().isEmpty)
         show(.here)
         node.advance(ms: 50)
-        let answer = try #require(try client.receive(CreateTopicsResponse.self, version: 7))
-        #expect(answer.message.topics.first?.errorCode == KafkaError.none.rawValue)
+        let response = try #require(try client.receive(CreateTopicsResponse.self, version: 7))
+        #expect(response.message.topics.first?.errorCode == KafkaError.none.rawValue)
     }
 
     @Test func withoutAControllerTheRequestTimesOut() throws {
@@ -173,16 +173,16 @@ import Testing
         #expect(try client.receive(CreateTopicsResponse.self, version: 7) == nil)
         node.advance(ms: 50)
         node.advance(ms: 50)
-        let answer = try #require(try client.receive(CreateTopicsResponse.self, version: 7))
-        #expect(answer.message.topics.first?.errorCode == KafkaError.requestTimedOut.rawValue)
+        let response = try #require(try client.receive(CreateTopicsResponse.self, version: 7))
+        #expect(response.message.topics.first?.errorCode == KafkaError.requestTimedOut.rawValue)
     }
 
-    @Test func anAnswerToSomethingElseIsNotPassedOn() throws {
+    @Test func dropsResponseWithWrongCorrelationID() throws {
         show(.at(BrokerID(2), other))
         let correlation = try client.send(request, version: 7)
-        node.answerPeer(try takeOne(), try enclosed(correlation + 1))
-        let answer = try #require(try client.receive(CreateTopicsResponse.self, version: 7))
-        #expect(answer.message.topics.first?.errorCode == KafkaError.unknownServerError.rawValue)
+        node.respondAsPeer(try takeOne(), try enclosed(correlation + 1))
+        let response = try #require(try client.receive(CreateTopicsResponse.self, version: 7))
+        #expect(response.message.topics.first?.errorCode == KafkaError.unknownServerError.rawValue)
     }
 
     /// Each argument is an outcome of the attempt and the error that every forwarded request then
@@ -192,17 +192,17 @@ import Testing
         (.failed(.unsupportedVersion), .unknownServerError),
         (.answered(version: 0, body: [1]), .unknownServerError),
     ])
-    func whatCannotBeForwardedIsRefused(_ outcome: PeerOutcome, _ error: KafkaError) throws {
+    func rejectsRequestThatCannotBeForwarded(_ outcome: PeerOutcome, _ error: KafkaError) throws {
         show(.at(BrokerID(2), other))
         func expectRefusal<Request: KafkaRequest>(
             _ request: Request, _ code: (Request.Response) -> Int16?
         ) throws {
             let version = Request.apiKey.validVersions.upperBound
             try client.send(request, version: version)
-            node.answerPeer(try takeOne(), outcome)
-            let answer = try #require(
+            node.respondAsPeer(try takeOne(), outcome)
+            let response = try #require(
                 try client.receive(Request.Response.self, version: version))
-            #expect(code(answer.message) == error.rawValue, "\(Request.apiKey.name)")
+            #expect(code(response.message) == error.rawValue, "\(Request.apiKey.name)")
         }
         try expectRefusal(request) { $0.topics.first?.errorCode }
         try expectRefusal(DescribeQuorumRequest()) { $0.errorCode }
@@ -212,7 +212,7 @@ import Testing
 
     /// An envelope without a valid principal or client address is rejected.
     @Test(arguments: [nil, [], [0], [0, 1], [0, 0], [0, 0, 200]] as [[UInt8]?])
-    func anEnvelopeSaysWhoAsks(_ principal: [UInt8]?) throws {
+    func envelopeCarriesClientPrincipal(_ principal: [UInt8]?) throws {
         let peer = node.connect(listener: "CONTROLLER", serves: .controller)
         let inner = try TestClient.frame(CreateTopicsRequest(), version: 7, correlation: 1)
         func error(_ principal: [UInt8]?, from host: [UInt8]) throws -> Int16 {
@@ -233,38 +233,38 @@ import Testing
             [], [0, 19], [0, 19, 0, 7, 0, 0], [0, 0, 0, 9, 0, 0, 0, 1, 0, 0, 0],
             [0, 19, 0, 99, 0, 0, 0, 1, 0, 0, 0], [0x7F, 0xFF, 0, 0, 0, 0, 0, 1, 0, 0, 0],
         ] as [[UInt8]])
-    func whatAnEnvelopeMayNotHoldIsRefused(_ inner: [UInt8]) throws {
+    func rejectsInvalidEnvelopeContents(_ inner: [UInt8]) throws {
         let peer = node.connect(listener: "CONTROLLER", serves: .controller)
-        let answer = try peer.call(
+        let response = try peer.call(
             EnvelopeRequest(
                 requestData: inner, requestPrincipal: try TestClient.principal("alice"),
                 clientHostAddress: [127, 0, 0, 1]))
-        #expect(answer.errorCode == KafkaError.invalidRequest.rawValue)
-        #expect(answer.responseData == nil && peer.closeReason == nil)
+        #expect(response.errorCode == KafkaError.invalidRequest.rawValue)
+        #expect(response.responseData == nil && peer.closeReason == nil)
     }
 
-    @Test func aControllersListenerTellsWhoIsActive() throws {
+    @Test func controllerListenerReportsActiveController() throws {
         let peer = node.connect(listener: "CONTROLLER", serves: .controller)
         for (location, id) in [(.here, 1), (.at(BrokerID(2), other), 2), (.unknown, -1)]
             as [(ControllerLocation, Int32)]
         {
             show(location)
-            let answer = try peer.call(DescribeClusterRequest(endpointType: 2))
-            #expect(answer.errorCode == 0 && answer.controllerID == id)
+            let response = try peer.call(DescribeClusterRequest(endpointType: 2))
+            #expect(response.errorCode == 0 && response.controllerID == id)
         }
     }
 
-    @Test func aClientThatLeftIsForgotten() throws {
+    @Test func dropsRequestOfDisconnectedClient() throws {
         show(.at(BrokerID(2), other))
         try client.send(request, version: 7)
         let sent = try takeOne()
         client.disconnect()
-        node.answerPeer(sent, .failed(.closed("reset")))
+        node.respondAsPeer(sent, .failed(.closed("reset")))
         node.advance(ms: 50)
         #expect(node.takePeerRequests().isEmpty)
     }
 
-    @Test func addressesAreBytes() {
+    @Test func encodesClientAddressAsBytes() {
         #expect(NetworkAddress("10.0.200.1")?.bytes == [10, 0, 200, 1])
         let six: [UInt8] = [0xFE, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x12, 3]
         #expect(NetworkAddress("fe80::1203")?.bytes == six)

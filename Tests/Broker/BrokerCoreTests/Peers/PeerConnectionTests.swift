@@ -6,61 +6,61 @@ import Testing
 
 /// Tests a connection to another node, one event at a time.
 @Suite struct PeerConnectionTests {
-    @Test func theHandshakeComesFirstAndTheHighestCommonVersionIsUsed() throws {
+    @Test func handshakeNegotiatesHighestCommonVersion() throws {
         var peer = ScriptedPeer()
         peer.submit(1, versions: 0...12)
         let question = try peer.connect()
         #expect(question.key == .apiVersions)
         #expect(question.version == 3)
-        peer.answerVersions(question, [.metadata: 4...9])
+        peer.respondWithVersions(question, [.metadata: 4...9])
         let request = try #require(peer.takeSent().first)
         #expect(request.key == .metadata)
         #expect(request.version == 9)
         peer.answer(request, ControllerlessMetadata.body(version: 9))
-        let (version, body) = try #require(peer.answers[1])
+        let (version, body) = try #require(peer.responses[1])
         #expect(version == 9)
         #expect(try MetadataResponse(decoding: body, version: 9).clusterID == "c")
     }
 
     @Test(arguments: [PeerLane.quorumFetch, .control])
-    func whatTheQuorumCarriesIsCounted(on lane: PeerLane) throws {
+    func countsQuorumTraffic(on lane: PeerLane) throws {
         var peer = ScriptedPeer()
         peer.submit(1, lane: lane)
-        peer.answerVersions(try peer.connect(), [.metadata: 0...9])
+        peer.respondWithVersions(try peer.connect(), [.metadata: 0...9])
         let request = try #require(peer.takeSent().first)
         let body = ControllerlessMetadata.body(version: 9)
         peer.answer(request, body)
         let traffic = peer.connections.quorumTraffic
         let isCounted = lane == .quorumFetch
         #expect(traffic.requests == (isCounted ? 2 : 0))
-        #expect(traffic.answers == (isCounted ? 1 : 0))
+        #expect(traffic.responses == (isCounted ? 1 : 0))
         #expect((traffic.bytesIn > body.count) == isCounted)
         #expect((traffic.bytesOut > 0) == isCounted)
     }
 
-    @Test func anOlderNodeIsAskedAgainInAVersionThatItKnows() throws {
+    @Test func retriesHandshakeWithOlderVersion() throws {
         var peer = ScriptedPeer()
         peer.submit(1)
         let first = try peer.connect()
-        peer.answer(first, try Self.refusal(upTo: 2).encoded(version: 0), headerVersion: 0)
+        peer.answer(first, try Self.errorResponse(upTo: 2).encoded(version: 0), headerVersion: 0)
         let second = try #require(peer.takeSent().first)
         #expect(second.version == 2)
-        peer.answerVersions(second, [.metadata: 0...1])
+        peer.respondWithVersions(second, [.metadata: 0...1])
         #expect(peer.takeSent().first?.version == 1)
     }
 
-    @Test func aNodeThatRefusesEveryVersionIsGivenUp() throws {
+    @Test func failsIfEveryVersionIsRejected() throws {
         var peer = ScriptedPeer()
         peer.submit(1)
         var question = try peer.connect()
-        var asked = 1
+        var requested = 1
         while question.version > 0 {
-            peer.answer(question, try Self.refusal(upTo: 99).encoded(version: 0), headerVersion: 0)
+            peer.answer(question, try Self.errorResponse(upTo: 99).encoded(version: 0), headerVersion: 0)
             question = try #require(peer.takeSent().first)
-            asked += 1
-            try #require(asked < 10)
+            requested += 1
+            try #require(requested < 10)
         }
-        peer.answer(question, try Self.refusal(upTo: 99).encoded(version: 0), headerVersion: 0)
+        peer.answer(question, try Self.errorResponse(upTo: 99).encoded(version: 0), headerVersion: 0)
         #expect(peer.closes == 1)
         guard case .unreachable = peer.failures[1] else {
             Issue.record("expected unreachable, got \(String(describing: peer.failures[1]))")
@@ -68,19 +68,19 @@ import Testing
         }
     }
 
-    @Test func requestsArePipelinedAndAnsweredInOrder() throws {
+    @Test func pipelinesRequestsInOrder() throws {
         var peer = try ScriptedPeer.ready()
         for id in 1...3 { peer.submit(UInt64(id)) }
         let sent = peer.takeSent()
         #expect(sent.count == 3)
         for (request, id) in zip(sent, 1...3) {
-            #expect(peer.answers[UInt64(id)] == nil)
+            #expect(peer.responses[UInt64(id)] == nil)
             peer.answer(request, ControllerlessMetadata.body(version: request.version))
-            #expect(peer.answers[UInt64(id)] != nil)
+            #expect(peer.responses[UInt64(id)] != nil)
         }
     }
 
-    @Test func bytesMayComeInAnyPieces() throws {
+    @Test func readsResponsesSplitAtAnyByte() throws {
         for piece in [1, 2, 3, 5, 7, 8, 9, 11, 64] {
             var peer = try ScriptedPeer.ready()
             for id in 1...3 { peer.submit(UInt64(id)) }
@@ -90,29 +90,29 @@ import Testing
             for start in stride(from: 0, to: bytes.count, by: piece) {
                 peer.receive(Array(bytes[start..<min(start + piece, bytes.count)]))
             }
-            #expect(peer.answers.count == 3, "in pieces of \(piece)")
-            for (version, body) in peer.answers.values {
+            #expect(peer.responses.count == 3, "in pieces of \(piece)")
+            for (version, body) in peer.responses.values {
                 #expect(body == ControllerlessMetadata.body(version: version))
             }
         }
     }
 
-    @Test func aHeaderWithTaggedFieldsIsDropped() throws {
+    @Test func skipsTaggedFieldsInHeader() throws {
         var peer = try ScriptedPeer.ready()
         peer.submit(1)
         let request = try #require(peer.takeSent().first)
         let body = ControllerlessMetadata.body(version: request.version)
         peer.answer(request, [1, 7, 2, 0xAA, 0xBB] + body, headerVersion: 0)
-        #expect(peer.answers[1]?.body == body)
+        #expect(peer.responses[1]?.body == body)
     }
 
     /// The header has one tagged field whose declared size exceeds the response.
-    @Test func aHeaderWhoseTagsMakeNoSenseEndsTheConnection() throws {
+    @Test func malformedHeaderTagsCloseConnection() throws {
         var peer = try ScriptedPeer.ready()
         peer.submit(1)
         let request = try #require(peer.takeSent().first)
         peer.answer(request, [1, 7, 100, 0xAA], headerVersion: 0)
-        #expect(peer.closes == 1 && peer.answers[1] == nil)
+        #expect(peer.closes == 1 && peer.responses[1] == nil)
         guard case .closed(let reason) = peer.failures[1] else {
             Issue.record("got \(String(describing: peer.failures[1]))")
             return
@@ -120,7 +120,7 @@ import Testing
         #expect(reason.contains("malformed response header"))
     }
 
-    @Test func moreThanMayBeInFlightWaitForAnswers() throws {
+    @Test func queuesRequestsBeyondInFlightLimit() throws {
         var settings = PeerSettings()
         settings.maxInFlight = 2
         var peer = try ScriptedPeer.ready(settings)
@@ -131,7 +131,7 @@ import Testing
         #expect(peer.takeSent().count == 1)
     }
 
-    @Test func moreThanMayWaitFailAtOnce() {
+    @Test func failsRequestsBeyondQueueLimit() {
         var settings = PeerSettings()
         settings.maxWaiting = 2
         var peer = ScriptedPeer(settings)
@@ -139,7 +139,7 @@ import Testing
         #expect(peer.failures.keys.sorted() == [3])
     }
 
-    @Test func anAPIThatTheOtherNodeLacksFails() throws {
+    @Test func failsRequestForUnsupportedAPI() throws {
         var peer = try ScriptedPeer.ready()
         peer.submit(1, versions: 0...0)
         #expect(peer.takeSent().count == 1)
@@ -151,7 +151,7 @@ import Testing
         #expect(peer.failures[3] == .unsupportedVersion)
     }
 
-    private static func refusal(upTo version: Int16) -> ApiVersionsResponse {
+    private static func errorResponse(upTo version: Int16) -> ApiVersionsResponse {
         ApiVersionsResponse(
             errorCode: KafkaError.unsupportedVersion.rawValue,
             apiKeys: [
@@ -162,7 +162,7 @@ import Testing
 
 /// Tests failures of a connection to another node.
 @Suite struct PeerConnectionFailureTests {
-    @Test func aRefusedConnectionFailsAllThatWaitAtOnce() {
+    @Test func refusedConnectionFailsAllQueuedRequests() {
         var peer = ScriptedPeer()
         peer.submit(1)
         peer.submit(2)
@@ -171,7 +171,7 @@ import Testing
         #expect(peer.failures[2] == .unreachable("other:9092: connection refused"))
     }
 
-    @Test func theRestGrowsWithEachFailureUpToItsLimit() {
+    @Test func backoffGrowsUpToItsLimit() {
         var peer = ScriptedPeer()
         peer.submit(1)
         var rests: [Int64] = []
@@ -190,20 +190,20 @@ import Testing
         #expect(rests.suffix(2).allSatisfy { (800...1200).contains($0) })
     }
 
-    @Test func aBrokenConnectionFailsWhatItHadAndConnectsAnew() throws {
+    @Test func brokenConnectionFailsRequestsAndReconnects() throws {
         var peer = try ScriptedPeer.ready()
         peer.submit(1)
         peer.breakOff("reset by peer")
         #expect(peer.failures[1] == .closed("other:9092: reset by peer"))
         peer.submit(2)
         peer.advanceToDeadline()
-        peer.answerVersions(try peer.connect(), [.metadata: 0...13])
+        peer.respondWithVersions(try peer.connect(), [.metadata: 0...13])
         let request = try #require(peer.takeSent().first)
         peer.answer(request, ControllerlessMetadata.body(version: request.version))
-        #expect(peer.answers[2] != nil)
+        #expect(peer.responses[2] != nil)
     }
 
-    @Test func aConnectionThatEndsWhileNothingWaitsIsForgotten() throws {
+    @Test func discardsClosedIdleConnection() throws {
         var peer = try ScriptedPeer.ready()
         peer.breakOff("idle")
         #expect(peer.connections.nextDeadline == nil)
@@ -212,7 +212,7 @@ import Testing
         #expect(peer.connects == attempts + 1, "no backoff is needed")
     }
 
-    @Test func aLateAnswerEndsTheConnection() throws {
+    @Test func requestTimeoutClosesConnection() throws {
         var peer = try ScriptedPeer.ready()
         peer.submit(1, timeoutMs: 100)
         peer.submit(2, timeoutMs: 5000)
@@ -227,7 +227,7 @@ import Testing
         #expect(peer.closes == 1)
     }
 
-    @Test func aRequestThatWaitsForAConnectionTimesOutByItself() {
+    @Test func queuedRequestTimesOutWhileConnecting() {
         var peer = ScriptedPeer()
         peer.submit(1, timeoutMs: 100)
         peer.submit(2, timeoutMs: 5000)
@@ -236,7 +236,7 @@ import Testing
         #expect(peer.closes == 0)
     }
 
-    @Test func aHandshakeThatTakesTooLongIsGivenUp() throws {
+    @Test func handshakeTimesOut() throws {
         var peer = ScriptedPeer()
         peer.submit(1, timeoutMs: 60_000)
         _ = try peer.connect()
@@ -250,7 +250,7 @@ import Testing
             [0xFF, 0xFF, 0xFF, 0xFF, 0, 0, 0, 1], [0, 0, 0, 3, 0, 0, 0, 1],
             [0, 0, 0x20, 0x01, 0, 0, 0, 1], [0, 0, 0, 8, 0, 0, 0, 77],
         ] as [[UInt8]])
-    func aLengthOutOfBoundsOrAnAnswerToNothingEndsTheConnection(_ bytes: [UInt8]) throws {
+    func invalidLengthOrUnexpectedResponseClosesConnection(_ bytes: [UInt8]) throws {
         var settings = PeerSettings()
         settings.frameBytes = 8192
         var peer = try ScriptedPeer.ready(settings)
@@ -263,17 +263,17 @@ import Testing
         }
     }
 
-    @Test func anAnswerOfTheLargestSizeIsTaken() throws {
+    @Test func acceptsResponseOfMaximumSize() throws {
         var settings = PeerSettings()
         settings.frameBytes = 8192
         var peer = try ScriptedPeer.ready(settings)
         peer.submit(1)
         let request = try #require(peer.takeSent().first)
         peer.answer(request, Array(repeating: 7, count: 8192 - 5))
-        #expect(peer.answers[1]?.body.count == 8192 - 5)
+        #expect(peer.responses[1]?.body.count == 8192 - 5)
     }
 
-    @Test func whatComesOfAnEarlierAttemptDoesNotCount() throws {
+    @Test func ignoresEventsOfEarlierConnection() throws {
         var peer = try ScriptedPeer.ready()
         let old = peer.current
         peer.submit(1)
@@ -282,11 +282,11 @@ import Testing
         peer.advanceToDeadline()
         let question = try peer.connect()
         peer.connections.closed(old, reason: "late", now: peer.now)
-        peer.answerVersions(question, [.metadata: 0...13])
+        peer.respondWithVersions(question, [.metadata: 0...13])
         #expect(peer.takeSent().count == 1)
     }
 
-    @Test func everyRequestHasOneOutcomeWhateverHappens() {
+    @Test func everyRequestHasExactlyOneOutcome() {
         for seed in 0..<200 {
             var random = SplitMix64(seed: UInt64(seed))
             var peer = ScriptedPeer()
@@ -302,7 +302,7 @@ import Testing
                 case 5:
                     for request in peer.takeSent() {
                         if request.key == .apiVersions {
-                            peer.answerVersions(request, [.metadata: 0...13])
+                            peer.respondWithVersions(request, [.metadata: 0...13])
                         } else {
                             peer.answer(
                                 request, ControllerlessMetadata.body(version: request.version))

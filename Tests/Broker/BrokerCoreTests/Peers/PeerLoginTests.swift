@@ -16,7 +16,7 @@ import Testing
         settings.brokerLogin = PeerLogin(.plain, username: "node", password: "secret")
         var peer = ScriptedPeer(settings)
         peer.submit(1)
-        peer.answerVersions(try peer.connect(), Self.apis)
+        peer.respondWithVersions(try peer.connect(), Self.apis)
         let handshake = try #require(peer.takeSent().first)
         #expect(handshake.key == .saslHandshake && handshake.version == 1)
         return (peer, handshake)
@@ -34,7 +34,7 @@ import Testing
                 .encoded(version: token.version))
     }
 
-    @Test func requestsWaitForTheLogin() throws {
+    @Test func requestsWaitForAuthentication() throws {
         var (peer, handshake) = try asked()
         try logIn(&peer, handshake, sessionMs: 0)
         #expect(peer.takeSent().map(\.key) == [.metadata])
@@ -42,7 +42,7 @@ import Testing
     }
 
     /// In-flight requests complete first; requests submitted during re-authentication wait.
-    @Test func aSessionIsRenewedBeforeItEnds() throws {
+    @Test func reauthenticatesBeforeSessionExpires() throws {
         var (peer, handshake) = try asked()
         try logIn(&peer, handshake, sessionMs: 10_000)
         let first = try #require(peer.takeSent().first)
@@ -57,7 +57,7 @@ import Testing
         #expect(peer.outcomes == [1] && peer.takeSent().isEmpty)
     }
 
-    @Test func aRefusalSaysWhy() throws {
+    @Test func reportsAuthenticationFailureReason() throws {
         var (peer, handshake) = try asked()
         peer.answer(
             handshake,
@@ -69,12 +69,12 @@ import Testing
         #expect("\(try #require(peer.failures[1]))".contains("not take PLAIN, but SCRAM-SHA-512"))
     }
 
-    @Test func aNodeThatKnowsNoLoginIsGivenUp() throws {
+    @Test func failsIfPeerLacksSasl() throws {
         var settings = PeerSettings()
         settings.brokerLogin = PeerLogin(.plain, username: "node", password: "secret")
         var peer = ScriptedPeer(settings)
         peer.submit(1)
-        peer.answerVersions(try peer.connect(), [.metadata: 0...9])
+        peer.respondWithVersions(try peer.connect(), [.metadata: 0...9])
         #expect(
             "\(try #require(peer.failures[1]))".contains("no compatible version of SaslHandshake"))
     }

@@ -72,7 +72,7 @@ extension PeerOutcome {
     private func written(
         _ request: WriteTxnMarkersRequest, _ error: KafkaError
     ) throws -> PeerOutcome {
-        let answer = WriteTxnMarkersResponse(
+        let response = WriteTxnMarkersResponse(
             markers: request.markers.map { marker in
                 .init(
                     producerID: marker.producerID,
@@ -84,10 +84,10 @@ extension PeerOutcome {
                             })
                     })
             })
-        return try .answer(answer, version: 2)
+        return try .answer(response, version: 2)
     }
 
-    @Test func markersGoToWhoeverLeadsUntilTheyAreWritten() throws {
+    @Test func retriesMarkersWithCurrentLeader() throws {
         var producer = try TestProducer(client, "tx")
         for partition in 0..<3 as Range<Int32> {
             #expect(
@@ -108,14 +108,14 @@ extension PeerOutcome {
             try written(request, .notLeaderOrFollower), .failed(.closed("reset")),
             .failed(.timedOut), try .answer(WriteTxnMarkersResponse(), version: 2),
         ] {
-            node.answerPeer(sent[0], outcome)
+            node.respondAsPeer(sent[0], outcome)
             #expect(node.takePeerRequests().isEmpty, "the retry backs off first")
             node.advance(ms: 100)
             sent = node.takePeerRequests()
             try #require(sent.count == 1)
             request = try markers(sent[0])
         }
-        node.answerPeer(sent[0], try written(request, .none))
+        node.respondAsPeer(sent[0], try written(request, .none))
         #expect(try client.state(of: "tx").transactionState == "CompleteCommit")
     }
 
@@ -137,15 +137,15 @@ extension PeerOutcome {
         return sent
     }
 
-    @Test func markersThatWaitGoInOneRequest() throws {
+    @Test func batchesQueuedMarkers() throws {
         let count = MarkerOutbox.maxInFlight + 3
         let sent = try endTransactions(count, commits: false)
-        node.answerPeer(sent[0], try written(try markers(sent[0]), .none))
+        node.respondAsPeer(sent[0], try written(try markers(sent[0]), .none))
         let rest = node.takePeerRequests()
         #expect(rest.count == 1)
         #expect(try markers(rest[0]).markers.count == 3)
         for one in sent.dropFirst() + rest {
-            node.answerPeer(one, try written(try markers(one), .none))
+            node.respondAsPeer(one, try written(try markers(one), .none))
         }
         for number in 0..<count {
             #expect(try client.state(of: "tx-\(number)").transactionState == "CompleteAbort")
@@ -153,11 +153,11 @@ extension PeerOutcome {
     }
 
     /// The leader disappears from the metadata before the remaining markers are sent to it.
-    @Test func markersForABrokerThatIsGoneGoToTheNextLeader() throws {
+    @Test func redirectsMarkersToNextLeader() throws {
         let count = MarkerOutbox.maxInFlight + 2
         let sent = try endTransactions(count, commits: true)
         for loop in node.loops { loop.published(node.view) }
-        for one in sent { node.answerPeer(one, .failed(.closed("gone"))) }
+        for one in sent { node.respondAsPeer(one, .failed(.closed("gone"))) }
         #expect(node.takePeerRequests().isEmpty)
         node.advance(ms: 100)
         #expect(node.takePeerRequests().isEmpty, "this broker leads the partition")
@@ -168,7 +168,7 @@ extension PeerOutcome {
     }
 
     /// Between two attempts, the coordinator moves to this node, which has not loaded it yet.
-    @Test func aCoordinatorThatMovesMeanwhileIsAskedWhereItIs() throws {
+    @Test func followsMovedCoordinator() throws {
         var producer = try TestProducer(client, "tx")
         let partitions = try #require(node.view.image.topics[TopicName.transactionState])
         try node.showLeader(
@@ -189,7 +189,7 @@ extension PeerOutcome {
                         ])
                 ])
         ])
-        node.answerPeer(sent[0], try .answer(busy, version: 5))
+        node.respondAsPeer(sent[0], try .answer(busy, version: 5))
         for loop in node.loops { loop.published(node.view) }
         node.advance(ms: 20)
         #expect(node.takePeerRequests().isEmpty)
@@ -199,7 +199,7 @@ extension PeerOutcome {
         #expect(produced.errorCode == KafkaError.notEnoughReplicas.rawValue)
     }
 
-    @Test func partitionsJoinATransactionOfAnotherBroker() throws {
+    @Test func addsPartitionsThroughRemoteCoordinator() throws {
         var producer = try TestProducer(client, "tx")
         let partitions = try #require(node.view.image.topics[TopicName.transactionState])
         try node.showLeader(
@@ -209,8 +209,8 @@ extension PeerOutcome {
         func question() throws -> (loop: Int32?, request: PeerRequest) {
             let sent = node.takePeerRequests()
             try #require(sent.count == 1)
-            let asked = try #require(sent[0].request.message as? AddPartitionsToTxnRequest)
-            let transaction = try #require(asked.transactions.first)
+            let requested = try #require(sent[0].request.message as? AddPartitionsToTxnRequest)
+            let transaction = try #require(requested.transactions.first)
             #expect(transaction.transactionalID == "tx" && !transaction.verifyOnly)
             #expect(transaction.topics.first?.partitions == [0])
             return sent[0]
@@ -229,17 +229,17 @@ extension PeerOutcome {
                         ])
                 ]), version: 5)
         }
-        node.answerPeer(try question(), try answer(.concurrentTransactions))
+        node.respondAsPeer(try question(), try answer(.concurrentTransactions))
         #expect(node.takePeerRequests().isEmpty)
         node.advance(ms: 20)
-        node.answerPeer(try question(), try answer(.none))
+        node.respondAsPeer(try question(), try answer(.none))
         let produced = try #require(
             try client.receive(ProduceResponse.self, version: 12)?.message.responses.first?
                 .partitionResponses.first)
         #expect(produced.errorCode == KafkaError.none.rawValue)
     }
 
-    @Test func aCoordinatorThatIsNotReachedMakesTheProducerTryAgain() throws {
+    @Test func unreachableCoordinatorReturnsRetriableError() throws {
         var producer = try TestProducer(client, "tx")
         let partitions = try #require(node.view.image.topics[TopicName.transactionState])
         try node.showLeader(
@@ -247,7 +247,7 @@ extension PeerOutcome {
         try client.send(try producer.request(["one"], to: "a"), version: 12)
         let sent = node.takePeerRequests()
         try #require(sent.count == 1)
-        node.answerPeer(sent[0], .failed(.unreachable("refused")))
+        node.respondAsPeer(sent[0], .failed(.unreachable("refused")))
         let produced = try #require(
             try client.receive(ProduceResponse.self, version: 12)?.message.responses.first?
                 .partitionResponses.first)

@@ -30,7 +30,7 @@ struct ScriptedPeer {
     private(set) var current = PeerConnectionID(slot: 0, attempt: 0)
     private(set) var connects = 0
     private(set) var closes = 0
-    private(set) var answers: [UInt64: (version: Int16, body: [UInt8])] = [:]
+    private(set) var responses: [UInt64: (version: Int16, body: [UInt8])] = [:]
     private(set) var failures: [UInt64: PeerFailure] = [:]
     private var outcomeIDs: [UInt64] = []
     private var sent: [SentRequest] = []
@@ -50,11 +50,11 @@ struct ScriptedPeer {
     ) throws -> ScriptedPeer {
         var peer = ScriptedPeer(settings)
         peer.submit(1000)
-        peer.answerVersions(try peer.connect(), offering)
+        peer.respondWithVersions(try peer.connect(), offering)
         for request in peer.takeSent() {
             peer.answer(request, ControllerlessMetadata.body(version: request.version))
         }
-        peer.answers = [:]
+        peer.responses = [:]
         peer.failures = [:]
         return peer
     }
@@ -85,7 +85,7 @@ struct ScriptedPeer {
         carryOut()
     }
 
-    mutating func answerVersions(
+    mutating func respondWithVersions(
         _ question: SentRequest, _ apis: [APIKey: ClosedRange<Int16>]
     ) {
         let response = ApiVersionsResponse(
@@ -153,7 +153,7 @@ struct ScriptedPeer {
             case .send(_, let bytes): note(bytes)
             case .outcome(let id, .answered(let version, let body)):
                 outcomeIDs.append(id)
-                answers[id] = (version, body)
+                responses[id] = (version, body)
             case .outcome(let id, .failed(let failure)):
                 outcomeIDs.append(id)
                 failures[id] = failure

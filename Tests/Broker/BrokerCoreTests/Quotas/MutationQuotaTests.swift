@@ -28,11 +28,11 @@ import Testing
         )
     }
 
-    @Test func whoIsBeyondItWaits() throws {
+    @Test func throttlesClientOverQuota() throws {
         // The first request is accepted regardless of its size and uses up the initial burst.
         #expect(try create("a", 40).error == .none)
-        let refused = try create("b", 1)
-        #expect(refused.error == .throttlingQuotaExceeded && refused.throttleMs > 0)
+        let rejected = try create("b", 1)
+        #expect(rejected.error == .throttlingQuotaExceeded && rejected.throttleMs > 0)
         #expect(node.view.image.topics["b"] == nil)
         let deleted = try client.call(DeleteTopicsRequest(topics: [.init(name: "a")]))
         #expect(deleted.responses.map(\.errorCode) == [KafkaError.throttlingQuotaExceeded.rawValue])
@@ -45,7 +45,7 @@ import Testing
     }
 
     /// Older clients do not know the error code, so they only get a throttle time.
-    @Test func olderClientsAreOnlyToldToWait() throws {
+    @Test func olderClientsAreOnlyThrottled() throws {
         #expect(try create("a", 40, version: 5).error == .none)
         let next = try create("b", 1, version: 5)
         #expect(next.error == .none && next.throttleMs > 0)

@@ -11,7 +11,7 @@ import Testing
         ClockReading(wallMs: ms, monotonicNs: ms * 1_000_000)
     }
 
-    @Test func whatIsOverdrawnHasToBePaidBack() {
+    @Test func debtMustBeRepaid() {
         #expect(!quota.isExceeded(rate: 1000, now: at(0)))
         quota.use(3000, rate: 1000, now: at(0))
         #expect(quota.pauseMs(rate: 1000, now: at(0)) == 2001)
@@ -19,13 +19,13 @@ import Testing
         #expect(!quota.isExceeded(rate: 1000, now: at(2001)))
     }
 
-    @Test func whatIsNotUsedIsKeptForASecondOnly() {
+    @Test func unusedQuotaAccumulatesForOneSecond() {
         quota.use(0, rate: 1000, now: at(0))
         quota.use(1500, rate: 1000, now: at(60_000))
         #expect(quota.pauseMs(rate: 1000, now: at(60_000)) == 501)
     }
 
-    @Test func whatIsNotUsedMayBeKeptForLonger() {
+    @Test func unusedQuotaCanAccumulateLonger() {
         let quota = RateBucket(lock: TestLock(), seconds: 10)
         quota.use(9999, rate: 1000, now: at(0))
         #expect(!quota.isExceeded(rate: 1000, now: at(0)))
@@ -33,12 +33,12 @@ import Testing
         #expect(quota.pauseMs(rate: 1000, now: at(0)) == 1001)
     }
 
-    @Test func withoutARateNothingIsBounded() {
+    @Test func noRateMeansUnlimited() {
         quota.use(1 << 40, rate: nil, now: at(0))
         #expect(!quota.isExceeded(rate: nil, now: at(0)))
     }
 
-    @Test func listsOfReplicasAreRead() {
+    @Test func parsesThrottledReplicaLists() {
         #expect(ThrottledReplicas([]) == .none)
         #expect(ThrottledReplicas(["*"]) == .all)
         let some = ThrottledReplicas(["0:1", "2:3"])

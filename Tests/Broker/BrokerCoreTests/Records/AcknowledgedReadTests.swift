@@ -33,7 +33,7 @@ import Testing
         try reader.receive(ListOffsetsResponse.self, version: 7)?.message.topics[0].partitions[0]
     }
 
-    @Test(arguments: [0, 1] as [Int16]) func aLookUpFindsWhatWasAcknowledged(acks: Int16) throws {
+    @Test(arguments: [0, 1] as [Int16]) func listOffsetsSeesAcknowledgedRecords(acks: Int16) throws {
         node.clock.advance(ms: 10)
         let now = node.clock.now.wallMs
         for (index, timestamp) in [-1, -3, now].enumerated() {
@@ -54,21 +54,21 @@ import Testing
         #expect(try found()?.offset == 4)
     }
 
-    @Test func theEarliestOffsetWaitsForNothing() throws {
+    @Test func earliestOffsetDoesNotWait() throws {
         try writer.produce(["new"], to: "words", acks: 1)
         try reader.send(Self.lookUp(-2), version: 7)
         #expect(try found()?.offset == 0)
     }
 
     /// Records produced with `acks=all` are not visible before they are acknowledged.
-    @Test func aLookUpDoesNotWaitForWhatIsNotAcknowledged() throws {
+    @Test func listOffsetsIgnoresUnacknowledgedRecords() throws {
         try writer.send(
             TestClient.produceRequest(try TestRecords.batch(["new"]), to: "words"), version: 12)
         try reader.send(Self.lookUp(-1), version: 7)
         #expect(try found()?.offset == 1)
     }
 
-    @Test(arguments: [-1, 3] as [Int64]) func deleteRecordsDeletesWhatWasAcknowledged(
+    @Test(arguments: [-1, 3] as [Int64]) func deleteRecordsCoversAcknowledgedRecords(
         offset: Int64
     ) throws {
         for value in ["a", "b"] { try writer.produce([value], to: "words", acks: 1) }
@@ -78,8 +78,8 @@ import Testing
         try reader.send(request, version: 2)
         #expect(try reader.receive(DeleteRecordsResponse.self, version: 2) == nil)
         node.flush()
-        let answer = try reader.receive(DeleteRecordsResponse.self, version: 2)
-        let partition = try #require(answer?.message.topics[0].partitions[0])
+        let response = try reader.receive(DeleteRecordsResponse.self, version: 2)
+        let partition = try #require(response?.message.topics[0].partitions[0])
         #expect(partition.errorCode == 0 && partition.lowWatermark == 3)
         try reader.send(Self.lookUp(-2), version: 7)
         #expect(try found()?.offset == 3)
@@ -88,32 +88,32 @@ import Testing
     // MARK: Fetch
 
     private func fetched() throws -> (texts: [String?], highWatermark: Int64)? {
-        guard let answer = try reader.receive(FetchResponse.self, version: 12) else { return nil }
-        let partition = answer.message.responses[0].partitions[0]
-        return (try answer.records(partition.records).map(\.text), partition.highWatermark)
+        guard let response = try reader.receive(FetchResponse.self, version: 12) else { return nil }
+        let partition = response.message.responses[0].partitions[0]
+        return (try response.records(partition.records).map(\.text), partition.highWatermark)
     }
 
     /// This holds even if enough data is already available or the fetch has no wait time.
-    @Test func aFetchGetsAllThatWasAcknowledged() throws {
+    @Test func fetchReturnsAllAcknowledgedRecords() throws {
         for value in ["a", "b"] { try writer.produce([value], to: "words", acks: 1) }
         try reader.send(TestClient.fetchRequest("words"), version: 12)
         #expect(try fetched() == nil)
         node.flush()
-        let answer = try #require(try fetched())
-        #expect(answer.texts == ["old", "a", "b"] && answer.highWatermark == 3)
+        let response = try #require(try fetched())
+        #expect(response.texts == ["old", "a", "b"] && response.highWatermark == 3)
     }
 
-    @Test func aFetchGetsItFromASlowDiskToo() throws {
+    @Test func fetchWaitsForSlowSync() throws {
         try writer.produce(["a"], to: "words", acks: 1)
         try reader.send(TestClient.fetchRequest("words", maxWaitMs: 500), version: 12)
         node.advance(ms: 499)
         node.flush()
-        let answer = try #require(try fetched())
-        #expect(answer.texts == ["old", "a"] && answer.highWatermark == 2)
+        let response = try #require(try fetched())
+        #expect(response.texts == ["old", "a"] && response.highWatermark == 2)
     }
 
     @Test(arguments: [(0, 20), (500, 500), (30_000, 1000)] as [(Int32, Int64)])
-    func aFetchGivesWhatThereIsWhenTheDiskHangs(maxWaitMs: Int32, afterMs: Int64) throws {
+    func fetchReturnsSyncedRecordsWhenDiskHangs(maxWaitMs: Int32, afterMs: Int64) throws {
         try writer.produce(["a"], to: "words", acks: 1)
         try reader.send(TestClient.fetchRequest("words", maxWaitMs: maxWaitMs), version: 12)
         node.advance(ms: afterMs - 1)
@@ -122,7 +122,7 @@ import Testing
         #expect(try fetched()?.texts == ["old"])
     }
 
-    @Test func theWaitForTheDiskCountsTowardsThatOfTheFetch() throws {
+    @Test func syncWaitCountsTowardsMaxWait() throws {
         try writer.produce(["a"], to: "words", acks: 1)
         try reader.send(TestClient.fetchRequest("words", from: 1, maxWaitMs: 1500), version: 12)
         for ms in [1000, 499] as [Int64] { node.advance(ms: ms) }
@@ -156,7 +156,7 @@ import Testing
         #expect(try fetched()?.texts == ["old"])
     }
 
-    @Test func aClientThatLeavesIsForgotten() throws {
+    @Test func dropsWaitOfDisconnectedClient() throws {
         try writer.produce(["a"], to: "words", acks: 1)
         try reader.send(TestClient.fetchRequest("words"), version: 12)
         reader.disconnect()

@@ -25,7 +25,7 @@ import Testing
         text?.split(separator: " ").first.flatMap { Int($0) }
     }
 
-    @Test func everyOffsetIsReadWithoutWaitingOnTheLoop() throws {
+    @Test func coldReadsDoNotBlockTheLoop() throws {
         let node = try node()
         let client = node.connect()
         for offset in 0..<Self.count {
@@ -36,7 +36,7 @@ import Testing
         #expect(node.fileSystem.readsFromDisk == 0)
     }
 
-    @Test func theSameHoldsAfterARestart() throws {
+    @Test func coldReadsDoNotBlockAfterRestart() throws {
         let node = try node().restarted()
         let client = node.connect()
         let before = node.fileSystem.readsFromDisk
@@ -48,7 +48,7 @@ import Testing
         #expect(node.fileSystem.readsFromDisk == before)
     }
 
-    @Test func aConsumerThatLeavesMeanwhileIsForgotten() throws {
+    @Test func dropsPrefetchOfDisconnectedConsumer() throws {
         let node = try node()
         node.fileSystem.dropCaches()
         node.holdsWarming = true
@@ -60,7 +60,7 @@ import Testing
         #expect(node.closed.isEmpty)
     }
 
-    @Test func theDeadlineDoesNotCutTheWaitForTheDiskShort() throws {
+    @Test func deadlineDoesNotInterruptPrefetch() throws {
         let node = try node()
         node.fileSystem.dropCaches()
         node.holdsWarming = true

@@ -38,12 +38,12 @@ private final class SessionReader {
 
     /// Returns the values in the response, or `nil` if there is no response yet.
     func take() throws -> [String]? {
-        guard let answer = try client.receive(FetchResponse.self, version: 12) else { return nil }
-        #expect(answer.message.errorCode == 0)
-        request.sessionID = answer.message.sessionID
-        told = answer.message.responses.flatMap(\.partitions)
+        guard let response = try client.receive(FetchResponse.self, version: 12) else { return nil }
+        #expect(response.message.errorCode == 0)
+        request.sessionID = response.message.sessionID
+        told = response.message.responses.flatMap(\.partitions)
         return try told.flatMap { data in
-            let records = try answer.records(data.records)
+            let records = try response.records(data.records)
             if let last = records.last { moved[data.partitionIndex] = last.offset.rawValue + 1 }
             return records.compactMap(\.text)
         }
@@ -106,7 +106,7 @@ private final class SessionReader {
         #expect(try reads() == before)
     }
 
-    @Test(arguments: [false, true]) func aRecordOfAnyComesAtOnce(whileItWaits: Bool) throws {
+    @Test(arguments: [false, true]) func returnsNewRecordOfAnyPartitionImmediately(whileItWaits: Bool) throws {
         try reader.settle()
         for partition in [3, 3, 7, 0, 3, 7, 1] as [Int32] {
             if whileItWaits { #expect(try reader.fetch() == nil) }
@@ -115,7 +115,7 @@ private final class SessionReader {
         }
     }
 
-    @Test func whatAnAnswerHadNoRoomForComesWithTheNext() throws {
+    @Test func recordsBeyondMaxBytesComeInNextResponse() throws {
         try reader.settle()
         reader.request.maxBytes = 1
         for partition in 0..<Self.partitions {
@@ -124,7 +124,7 @@ private final class SessionReader {
         for partition in 0..<Self.partitions { #expect(try reader.fetch() == ["\(partition)"]) }
     }
 
-    @Test func bytesOfSeveralPartitionsAddUpToTheLeast() throws {
+    @Test func minBytesCountsAllPartitions() throws {
         try reader.settle()
         let value = String(repeating: "x", count: 1000)
         reader.request.minBytes = 3000
@@ -136,7 +136,7 @@ private final class SessionReader {
         #expect(try reader.take()?.count == 3)
     }
 
-    @Test func aCommitIsSeenAtOnce() throws {
+    @Test func seesTransactionCommitImmediately() throws {
         var producer = try TestProducer(writer, "bank")
         reader.request.isolationLevel = 1
         #expect(try producer.produce(["paid"], to: "words", partition: 4) == KafkaError.none)
@@ -146,7 +146,7 @@ private final class SessionReader {
         #expect(try reader.take()?.first == "paid")
     }
 
-    @Test func aSeekIsFollowed() throws {
+    @Test func followsSeek() throws {
         try writer.produce(["old"], to: "words", partition: 6)
         #expect(try reader.fetch() == ["old"])
         try reader.settle()
@@ -154,7 +154,7 @@ private final class SessionReader {
         #expect(try reader.fetch() == ["old"])
     }
 
-    @Test func aPartitionThatIsForgottenGivesNothingUntilItIsNamed() throws {
+    @Test func forgottenPartitionIsSkippedUntilAddedAgain() throws {
         try reader.settle()
         try reader.ask(forgetting: [2])
         try writer.produce(["paused"], to: "words", partition: 2)
@@ -165,7 +165,7 @@ private final class SessionReader {
     }
 
     @Test(arguments: [(0, 1), (19, 1), (500, 0)] as [(Int32, Int32)])
-    func aFetchThatWillNotWaitGetsWhatWasAcknowledged(maxWaitMs: Int32, minBytes: Int32) throws {
+    func nonWaitingFetchGetsAcknowledgedRecords(maxWaitMs: Int32, minBytes: Int32) throws {
         try reader.settle()
         node.holdsFlushes = true
         try writer.produce(["new"], to: "words", partition: 5, acks: 1)
@@ -176,7 +176,7 @@ private final class SessionReader {
         #expect(try reader.take() == ["new"])
     }
 
-    @Test func aRecordForAQuietPartitionIsSyncedWithoutAPause() throws {
+    @Test func syncsRecordOfQuietPartitionImmediately() throws {
         try reader.settle()
         node.holdsFlushes = true
         try writer.produce(["new"], to: "words", partition: 5, acks: 1)
@@ -187,14 +187,14 @@ private final class SessionReader {
     }
 
     /// Otherwise every append would be flushed immediately for a consumer that is far behind.
-    @Test func aPartitionWithMoreToReadIsNotWaitedFor() throws {
+    @Test func doesNotWaitWhilePartitionHasMoreRecords() throws {
         for value in ["a", "b", "c"] { try writer.produce([value], to: "words") }
         reader.request.maxBytes = 1
         #expect(try [reader.fetch(), reader.fetch()] == [["a"], ["b"]])
         #expect(try registrations().first == 0)
     }
 
-    @Test func aNewLogStartIsToldWithinTheSweep() throws {
+    @Test func reportsNewLogStartWithinSweep() throws {
         try writer.produce(["old"], to: "words", partition: 1)
         #expect(try reader.fetch() == ["old"])
         try reader.settle()
@@ -209,7 +209,7 @@ private final class SessionReader {
         #expect(reader.told.map(\.logStartOffset) == [1])
     }
 
-    @Test func aRuleThatIsTakenAwayRefusesTheNextFetch() throws {
+    @Test func deletedACLDeniesNextFetch() throws {
         let guarded = try GuardedNode(allowsWithoutRules: true)
         let reader = SessionReader(guarded.connect("alice"), "orders", partitions: 1)
         try reader.settle()
@@ -221,7 +221,7 @@ private final class SessionReader {
         #expect(reader.told.map(\.errorCode) == [KafkaError.topicAuthorizationFailed.rawValue])
     }
 
-    @Test func nothingStaysOfAConsumerThatIsGone() throws {
+    @Test func releasesWatchOfDepartedConsumer() throws {
         try reader.settle()
         #expect(try registrations().allSatisfy { $0 == 1 })
         reader.client.disconnect()

@@ -43,7 +43,7 @@ import Testing
         schedule.want(cells[cell], urgency, now: ms * Self.ms)
     }
 
-    @Test mutating func whatIsRequiredIsDueAtOnceAndOnce() {
+    @Test mutating func requiredFlushIsDueImmediatelyAndOnce() {
         #expect(schedule.nextDue == nil)
         want(1, .required, 10)
         want(1, .required, 10)
@@ -53,7 +53,7 @@ import Testing
         #expect(schedule.nextDue == nil)
     }
 
-    @Test mutating func whatIsPacedWaitsForTheInterval() {
+    @Test mutating func pacedFlushWaitsForInterval() {
         want(0, .paced, 10)
         want(0, .paced, 30)
         want(2, .paced, 31)
@@ -64,7 +64,7 @@ import Testing
         #expect(due(81) == [2])
     }
 
-    @Test mutating func consumersWaitAsLongAsTheLastRoundTookAtMost() {
+    @Test mutating func consumerWaitIsBoundedByLastRound() {
         want(0, .awaited, 10)
         #expect(due(10) == [0], "the first flush does not wait")
         schedule.finished(began: 10 * Self.ms, now: 12 * Self.ms)
@@ -90,7 +90,7 @@ import Testing
         #expect(due(1050) == [0])
     }
 
-    @Test mutating func theMostUrgentComesFirst() {
+    @Test mutating func mostUrgentFlushComesFirst() {
         want(0, .paced, 0)
         want(1, .awaited, 0)
         want(2, .required, 0)

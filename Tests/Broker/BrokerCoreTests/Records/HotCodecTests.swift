@@ -58,7 +58,7 @@ import Testing
     }
 
     @Test(arguments: ProduceRequest.validVersions)
-    func requestsAreReadOrRefusedAlike(version: Int16) throws {
+    func decoderMatchesGeneratedCode(version: Int16) throws {
         let whole = try request(version: version).encoded(version: version)
         #expect(readByHand(whole, version)?.count == 12)
         for position in whole.indices {
@@ -73,13 +73,13 @@ import Testing
     }
 
     @Test(arguments: ProduceRequest.validVersions)
-    func produceIsAnsweredAlike(version: Int16) throws {
-        let asked = request(version: version)
-        let body = try asked.encoded(version: version)
+    func produceResponseMatchesGeneratedCode(version: Int16) throws {
+        let requested = request(version: version)
+        let body = try requested.encoded(version: version)
         let exchange = ProduceExchange()
         try exchange.read(body.span.bytes, from: 0, version: version, likely: "")
         var expected = ProduceResponse(
-            responses: asked.topicData.map { topic in
+            responses: requested.topicData.map { topic in
                 .init(
                     name: topic.name, topicID: topic.topicID,
                     partitionResponses: topic.partitionData.map {
@@ -103,37 +103,37 @@ import Testing
     }
 
     @Test(arguments: FetchRequest.validVersions)
-    func fetchIsAnsweredAlike(version: Int16) throws {
+    func fetchResponseMatchesGeneratedCode(version: Int16) throws {
         let client = try TestNode().connect()
         var ids = ["none": KafkaUUID(high: 1, low: 1)]
         for name in ["one", "two"] { ids[name] = try client.createTopic(name, partitions: 2) }
         try client.produce(["a"], to: "one", partition: 1)
         try client.produce(["b", "c"], to: "two")
-        let asked: [(String, [Int32])] = [
+        let requested: [(String, [Int32])] = [
             ("one", [0]), ("two", [1, 0]), ("none", [0]), ("one", [1]),
         ]
-        let topics = asked.map { name, partitions in
+        let topics = requested.map { name, partitions in
             FetchRequest.FetchTopic(
                 topic: version < 13 ? name : "", topicID: version < 13 ? .zero : ids[name] ?? .zero,
                 partitions: partitions.map { .init(partition: $0, partitionMaxBytes: 1000) })
         }
 
-        let answer = try client.exchange(
+        let response = try client.exchange(
             FetchRequest(maxBytes: 1000, isolationLevel: 1, topics: topics), version: version)
 
-        let found = answer.message.responses
+        let found = response.message.responses
         #expect(found.map(\.topic) == topics.map(\.topic))
         #expect(found.map(\.topicID) == topics.map(\.topicID))
-        #expect(found.map { $0.partitions.map(\.partitionIndex) } == asked.map(\.1))
+        #expect(found.map { $0.partitions.map(\.partitionIndex) } == requested.map(\.1))
         let all = found.flatMap(\.partitions)
         #expect(all.map(\.highWatermark) == [0, 0, 2, -1, 1])
         #expect(all.map { $0.errorCode != 0 } == [false, false, false, true, false])
         #expect(all.map(\.abortedTransactions) == [[], [], [], nil, []])
-        let texts = try all.map { try answer.records($0.records).compactMap(\.text) }
+        let texts = try all.map { try response.records($0.records).compactMap(\.text) }
         #expect(texts == [[], [], ["b", "c"], [], ["a"]])
     }
 
-    @Test func bothNameLeadersAlike() throws {
+    @Test func leaderHintsMatchGeneratedCode() throws {
         var produce = WireWriter()
         var fetch = WireWriter()
         try ProduceResponse.NodeEndpoint(nodeID: 1, host: "host", port: 2, rack: "rack")
@@ -143,18 +143,18 @@ import Testing
         #expect(produce.toArray() == fetch.toArray())
     }
 
-    @Test func aRequestKnowsNothingOfTheOneBefore() throws {
+    @Test func reusedExchangeKeepsNoState() throws {
         let client = try TestNode().connect()
         try client.createTopic("words")
-        let refused = try client.call(TestClient.produceRequest([], to: "words"), version: 12)
-        #expect(refused.responses[0].partitionResponses[0].errorMessage != nil)
+        let rejected = try client.call(TestClient.produceRequest([], to: "words"), version: 12)
+        #expect(rejected.responses[0].partitionResponses[0].errorMessage != nil)
         let unknown = try client.call(
             TestClient.produceRequest([], to: "words", partition: 4), version: 12)
         #expect(unknown.responses.flatMap(\.partitionResponses).map(\.errorMessage) == [nil])
     }
 
-    @Test(arguments: [(SpareExchanges.most, 1), (SpareExchanges.most + 1, 0)])
-    func theRoomOfLargeRequestsIsNotKept(partitions: Int, kept: Int) throws {
+    @Test(arguments: [(SpareExchanges.capacity, 1), (SpareExchanges.capacity + 1, 0)])
+    func largeExchangesAreNotPooled(partitions: Int, kept: Int) throws {
         let node = try TestNode()
         let request = ProduceRequest(
             acks: 1,
@@ -165,9 +165,9 @@ import Testing
         #expect(node.loops[0].spareExchanges.count == kept)
     }
 
-    @Test func onlySoManyAreKept() {
+    @Test func limitsPoolSize() {
         var spare = SpareExchanges()
-        for _ in 0...SpareExchanges.most { spare.keep(ProduceExchange()) }
-        #expect(spare.count == SpareExchanges.most)
+        for _ in 0...SpareExchanges.capacity { spare.keep(ProduceExchange()) }
+        #expect(spare.count == SpareExchanges.capacity)
     }
 }

@@ -35,10 +35,10 @@ import Testing
                 prefix: cell.logDirectory + "/words-0", isPermanent: true))
     }
 
-    private func answeredOffsets(of other: TestClient? = nil) throws -> [Int64] {
+    private func returnedOffsets(of other: TestClient? = nil) throws -> [Int64] {
         var offsets: [Int64] = []
-        while let answer = try (other ?? client).receive(ProduceResponse.self, version: 12) {
-            offsets.append(answer.message.responses[0].partitionResponses[0].baseOffset)
+        while let response = try (other ?? client).receive(ProduceResponse.self, version: 12) {
+            offsets.append(response.message.responses[0].partitionResponses[0].baseOffset)
         }
         return offsets
     }
@@ -47,39 +47,39 @@ import Testing
         try node.restartedAfterKill().connect().fetch("words").map(\.text)
     }
 
-    @Test func requestsOfOneRead() throws {
+    @Test func joinsWritesOfOneRead() throws {
         try failWrites(after: 1)
         node.deliver(try ["a", "b", "c"].map { try frame($0, acks: 1) }, on: client.id, loop: 0)
-        #expect(try answeredOffsets() == [1, 2, 3])
+        #expect(try returnedOffsets() == [1, 2, 3])
         #expect(try textsAfterKill() == ["old", "a", "b", "c"])
     }
 
-    @Test func requestsOfOneWake() throws {
+    @Test func joinsWritesOfOneWakeup() throws {
         let other = node.connect()
         try failWrites(after: 1)
         node.deliver(
             try [client, other, client].map { (try frame("a", acks: 1), $0.id) }, loop: 0)
-        #expect(try answeredOffsets() == [1, 3])
-        #expect(try answeredOffsets(of: other) == [2])
+        #expect(try returnedOffsets() == [1, 3])
+        #expect(try returnedOffsets(of: other) == [2])
         #expect(try textsAfterKill() == ["old", "a", "a", "a"])
     }
 
-    @Test func requestsOfOneSync() throws {
+    @Test func joinsWritesOfOneSync() throws {
         try failWrites(after: 1)
         for value in ["a", "b", "c"] { client.send(raw: try frame(value, acks: -1)) }
-        #expect(try answeredOffsets().isEmpty)
+        #expect(try returnedOffsets().isEmpty)
         node.flush()
-        #expect(try answeredOffsets() == [1, 2, 3])
+        #expect(try returnedOffsets() == [1, 2, 3])
         #expect(try textsAfterKill() == ["old", "a", "b", "c"])
     }
 
-    @Test func nothingIsAcknowledgedOfAWriteThatFails() throws {
+    @Test func failedWriteAcknowledgesNothing() throws {
         let other = node.connect()
         try failWrites(after: 0)
         node.deliver(
             try [client, client, other].map { (try frame("a", acks: 1), $0.id) }, loop: 0)
         for one in [client, other] {
-            #expect(try answeredOffsets(of: one).isEmpty)
+            #expect(try returnedOffsets(of: one).isEmpty)
             #expect(one.closeReason?.hasPrefix("the log directory failed") == true)
         }
     }
@@ -96,12 +96,12 @@ import Testing
         #expect(awaits == Array(repeating: true, count: awaits.count - 1) + [false])
     }
 
-    @Test func aRetryThatWaitsForNoSyncHasItsOriginalWritten() throws {
+    @Test func duplicateFlushesDeferredOriginal() throws {
         var options = RecordBatchBuilder.Options()
         (options.producerID, options.producerEpoch, options.baseSequence) = (ProducerID(7), 0, 0)
         node.connect().send(raw: try frame("a", acks: -1, options))
         client.send(raw: try frame("a", acks: 1, options))
-        #expect(try answeredOffsets() == [1])
+        #expect(try returnedOffsets() == [1])
         #expect(try textsAfterKill() == ["old", "a"])
     }
 }

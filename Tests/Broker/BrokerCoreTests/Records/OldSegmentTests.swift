@@ -9,7 +9,7 @@ import Testing
 /// none of which is in memory after a restart.
 @Suite struct OldSegmentTests {
     /// Far more segments than one lookup may load without making progress.
-    private static let segments = 5 * PartitionCell.mostWarmings
+    private static let segments = 5 * PartitionCell.maxPrefetches
     private let node: TestNode
     private let client: TestClient
     private let readsBefore: Int
@@ -42,34 +42,34 @@ import Testing
     private func cell() throws -> PartitionCell { try #require(node.view.topic(named: "old")?[0]) }
 
     private func offset(at timestamp: Int64) throws -> Int64 {
-        let asked = ListOffsetsRequest.ListOffsetsTopic(
+        let requested = ListOffsetsRequest.ListOffsetsTopic(
             name: "old", partitions: [.init(partitionIndex: 0, timestamp: timestamp)])
-        let answer = try client.call(ListOffsetsRequest(replicaID: -1, topics: [asked]), version: 7)
-        return answer.topics[0].partitions[0].offset
+        let response = try client.call(ListOffsetsRequest(replicaID: -1, topics: [requested]), version: 7)
+        return response.topics[0].partitions[0].offset
     }
 
-    @Test(arguments: [0, 101, 4 * segments - 1]) func aRecordIsFoundByItsTime(number: Int) throws {
+    @Test(arguments: [0, 101, 4 * segments - 1]) func findsRecordByTimestamp(number: Int) throws {
         #expect(try offset(at: VirtualClock.startMs + Int64(1000 * number)) == Int64(number))
         #expect(waits == 0)
     }
 
-    @Test func theLatestTimeIsFound() throws {
+    @Test func findsMaxTimestamp() throws {
         #expect(try offset(at: -3) == Int64(4 * Self.segments - 1))
         #expect(waits == 0)
     }
 
-    @Test func anAbortInTheLastSegmentIsToldWithTheFirst() throws {
+    @Test func firstSegmentReportsAbortInLastSegment() throws {
         #expect(try client.committed("old") == ["1", "2", "3"])
         #expect(waits == 0)
     }
 
-    @Test func retentionLearnsTheirAges() throws {
+    @Test func retentionReadsSegmentTimestamps() throws {
         node.maintain { $0.applyRetention(now: VirtualClock.startMs + 3_600_000 + 199_500) }
         #expect(try cell().locked { $0.log.logStartOffset } == Offset(200))
         #expect(waits == 0)
     }
 
-    @Test func theLockIsGivenUpAfterEachSegment() throws {
+    @Test func releasesLockAfterEachSegment() throws {
         for name in try node.fileSystem.list("/data/old-0") {
             try node.fileSystem.open("/data/old-0/" + name, .read).prefetch(at: 0, count: 1 << 20)
         }
@@ -81,7 +81,7 @@ import Testing
         #expect(turns == Self.segments)
     }
 
-    @Test func withoutMemoryALookupWaitsInTheEnd() throws {
+    @Test func lookupBlocksAfterRepeatedEviction() throws {
         let found = try cell().lookUp { replica throws(LogError) in
             node.fileSystem.dropCaches()
             return try replica.log.maxTimestampOffset()
@@ -90,7 +90,7 @@ import Testing
         #expect(waits > 0)
     }
 
-    @Test func whatAReaderHasOpenedIsClosedAgain() throws {
+    @Test func closesSegmentsOpenedByReaders() throws {
         weak let file = try cell().lookUp { replica throws(LogError) in
             try replica.log.read(from: .zero, maxBytes: 1, upTo: Offset(1), atLeastOneBatch: true)
         }.slice?.file

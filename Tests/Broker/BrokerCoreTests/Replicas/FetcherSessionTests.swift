@@ -28,7 +28,7 @@ import Testing
             }, gone: [], node: BrokerID(2), ReplicationSettings())
     }
 
-    @Test func aSessionNamesOnlyWhatIsNew() {
+    @Test func incrementalRequestNamesOnlyChanges() {
         var session = FetcherSession()
         let first = request(&session, [0, 1])
         #expect(first.sessionID == 0 && first.sessionEpoch == 0)
@@ -42,7 +42,7 @@ import Testing
     /// If the leader has closed the session or started another, the follower sends a full fetch
     /// request.
     @Test(arguments: [0, 8] as [Int32])
-    func anAnswerOfAnotherSessionEndsIt(_ other: Int32) {
+    func responseOfAnotherSessionResetsSession(_ other: Int32) {
         var session = FetcherSession()
         _ = request(&session, [0])
         session.accepted(7)
@@ -56,7 +56,7 @@ import Testing
     }
 
     /// An AlterPartition response has a top-level error and an error for each partition.
-    @Test func whatTheControllerSaysOfAProposal() {
+    @Test func interpretsAlterPartitionResponse() {
         let proposal = IsrProposal(
             topicID: topic, partition: 3, leaderEpoch: LeaderEpoch(5), partitionEpoch: 8, isr: [])
         func answer(

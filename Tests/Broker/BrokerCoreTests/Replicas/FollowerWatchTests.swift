@@ -34,11 +34,11 @@ import Testing
     }
 
     private func replicate(to partition: Int) throws {
-        let (history, begun) = (histories[partition], cluster.nowMs)
+        let (history, start) = (histories[partition], cluster.nowMs)
         let before = history.acknowledged.count
         try history.produce()
         try cluster.run(until: { history.acknowledged.count > before })
-        #expect(cluster.nowMs - begun < 200)
+        #expect(cluster.nowMs - start < 200)
     }
 
     private func reads(of partition: Int32) throws -> Int {
@@ -57,17 +57,17 @@ import Testing
         #expect(try (1..<Self.partitions).map(reads) == before)
     }
 
-    @Test func anAppendToAnyIsReplicatedAtOnce() throws {
+    @Test func replicatesAppendToAnyPartitionImmediately() throws {
         for _ in 0..<100 { try replicate(to: cluster.draw(Int(Self.partitions))) }
     }
 
-    @Test func followersLearnTheHighWatermarkWithTheNextRecordsOfAnother() throws {
+    @Test func highWatermarkIsSentWithOtherPartitionsRecords() throws {
         try replicate(to: 1)
         try replicate(to: 0)
         #expect(try histories[1].isWhole())
     }
 
-    @Test func theRecordsOfOneRequestComeInOneAnswer() throws {
+    @Test func recordsOfOneRequestComeInOneResponse() throws {
         let batch = try TestRecords.batch(["word"], timestamp: cluster.now.wallMs)
         let data = (0..<Self.partitions).map {
             ProduceRequest.PartitionProduceData(index: $0, records: .bytes(batch))
@@ -97,12 +97,12 @@ import Testing
             within: 21_000)
     }
 
-    @Test func aFollowerThatWasTakenOutOfTheSetComesBack() throws {
+    @Test func removedFollowerRejoinsISR() throws {
         try cluster.elect(1, "words", 3, isr: [1, 2])
         try cluster.run(until: { try cluster.partition("words", 3).isr.count == 3 })
     }
 
-    @Test func eachPartitionHearsOfItsFollowersWithinATenthOfTheLag() throws {
+    @Test func sweepsEveryPartitionWithinTenthOfMaxLag() throws {
         cluster.adjust = { $0.maxLagMs = 2000 }
         try cluster.createTopic("more", assignments: [[1, 2, 3]])
         try rest()
@@ -120,7 +120,7 @@ import Testing
         }
     }
 
-    @Test func nothingStaysOfFollowersThatAreGone() throws {
+    @Test func releasesWatchesOfDepartedFollowers() throws {
         #expect(try registrations() == Array(repeating: 2, count: Int(Self.partitions)))
         for id: Int32 in [2, 3] { try cluster.kill(id, powerCut: false) }
         try cluster.run(

@@ -154,9 +154,9 @@ final class ReplicaDirectory: DirectoryAccess, @unchecked Sendable {
     }
 
     func forget(_ names: Set<TopicPartition>, in directory: String) {}
-    func noteMoved(_ partition: TopicPartition, from source: String, to target: String) {}
+    func recordMove(_ partition: TopicPartition, from source: String, to target: String) {}
     func cleanedOffset(of partition: TopicPartition, in directory: String) -> Offset? { nil }
-    func noteCleaned(
+    func recordCleaned(
         _ partition: TopicPartition, to offset: Offset?, in directory: String
     ) -> Bool { false }
 }

@@ -66,7 +66,7 @@ import Testing
         try settle()
     }
 
-    @Test func aFollowerThatIsGoneLeavesTheSetAndComesBack() throws {
+    @Test func failedFollowerLeavesAndRejoinsISR() throws {
         try cluster.kill(3, powerCut: false)
         try cluster.run(until: { [cluster] in try cluster.partition("words").isr == [1, 2] })
         try history.produce()
@@ -76,7 +76,7 @@ import Testing
         #expect(try cluster.partition("words").isr.sorted() == [1, 2, 3])
     }
 
-    @Test func belowMinInSyncReplicasNothingIsTaken() throws {
+    @Test func rejectsWritesBelowMinISR() throws {
         for id: Int32 in [2, 3] {
             try cluster.kill(id, powerCut: false)
             try cluster.fence(id)
@@ -95,7 +95,7 @@ import Testing
         #expect(try end(2) == 1)
     }
 
-    @Test func theLeaderThatFailsIsFollowedByOneThatHasAll() throws {
+    @Test func newLeaderHasAllAcknowledgedRecords() throws {
         for _ in 0..<5 { try history.produce() }
         try cluster.run(until: { [history] in history.acknowledged.count == 5 })
         try cluster.kill(1, powerCut: true)
@@ -127,7 +127,7 @@ import Testing
 
     /// Logs diverge when a leader appends records that no follower fetches and another leader is
     /// elected.
-    @Test func kip101ALeaderThatWroteAloneCutsOff() throws {
+    @Test func kip101FormerLeaderTruncatesUnreplicatedRecords() throws {
         for _ in 0..<3 { try history.produce() }
         try settle()
         try part(["lost", "too"])
@@ -139,7 +139,7 @@ import Testing
     }
 
     /// The replica's role changes while the truncation waits for an I/O thread.
-    @Test func aCutForAnEarlierRoleCutsNothing() throws {
+    @Test func ignoresTruncationForEarlierRole() throws {
         for _ in 0..<3 { try history.produce() }
         try settle()
         let broker = try #require(cluster.brokers[2])
@@ -159,7 +159,7 @@ import Testing
 
     /// After consecutive elections, the new leader knows none of its follower's latest epochs, so
     /// the follower must truncate more than once.
-    @Test func kip279ElectionsInARowCutBackToTheLastCommonEpoch() throws {
+    @Test func kip279TruncatesToLastCommonEpoch() throws {
         for _ in 0..<3 { try history.produce() }
         try settle()
         let apart: (ReplicaCluster.Lane) -> Bool = { lane in
@@ -192,25 +192,25 @@ import Testing
 
     /// A fetch response is in transit while its leader is replaced and then re-elected. By the time
     /// it arrives, the follower has truncated its log and fetched from the new end.
-    @Test func anAnswerOfAnEarlierPositionIsNoneOfALaterOne() throws {
+    @Test func ignoresResponseForEarlierPosition() throws {
         try cluster.createTopic("more", assignments: [[1, 2, 3]])
         for _ in 0..<3 { try history.produce() }
         try settle()
-        var isAnswerHeld = false
+        var isResponseHeld = false
         cluster.isCut = { lane in
             switch lane {
             case .request(2, to: 1), .request(1, to: 2): true
-            case .answer(from: 1, to: 3): isAnswerHeld
+            case .answer(from: 1, to: 3): isResponseHeld
             default: false
             }
         }
         try append(["a", "b"], to: 1)
         try cluster.run(until: { try end(3) == 5 })
         try cluster.run(50)
-        isAnswerHeld = true
+        isResponseHeld = true
         try append(["c"], to: 1)
-        let asked = cluster.nowMs
-        try cluster.run(until: { cluster.nowMs > asked + 1000 })
+        let requested = cluster.nowMs
+        try cluster.run(until: { cluster.nowMs > requested + 1000 })
         for (leader, reached) in [(2, 3), (1, 3)] as [(Int32, Int64)] {
             try cluster.elect(leader, "words")
             let epoch = LeaderEpoch(try cluster.partition("words").leaderEpoch)
@@ -221,7 +221,7 @@ import Testing
             })
             try cluster.run(50)
         }
-        isAnswerHeld = false
+        isResponseHeld = false
         cluster.isCut = { _ in false }
         try cluster.run(until: { try end(3) == 6 })
         let offsets = try cluster.batches(3, "words").map(\.offset.rawValue)
@@ -230,7 +230,7 @@ import Testing
 
     /// A fetch with an older epoch is fenced. One with a newer epoch fails until the broker's
     /// metadata catches up.
-    @Test func kip320FetchesOfOtherEpochsAreRefused() throws {
+    @Test func kip320RejectsFetchOfOtherEpoch() throws {
         try history.produce()
         try cluster.elect(1, "words")
         try settle()
@@ -248,7 +248,7 @@ import Testing
         #expect(found == [.fencedLeaderEpoch, .unknownLeaderEpoch, .none])
     }
 
-    @Test func aFollowerFarBehindBeginsAnewWhereTheLeadersLogBegins() throws {
+    @Test func laggingFollowerRestartsAtLeaderLogStart() throws {
         try cluster.kill(3, powerCut: false)
         try cluster.run(until: { [cluster] in try cluster.partition("words").isr == [1, 2] })
         for _ in 0..<10 { try history.produce() }
@@ -265,7 +265,7 @@ import Testing
 
     /// The leader's log starts inside the batch where the logs diverge, exactly at the follower's
     /// log end. The leader no longer knows where that batch began, so it detects no divergence.
-    @Test func aFollowerThatPartsWhereTheLeadersLogBeginsBeginsAnew() throws {
+    @Test func followerDivergingAtLogStartRestarts() throws {
         for _ in 0..<3 { try history.produce() }
         try settle()
         try part(["lost"], isr: [2, 3])
@@ -282,21 +282,21 @@ import Testing
         #expect(try end(1) == 5)
     }
 
-    @Test func aPowerCutTakesNothingThatTheFollowerToldOf() throws {
+    @Test func powerCutKeepsRecordsThatFollowerReported() throws {
         for round in 0..<10 {
             try history.produce()
             try history.produce(acks: 1)
             try cluster.run(cluster.draw(40))
             let victim = Int32(2 + round % 2)
-            let told = try cluster.withReplica(victim, "words") { $0.log.flushedOffset }
+            let reported = try cluster.withReplica(victim, "words") { $0.log.flushedOffset }
             try cluster.kill(victim, powerCut: true)
             try cluster.start(victim)
-            #expect(try end(victim) >= told.rawValue)
+            #expect(try end(victim) >= reported.rawValue)
         }
         try settle()
     }
 
-    @Test func aPowerCutOfAllTakesNothingThatWasAcknowledged() throws {
+    @Test func clusterPowerCutKeepsAcknowledgedRecords() throws {
         for _ in 0..<6 { try history.produce() }
         try cluster.run(until: { [history] in history.acknowledged.count == 6 })
         for id: Int32 in 1...3 { try cluster.kill(id, powerCut: true) }
@@ -323,19 +323,19 @@ import Testing
         try settle()
     }
 
-    @Test func deletedRecordsWaitForTheFollowers() throws {
+    @Test func deleteRecordsWaitsForFollowers() throws {
         for _ in 0..<5 { try history.produce() }
         try settle()
-        var answer: DeleteRecordsResponse?
+        var response: DeleteRecordsResponse?
         let request = DeleteRecordsRequest(
             topics: [
                 .init(name: "words", partitions: [.init(partitionIndex: 0, offset: 3)])
             ], timeoutMs: 30_000)
         try cluster.send(request, version: 2, to: 1) {
-            answer = try DeleteRecordsResponse(decoding: $0, version: 2)
+            response = try DeleteRecordsResponse(decoding: $0, version: 2)
         }
-        try cluster.run(until: { answer != nil })
-        #expect(answer?.topics.first?.partitions.first?.lowWatermark == 3)
+        try cluster.run(until: { response != nil })
+        #expect(response?.topics.first?.partitions.first?.lowWatermark == 3)
         for id: Int32 in 1...3 {
             #expect(try cluster.withReplica(id, "words") { $0.log.logStartOffset } == Offset(3))
         }
@@ -366,7 +366,7 @@ import Testing
         #expect(seconds > Double(bytes) / 500 - 3)
     }
 
-    @Test func aThrottleThatIsLiftedHoldsNobody() throws {
+    @Test func liftedThrottleStopsDelaying() throws {
         try cluster.kill(3, powerCut: false)
         try cluster.run(until: { [cluster] in try cluster.partition("words").isr == [1, 2] })
         for _ in 0..<40 { try history.produce() }
@@ -387,7 +387,7 @@ import Testing
 
     // MARK: Reassignment
 
-    @Test func aReassignmentBringsANewReplicaAndTakesAnOld() throws {
+    @Test func reassignmentAddsAndRemovesReplica() throws {
         let cluster = try ReplicaCluster(seed: 5, brokers: 4)
         try cluster.createTopic("moves", assignments: [[1, 2, 3]])
         let history = ReplicationHistory(cluster, "moves")
@@ -441,16 +441,16 @@ import Testing
                 .init(
                     name: "words", partitions: [.init(partitionIndex: 0, timestamp: timestamp)])
             ])
-        var answer: ListOffsetsResponse?
+        var response: ListOffsetsResponse?
         try cluster.send(request, version: version, to: id) {
-            answer = try ListOffsetsResponse(decoding: $0, version: version)
+            response = try ListOffsetsResponse(decoding: $0, version: version)
         }
-        try cluster.run(until: { answer != nil })
-        let found = try #require(answer?.topics.first?.partitions.first)
+        try cluster.run(until: { response != nil })
+        let found = try #require(response?.topics.first?.partitions.first)
         return (KafkaError(rawValue: found.errorCode), found.offset)
     }
 
-    @Test func kip207ANewLeaderTellsItsEndOnceItIsCommitted() throws {
+    @Test func kip207NewLeaderReportsEndOffsetOnceCommitted() throws {
         for _ in 0..<2 { try history.produce() }
         try settle()
         cluster.isCut = { $0 == .flush(3) }
@@ -469,17 +469,17 @@ import Testing
         #expect(try offset(of: -1, at: 2, version: 5) == (KafkaError.none, 3))
     }
 
-    @Test func theWrongBrokerTellsWhoLeads() throws {
+    @Test func wrongBrokerReturnsCurrentLeader() throws {
         var request = TestClient.produceRequest(try TestRecords.batch(["x"]), to: "words")
         request.topicData[0].name = "words"
-        var answer: ProduceResponse?
+        var response: ProduceResponse?
         try cluster.send(request, version: 12, to: 2) {
-            answer = try ProduceResponse(decoding: $0, version: 12)
+            response = try ProduceResponse(decoding: $0, version: 12)
         }
-        let partition = try #require(answer?.responses.first?.partitionResponses.first)
+        let partition = try #require(response?.responses.first?.partitionResponses.first)
         #expect(partition.errorCode == KafkaError.notLeaderOrFollower.rawValue)
         #expect(partition.currentLeader.leaderID == 1)
-        #expect(answer?.nodeEndpoints.map(\.host) == ["host1"])
+        #expect(response?.nodeEndpoints.map(\.host) == ["host1"])
         var offsets: ListOffsetsResponse?
         let lookup = ListOffsetsRequest(
             replicaID: -1,

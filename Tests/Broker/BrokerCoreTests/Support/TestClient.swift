@@ -225,12 +225,12 @@ extension TestClient {
         _ topic: String, partition: Int32 = 0, from offset: Int64 = 0,
         sourceLocation: SourceLocation = #_sourceLocation
     ) throws -> [Record] {
-        let answer = try exchange(
+        let response = try exchange(
             Self.fetchRequest(topic, partition: partition, from: offset), version: 12,
             sourceLocation: sourceLocation)
-        let data = try #require(answer.message.responses.first?.partitions.first)
+        let data = try #require(response.message.responses.first?.partitions.first)
         #expect(
             KafkaError(rawValue: data.errorCode) == KafkaError.none, sourceLocation: sourceLocation)
-        return try answer.records(data.records).filter { $0.offset.rawValue >= offset }
+        return try response.records(data.records).filter { $0.offset.rawValue >= offset }
     }
 }

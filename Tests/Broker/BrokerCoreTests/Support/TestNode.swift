@@ -206,7 +206,7 @@ final class TestNode {
     }
 
     /// Delivers the outcome of a request to another node to its sender.
-    func answerPeer(_ sent: (loop: Int32?, request: PeerRequest), _ outcome: PeerOutcome) {
+    func respondAsPeer(_ sent: (loop: Int32?, request: PeerRequest), _ outcome: PeerOutcome) {
         if let loop = sent.loop {
             loops[Int(loop)].peerAnswered(sent.request.id, outcome, now: clock.now)
         } else {

@@ -25,7 +25,7 @@ extension API {
 /// BrokerHeartbeat (63), UnregisterBroker (64), AllocateProducerIds (67), ControllerRegistration
 /// (70).
 extension BrokerRegistrationRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         let now = active.clock().monotonicMs
         return active.decide { controller, _ in
             let known = controller.image.brokers[brokerID]
@@ -39,15 +39,15 @@ extension BrokerRegistrationRequest: ControllerRequest {
         }
     }
 }
-extension BrokerRegistrationResponse: WholeResponse {}
+extension BrokerRegistrationResponse: TopLevelErrorResponse {}
 
 extension BrokerHeartbeatRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         if active.image.brokers[brokerID]?.epoch == brokerEpoch {
             active.heard(from: brokerID, epoch: brokerEpoch, metadataOffset: currentMetadataOffset)
             active.sessions.noteFailed(offlineLogDirs, of: brokerID)
         }
-        let answer = active.decide { controller, _ in
+        let result = active.decide { controller, _ in
             controller.heartbeat(self, sessions: active.sessions)
         }
         if let broker = active.image.brokers[brokerID], broker.epoch == brokerEpoch {
@@ -55,45 +55,45 @@ extension BrokerHeartbeatRequest: ControllerRequest {
                 active.sessions.noteShutdown(of: brokerID, at: active.endOffset.rawValue - 1)
             }
         }
-        return answer
+        return result
     }
 }
-extension BrokerHeartbeatResponse: WholeResponse {}
+extension BrokerHeartbeatResponse: TopLevelErrorResponse {}
 
 extension UnregisterBrokerRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
-        let answer = active.decide { controller, _ in controller.unregisterBroker(self) }
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
+        let result = active.decide { controller, _ in controller.unregisterBroker(self) }
         if active.image.brokers[brokerID] == nil { active.sessions.end(brokerID) }
-        return answer
+        return result
     }
 }
-extension UnregisterBrokerResponse: WholeResponse {}
+extension UnregisterBrokerResponse: TopLevelErrorResponse {}
 
 extension UnregisterControllerRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in controller.unregisterController(self) }
     }
 }
-extension UnregisterControllerResponse: WholeResponse {}
+extension UnregisterControllerResponse: TopLevelErrorResponse {}
 
 extension AllocateProducerIDsRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in controller.allocateProducerIDs(self) }
     }
 }
-extension AllocateProducerIDsResponse: WholeResponse {}
+extension AllocateProducerIDsResponse: TopLevelErrorResponse {}
 
 extension ControllerRegistrationRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in controller.registerController(self) }
     }
 }
-extension ControllerRegistrationResponse: WholeResponse {}
+extension ControllerRegistrationResponse: TopLevelErrorResponse {}
 
 extension ActiveController {
     /// Renews the session of a broker that has made contact.
     func heard(from broker: Int32, epoch: Int64, metadataOffset: Int64) {
-        timers.noteHeard(broker)
+        timers.recordHeartbeat(broker)
         sessions.touch(
             broker, epoch: epoch, metadataOffset: metadataOffset, now: clock().monotonicMs)
     }

@@ -14,12 +14,12 @@ extension API {
 /// AlterConfigs (33), IncrementalAlterConfigs (44), UpdateFeatures (57), AlterClientQuotas (49) and
 /// AlterUserScramCredentials (51) at the active controller.
 extension AlterConfigsRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in
             controller.alterConfigs(self, allows: context.allows).unless(validateOnly)
         }
     }
-    var blankAnswer: AlterConfigsResponse {
+    var emptyResponse: AlterConfigsResponse {
         AlterConfigsResponse(
             responses: resources.map {
                 .init(resourceType: $0.resourceType, resourceName: $0.resourceName)
@@ -27,18 +27,18 @@ extension AlterConfigsRequest: ControllerRequest {
     }
 }
 
-extension AlterConfigsResponse: RefusableResponse {
+extension AlterConfigsResponse: RejectableResponse {
     mutating func fail(_ error: KafkaError) { responses.fail(error) }
 }
-extension AlterConfigsResponse.AlterConfigsResourceResponse: AnswerItem {}
+extension AlterConfigsResponse.AlterConfigsResourceResponse: ResponseItem {}
 
 extension IncrementalAlterConfigsRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in
             controller.incrementalAlterConfigs(self, allows: context.allows).unless(validateOnly)
         }
     }
-    var blankAnswer: IncrementalAlterConfigsResponse {
+    var emptyResponse: IncrementalAlterConfigsResponse {
         IncrementalAlterConfigsResponse(
             responses: resources.map {
                 .init(resourceType: $0.resourceType, resourceName: $0.resourceName)
@@ -46,25 +46,25 @@ extension IncrementalAlterConfigsRequest: ControllerRequest {
     }
 }
 
-extension IncrementalAlterConfigsResponse: RefusableResponse {
+extension IncrementalAlterConfigsResponse: RejectableResponse {
     mutating func fail(_ error: KafkaError) { responses.fail(error) }
 }
-extension IncrementalAlterConfigsResponse.AlterConfigsResourceResponse: AnswerItem {}
+extension IncrementalAlterConfigsResponse.AlterConfigsResourceResponse: ResponseItem {}
 
 extension UpdateFeaturesRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.updateFeatures(self, context)
     }
 }
-extension UpdateFeaturesResponse: WholeResponse {}
+extension UpdateFeaturesResponse: TopLevelErrorResponse {}
 
 extension AlterClientQuotasRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in
             controller.alterClientQuotas(self).unless(validateOnly)
         }
     }
-    var blankAnswer: AlterClientQuotasResponse {
+    var emptyResponse: AlterClientQuotasResponse {
         AlterClientQuotasResponse(
             entries: entries.map { entry in
                 .init(
@@ -75,26 +75,26 @@ extension AlterClientQuotasRequest: ControllerRequest {
     }
 }
 
-extension AlterClientQuotasResponse: RefusableResponse {
+extension AlterClientQuotasResponse: RejectableResponse {
     mutating func fail(_ error: KafkaError) { entries.fail(error) }
 }
-extension AlterClientQuotasResponse.EntryData: AnswerItem {}
+extension AlterClientQuotasResponse.EntryData: ResponseItem {}
 
 extension AlterUserScramCredentialsRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in controller.alterUserScramCredentials(self) }
     }
-    var blankAnswer: AlterUserScramCredentialsResponse {
+    var emptyResponse: AlterUserScramCredentialsResponse {
         let users = UTF8Set(deletions.map(\.name) + upsertions.map(\.name))
         return AlterUserScramCredentialsResponse(
             results: users.sortedByBytes().map { .init(user: $0) })
     }
 }
 
-extension AlterUserScramCredentialsResponse: RefusableResponse {
+extension AlterUserScramCredentialsResponse: RejectableResponse {
     mutating func fail(_ error: KafkaError) { results.fail(error) }
 }
-extension AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult: AnswerItem {}
+extension AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult: ResponseItem {}
 
 extension Decision {
     /// Drops the decision's records if the request is validate-only.

@@ -17,11 +17,11 @@ extension API {
 /// Requests about partition replicas: ElectLeaders (43), AlterPartitionReassignments (45),
 /// ListPartitionReassignments (46), AlterPartition (56), AssignReplicasToDirs (73).
 extension ElectLeadersRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in controller.electLeaders(self) }
     }
     /// A request for all partitions names none, so only the top-level error applies.
-    var blankAnswer: ElectLeadersResponse {
+    var emptyResponse: ElectLeadersResponse {
         ElectLeadersResponse(
             replicaElectionResults: (topicPartitions ?? []).map { topic in
                 .init(
@@ -31,7 +31,7 @@ extension ElectLeadersRequest: ControllerRequest {
     }
 }
 
-extension ElectLeadersResponse: RefusableResponse {
+extension ElectLeadersResponse: RejectableResponse {
     mutating func fail(_ error: KafkaError) {
         if errorCode == KafkaError.none.rawValue { errorCode = error.rawValue }
         for index in replicaElectionResults.indices {
@@ -39,35 +39,35 @@ extension ElectLeadersResponse: RefusableResponse {
         }
     }
 }
-extension ElectLeadersResponse.PartitionResult: AnswerItem {}
+extension ElectLeadersResponse.PartitionResult: ResponseItem {}
 
 extension AlterPartitionReassignmentsRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in controller.alterPartitionReassignments(self) }
     }
 }
-extension AlterPartitionReassignmentsResponse: WholeResponse {}
+extension AlterPartitionReassignmentsResponse: TopLevelErrorResponse {}
 
 extension ListPartitionReassignmentsRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decider.listPartitionReassignments(self)
     }
 }
-extension ListPartitionReassignmentsResponse: WholeResponse {}
+extension ListPartitionReassignmentsResponse: TopLevelErrorResponse {}
 
 extension AlterPartitionRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in controller.alterPartition(self, context: context) }
     }
 }
-extension AlterPartitionResponse: WholeResponse {}
+extension AlterPartitionResponse: TopLevelErrorResponse {}
 
 extension AssignReplicasToDirsRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         let failed = active.sessions.failedDirectories(of: brokerID)
         return active.decide { controller, _ in
             controller.assignReplicasToDirs(self, failed: failed)
         }
     }
 }
-extension AssignReplicasToDirsResponse: WholeResponse {}
+extension AssignReplicasToDirsResponse: TopLevelErrorResponse {}

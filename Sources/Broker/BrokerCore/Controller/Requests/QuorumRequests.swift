@@ -32,19 +32,19 @@ extension API {
     }
 }
 
-extension VoteRequest: RefusableRequest {}
-extension VoteResponse: WholeResponse {}
-extension BeginQuorumEpochRequest: RefusableRequest {}
-extension BeginQuorumEpochResponse: WholeResponse {}
-extension EndQuorumEpochRequest: RefusableRequest {}
-extension EndQuorumEpochResponse: WholeResponse {}
-extension DescribeQuorumRequest: RefusableRequest {}
-extension DescribeQuorumResponse: WholeResponse {}
-extension FetchSnapshotRequest: RefusableRequest {}
-extension FetchSnapshotResponse: WholeResponse {}
-extension AddRaftVoterRequest: RefusableRequest {}
-extension AddRaftVoterResponse: WholeResponse {}
-extension RemoveRaftVoterRequest: RefusableRequest {}
-extension RemoveRaftVoterResponse: WholeResponse {}
-extension UpdateRaftVoterRequest: RefusableRequest {}
-extension UpdateRaftVoterResponse: WholeResponse {}
+extension VoteRequest: RejectableRequest {}
+extension VoteResponse: TopLevelErrorResponse {}
+extension BeginQuorumEpochRequest: RejectableRequest {}
+extension BeginQuorumEpochResponse: TopLevelErrorResponse {}
+extension EndQuorumEpochRequest: RejectableRequest {}
+extension EndQuorumEpochResponse: TopLevelErrorResponse {}
+extension DescribeQuorumRequest: RejectableRequest {}
+extension DescribeQuorumResponse: TopLevelErrorResponse {}
+extension FetchSnapshotRequest: RejectableRequest {}
+extension FetchSnapshotResponse: TopLevelErrorResponse {}
+extension AddRaftVoterRequest: RejectableRequest {}
+extension AddRaftVoterResponse: TopLevelErrorResponse {}
+extension RemoveRaftVoterRequest: RejectableRequest {}
+extension RemoveRaftVoterResponse: TopLevelErrorResponse {}
+extension UpdateRaftVoterRequest: RejectableRequest {}
+extension UpdateRaftVoterResponse: TopLevelErrorResponse {}

@@ -17,51 +17,51 @@ extension API {
 
 /// CreateTopics (19), DeleteTopics (20), CreatePartitions (37) at the active controller.
 extension CreateTopicsRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { $0.createTopics(self, context: context, using: &$1) }
     }
-    var blankAnswer: CreateTopicsResponse {
+    var emptyResponse: CreateTopicsResponse {
         CreateTopicsResponse(topics: topics.map { .init(name: $0.name) })
     }
 }
 
-extension CreateTopicsResponse: RefusableResponse {
+extension CreateTopicsResponse: RejectableResponse {
     mutating func fail(_ error: KafkaError) { topics.fail(error) }
 }
-extension CreateTopicsResponse.CreatableTopicResult: AnswerItem {}
+extension CreateTopicsResponse.CreatableTopicResult: ResponseItem {}
 
 extension DeleteTopicsRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         guard active.decider.brokerConfigs.flag("delete.topic.enable") else {
             // Versions before 3 do not support TOPIC_DELETION_DISABLED.
-            return refusal(context.requestVersion < 3 ? .invalidRequest : .topicDeletionDisabled)
+            return errorResponse(context.requestVersion < 3 ? .invalidRequest : .topicDeletionDisabled)
         }
         return active.decide { controller, _ in
             controller.deleteTopics(self, context: context)
         }
     }
-    var blankAnswer: DeleteTopicsResponse {
+    var emptyResponse: DeleteTopicsResponse {
         DeleteTopicsResponse(
             responses: topicNames.map { .init(name: $0) }
                 + topics.map { .init(name: $0.name, topicID: $0.topicID) })
     }
 }
 
-extension DeleteTopicsResponse: RefusableResponse {
+extension DeleteTopicsResponse: RejectableResponse {
     mutating func fail(_ error: KafkaError) { responses.fail(error) }
 }
-extension DeleteTopicsResponse.DeletableTopicResult: AnswerItem {}
+extension DeleteTopicsResponse.DeletableTopicResult: ResponseItem {}
 
 extension CreatePartitionsRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { $0.createPartitions(self, context: context, using: &$1) }
     }
-    var blankAnswer: CreatePartitionsResponse {
+    var emptyResponse: CreatePartitionsResponse {
         CreatePartitionsResponse(results: topics.map { .init(name: $0.name) })
     }
 }
 
-extension CreatePartitionsResponse: RefusableResponse {
+extension CreatePartitionsResponse: RejectableResponse {
     mutating func fail(_ error: KafkaError) { results.fail(error) }
 }
-extension CreatePartitionsResponse.CreatePartitionsTopicResult: AnswerItem {}
+extension CreatePartitionsResponse.CreatePartitionsTopicResult: ResponseItem {}

@@ -18,13 +18,13 @@ private struct ACLHandler {
     func describeAcls(_ request: DescribeAclsRequest, _ context: RequestContext) {
         let isDisabled = loop.view.authorizer == nil
         loop.respond(
-            isDisabled ? request.refusal(.securityDisabled) : loop.view.image.describeACLs(request),
+            isDisabled ? request.errorResponse(.securityDisabled) : loop.view.image.describeACLs(request),
             to: context)
     }
 }
 
-extension DescribeAclsRequest: RefusableRequest {}
-extension DescribeAclsResponse: RefusableResponse {
+extension DescribeAclsRequest: RejectableRequest {}
+extension DescribeAclsResponse: RejectableResponse {
     mutating func fail(_ error: KafkaError) {
         errorCode = error.rawValue
         errorMessage = error.message
@@ -32,35 +32,35 @@ extension DescribeAclsResponse: RefusableResponse {
 }
 
 extension CreateAclsRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         guard active.decider.settings.authorization != nil else {
-            return refusal(.securityDisabled)
+            return errorResponse(.securityDisabled)
         }
         return active.decide { $0.createACLs(self, using: &$1) }
     }
-    var blankAnswer: CreateAclsResponse {
+    var emptyResponse: CreateAclsResponse {
         CreateAclsResponse(results: creations.map { _ in .init() })
     }
 }
 
-extension CreateAclsResponse: RefusableResponse {
+extension CreateAclsResponse: RejectableResponse {
     mutating func fail(_ error: KafkaError) { results.fail(error) }
 }
-extension CreateAclsResponse.AclCreationResult: AnswerItem {}
+extension CreateAclsResponse.AclCreationResult: ResponseItem {}
 
 extension DeleteAclsRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         guard active.decider.settings.authorization != nil else {
-            return refusal(.securityDisabled)
+            return errorResponse(.securityDisabled)
         }
         return active.decide { controller, _ in controller.deleteACLs(self) }
     }
-    var blankAnswer: DeleteAclsResponse {
+    var emptyResponse: DeleteAclsResponse {
         DeleteAclsResponse(filterResults: filters.map { _ in .init() })
     }
 }
 
-extension DeleteAclsResponse: RefusableResponse {
+extension DeleteAclsResponse: RejectableResponse {
     mutating func fail(_ error: KafkaError) { filterResults.fail(error) }
 }
-extension DeleteAclsResponse.DeleteAclsFilterResult: AnswerItem {}
+extension DeleteAclsResponse.DeleteAclsFilterResult: ResponseItem {}

@@ -122,7 +122,7 @@ private struct AlterConfigsHandler {
     }
 }
 
-extension MutableCollection where Element: AnswerItem {
+extension MutableCollection where Element: ResponseItem {
     /// Fails every resource that has no error yet, because no part of the request is applied.
     fileprivate mutating func reject(_ reason: String) {
         for index in indices where self[index].errorCode == KafkaError.none.rawValue {

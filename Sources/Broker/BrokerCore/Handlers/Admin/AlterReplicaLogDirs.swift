@@ -8,8 +8,8 @@ extension API {
     ) { AlterReplicaLogDirsHandler(loop: $0).alterReplicaLogDirs($1, $2) }
 }
 
-extension AlterReplicaLogDirsRequest: RefusableRequest {
-    var blankAnswer: AlterReplicaLogDirsResponse {
+extension AlterReplicaLogDirsRequest: RejectableRequest {
+    var emptyResponse: AlterReplicaLogDirsResponse {
         AlterReplicaLogDirsResponse(
             results: dirs.flatMap(\.topics).map { topic in
                 .init(
@@ -19,7 +19,7 @@ extension AlterReplicaLogDirsRequest: RefusableRequest {
     }
 }
 
-extension AlterReplicaLogDirsResponse: RefusableResponse {
+extension AlterReplicaLogDirsResponse: RejectableResponse {
     mutating func fail(_ error: KafkaError) {
         for topic in results.indices {
             for index in results[topic].partitions.indices {
@@ -48,15 +48,15 @@ private struct AlterReplicaLogDirsHandler {
                         .init(
                             topicName: topic.name,
                             partitions: topic.partitions.map { partition in
-                                let answer = view.directories.moves.alter(
+                                let reply = view.directories.moves.alter(
                                     TopicPartition(topic: topic.name, partition: partition),
                                     to: directory.path, view, now: context.now.wallMs)
-                                result.wakes += answer.wakes
-                                if let failure = answer.failure {
+                                result.wakes += reply.wakes
+                                if let failure = reply.failure {
                                     result.failures.append(failure)
                                 }
                                 return .init(
-                                    partitionIndex: partition, errorCode: answer.error.rawValue)
+                                    partitionIndex: partition, errorCode: reply.error.rawValue)
                             }))
                 }
             }

@@ -10,10 +10,10 @@ struct BrokerLoggers {
 
     /// Returns this node's log levels, filtered by `keys`.
     func describeLevels(
-        _ asked: DescribeConfigsResponse.DescribeConfigsResult, _ keys: [String]?
+        _ requested: DescribeConfigsResponse.DescribeConfigsResult, _ keys: [String]?
     ) -> DescribeConfigsResponse.DescribeConfigsResult {
-        var result = asked
-        if let fault = levelFault(asked.resourceName) {
+        var result = requested
+        if let fault = nodeMismatch(requested.resourceName) {
             result.errorCode = KafkaError.invalidRequest.rawValue
             result.errorMessage = fault
             return result
@@ -56,7 +56,7 @@ struct BrokerLoggers {
     private func setLevels(
         _ resource: IncrementalAlterConfigsRequest.AlterConfigsResource, onlyChecks: Bool
     ) -> (error: KafkaError, message: String)? {
-        if let fault = levelFault(resource.resourceName) { return (.invalidRequest, fault) }
+        if let fault = nodeMismatch(resource.resourceName) { return (.invalidRequest, fault) }
         var levels = view.logLevels.value
         for config in resource.configs {
             guard let component = EventComponent(rawValue: config.name) else {
@@ -87,7 +87,7 @@ struct BrokerLoggers {
     }
 
     /// Returns an error message if `name` is not this node's id, otherwise `nil`.
-    private func levelFault(_ name: String) -> String? {
+    private func nodeMismatch(_ name: String) -> String? {
         name == "\(view.settings.nodeID.rawValue)"
             ? nil
             : "Log levels are per node: the request for node \(name) was sent to node "

@@ -36,7 +36,7 @@ private struct DelegationTokenHandler {
 
     func decideToken(_ request: some ControllerRequest, _ context: RequestContext) {
         guard mayUseTokens(context) else {
-            return loop.respond(request.refusal(.delegationTokenRequestNotAllowed), to: context)
+            return loop.respond(request.errorResponse(.delegationTokenRequestNotAllowed), to: context)
         }
         loop.toController(request, context)
     }
@@ -49,34 +49,34 @@ private struct DelegationTokenHandler {
         let own = context.requester.principal.description
         let response = loop.view.controller.describeDelegationTokens(request) { token in
             ([token.owner, token.requester] + token.renewers).containsBytes(of: own)
-                || loop.allows(.describe, .delegationToken, token.tokenID, context, isAsked: false)
-                || loop.allows(.describeTokens, .user, token.owner, context, isAsked: false)
+                || loop.allows(.describe, .delegationToken, token.tokenID, context, auditsDenial: false)
+                || loop.allows(.describeTokens, .user, token.owner, context, auditsDenial: false)
         }
         loop.respond(response, to: context)
     }
 }
 
 extension CreateDelegationTokenRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { $0.createDelegationToken(self, context: context, using: &$1) }
     }
 }
-extension CreateDelegationTokenResponse: WholeResponse {}
+extension CreateDelegationTokenResponse: TopLevelErrorResponse {}
 
 extension RenewDelegationTokenRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in
             controller.renewDelegationToken(self, context: context)
         }
     }
 }
-extension RenewDelegationTokenResponse: WholeResponse {}
+extension RenewDelegationTokenResponse: TopLevelErrorResponse {}
 
 extension ExpireDelegationTokenRequest: ControllerRequest {
-    func answer(by active: ActiveController, _ context: DecisionContext) -> Response {
+    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in
             controller.expireDelegationToken(self, context: context)
         }
     }
 }
-extension ExpireDelegationTokenResponse: WholeResponse {}
+extension ExpireDelegationTokenResponse: TopLevelErrorResponse {}

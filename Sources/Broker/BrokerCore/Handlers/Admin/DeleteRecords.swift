@@ -28,7 +28,7 @@ private struct DeleteRecordsHandler {
         }
         // As in Apache Kafka, records that a client has already written with `acks=1` can be
         // deleted.
-        loop.whenReadable(cells, .required, mostMs: ReadableWait.maxWaitMs, now: context.now) { _ in
+        loop.whenReadable(cells, .required, maxWaitMs: ReadableWait.maxWaitMs, now: context.now) { _ in
             raiseLogStarts(request, found, context)
         }
     }
@@ -97,9 +97,9 @@ private final class DeletedRecords {
         for topic in response.topics.indices {
             let cells = loop.view.topic(named: response.topics[topic].name)
             for index in response.topics[topic].partitions.indices {
-                let isThere = hasArrived(
+                let isPresent = hasArrived(
                     &response.topics[topic].partitions[index], cells, loop.view, isLate: isLate)
-                isDone = isDone && isThere
+                isDone = isDone && isPresent
             }
         }
         if isDone { return loop.completed(ticket, message: response, now: now) }
@@ -130,14 +130,14 @@ private final class DeletedRecords {
 }
 
 private func raiseLogStart(
-    _ asked: DeleteRecordsRequest.DeleteRecordsPartition, _ topic: String, _ found: FoundTopic?,
+    _ requested: DeleteRecordsRequest.DeleteRecordsPartition, _ topic: String, _ found: FoundTopic?,
     _ view: BrokerView, _ touched: inout [PartitionCell]
 ) -> DeleteRecordsResponse.DeleteRecordsPartitionResult {
     var result = DeleteRecordsResponse.DeleteRecordsPartitionResult(
-        partitionIndex: asked.partitionIndex)
+        partitionIndex: requested.partitionIndex)
     result.lowWatermark = -1
-    guard let cell = found?[asked.partitionIndex] else {
-        let error = found?.refusal ?? view.refusal(named: topic, asked.partitionIndex)
+    guard let cell = found?[requested.partitionIndex] else {
+        let error = found?.denial ?? view.lookupError(named: topic, requested.partitionIndex)
         result.errorCode = error.rawValue
         return result
     }
@@ -152,10 +152,10 @@ private func raiseLogStart(
     let replica = cell.enter()
     defer { cell.leave() }
     guard replica.leaderEpoch != nil else {
-        result.errorCode = replica.refusal.rawValue
+        result.errorCode = replica.unavailableError.rawValue
         return result
     }
-    let offset = asked.offset == -1 ? replica.highWatermark : Offset(asked.offset)
+    let offset = requested.offset == -1 ? replica.highWatermark : Offset(requested.offset)
     guard offset >= .zero, offset <= replica.highWatermark else {
         result.errorCode = KafkaError.offsetOutOfRange.rawValue
         return result

@@ -21,12 +21,12 @@ extension API {
     ) { DescribeClusterHandler(loop: $0).describeUserScramCredentials($1, $2) }
 }
 
-extension ListConfigResourcesRequest: RefusableRequest {}
-extension ListConfigResourcesResponse: WholeResponse {}
-extension DescribeClientQuotasRequest: RefusableRequest {}
-extension DescribeClientQuotasResponse: WholeResponse {}
-extension DescribeUserScramCredentialsRequest: RefusableRequest {}
-extension DescribeUserScramCredentialsResponse: WholeResponse {}
+extension ListConfigResourcesRequest: RejectableRequest {}
+extension ListConfigResourcesResponse: TopLevelErrorResponse {}
+extension DescribeClientQuotasRequest: RejectableRequest {}
+extension DescribeClientQuotasResponse: TopLevelErrorResponse {}
+extension DescribeUserScramCredentialsRequest: RejectableRequest {}
+extension DescribeUserScramCredentialsResponse: TopLevelErrorResponse {}
 
 /// Requests that are served directly from the metadata image.
 private struct DescribeClusterHandler {
@@ -54,10 +54,10 @@ private struct DescribeClusterHandler {
     func describeTopicPartitions(
         _ request: DescribeTopicPartitionsRequest, _ context: RequestContext
     ) {
-        let isAsked = !request.topics.isEmpty
+        let auditsDenial = !request.topics.isEmpty
         var response = loop.view.cluster(for: context).describeTopicPartitions(
-            request, limit: loop.view.settings.partitionsPerAnswer
-        ) { loop.allows(.describe, .topic, $0, context, isAsked: isAsked) }
+            request, limit: loop.view.settings.maxPartitionsPerResponse
+        ) { loop.allows(.describe, .topic, $0, context, auditsDenial: auditsDenial) }
         for index in response.topics.indices {
             guard let name = response.topics[index].name,
                 response.topics[index].errorCode != KafkaError.topicAuthorizationFailed.rawValue

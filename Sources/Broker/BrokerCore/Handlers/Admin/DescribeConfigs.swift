@@ -18,17 +18,17 @@ private struct DescribeConfigsHandler {
 
     func describeConfigs(_ request: DescribeConfigsRequest, _ context: RequestContext) {
         var response = loop.view.controller.describeConfigs(request)
-        for (index, asked) in request.resources.enumerated() {
+        for (index, requested) in request.resources.enumerated() {
             let resource = ConfigResource(
-                ConfigResourceType(rawValue: asked.resourceType), asked.resourceName)
+                ConfigResourceType(rawValue: requested.resourceType), requested.resourceName)
             let (kind, name) = resource.ruled
             if !loop.allows(.describeConfigs, kind, name, context) {
                 response.results[index] = .init(
                     errorCode: kind.refusal.rawValue, errorMessage: kind.refusal.message,
-                    resourceType: asked.resourceType, resourceName: asked.resourceName)
+                    resourceType: requested.resourceType, resourceName: requested.resourceName)
             } else if resource.type == .brokerLogger {
                 response.results[index] = BrokerLoggers(view: loop.view).describeLevels(
-                    response.results[index], asked.configurationKeys)
+                    response.results[index], requested.configurationKeys)
             }
         }
         loop.respond(response, to: context)

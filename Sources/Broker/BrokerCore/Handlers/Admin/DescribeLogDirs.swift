@@ -9,8 +9,8 @@ extension API {
     }
 }
 
-extension DescribeLogDirsRequest: RefusableRequest {}
-extension DescribeLogDirsResponse: WholeResponse {}
+extension DescribeLogDirsRequest: RejectableRequest {}
+extension DescribeLogDirsResponse: TopLevelErrorResponse {}
 
 /// DescribeLogDirs (key 35): the log directories, their volumes, and the sizes of their partitions,
 /// including future replicas that are being moved there.

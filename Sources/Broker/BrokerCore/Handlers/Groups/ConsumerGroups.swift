@@ -21,19 +21,19 @@ private struct ConsumerGroupHandler {
     func consumerGroupHeartbeat(
         _ request: ConsumerGroupHeartbeatRequest, _ context: RequestContext
     ) {
-        func refusal(_ error: KafkaError) -> any KafkaMessage {
+        func errorResponse(_ error: KafkaError) -> any KafkaMessage {
             ConsumerGroupHeartbeatResponse(errorCode: error.rawValue)
         }
         guard loop.view.groupEnvironment.hasConsumerGroups else {
-            return loop.respond(refusal(.unsupportedVersion), to: context)
+            return loop.respond(errorResponse(.unsupportedVersion), to: context)
         }
         let shard = loop.groupShard(of: request.groupID, for: .read, context)
         if case .success = shard, let names = request.subscribedTopicNames,
             !names.allSatisfy({ loop.allows(.describe, .topic, $0, context) })
         {
-            return loop.respond(refusal(.topicAuthorizationFailed), to: context)
+            return loop.respond(errorResponse(.topicAuthorizationFailed), to: context)
         }
-        loop.coordinate(shard, context, failed: refusal) { machine, caller, now in
+        loop.coordinate(shard, context, failed: errorResponse) { machine, caller, now in
             machine.consumerHeartbeat(request, from: GroupClient(context, loop.view), caller, now)
         }
     }
@@ -53,7 +53,7 @@ private struct ConsumerGroupHandler {
                 machine.describeConsumerGroup(group, caller)
             }
         }
-        let tellsOperations = request.includeAuthorizedOperations
+        let includesOperations = request.includeAuthorizedOperations
         loop.gather(context, parts) { [view = loop.view] parts in
             var groups = parts.flatMap { ($0 as? ConsumerGroupDescribeResponse)?.groups ?? [] }
             for index in groups.indices where groups[index].errorCode == 0 {
@@ -67,7 +67,7 @@ private struct ConsumerGroupHandler {
                         groupID: groups[index].groupID)
                     continue
                 }
-                guard tellsOperations else { continue }
+                guard includesOperations else { continue }
                 groups[index].authorizedOperations = view.operations(
                     on: .group, groups[index].groupID, context)
             }
@@ -90,10 +90,10 @@ extension GroupClient {
         self.init(
             clientID: context.clientID ?? "", host: "/\(context.clientAddress)",
             apiVersion: context.apiVersion,
-            mayDescribe: { view.allows(.describe, .topic, $0, context, isAsked: false) },
+            mayDescribe: { view.allows(.describe, .topic, $0, context, auditsDenial: false) },
             mayCreate: {
                 view.allows(
-                    .create, .cluster, ACLResource.clusterName, context, isAsked: false)
+                    .create, .cluster, ACLResource.clusterName, context, auditsDenial: false)
                     || view.allows(.create, .topic, $0, context)
             })
     }

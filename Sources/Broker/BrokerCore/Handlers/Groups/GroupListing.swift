@@ -34,7 +34,7 @@ private struct GroupAdminHandler {
             }
         }
         let seesAll = loop.allows(
-            .describe, .cluster, ACLResource.clusterName, context, isAsked: false)
+            .describe, .cluster, ACLResource.clusterName, context, auditsDenial: false)
         loop.gather(context, parts) { [view = loop.view] parts in
             let lists = parts.compactMap { $0 as? ListGroupsResponse }
             if let failed = lists.first(where: { $0.errorCode != 0 }) {
@@ -42,7 +42,7 @@ private struct GroupAdminHandler {
             }
             return ListGroupsResponse(
                 groups: lists.flatMap(\.groups).filter {
-                    seesAll || view.allows(.describe, .group, $0.groupID, context, isAsked: false)
+                    seesAll || view.allows(.describe, .group, $0.groupID, context, auditsDenial: false)
                 })
         }
     }
@@ -56,10 +56,10 @@ private struct GroupAdminHandler {
                 machine.describeGroup(group, version: version, caller)
             }
         }
-        let tellsOperations = version >= 3 && request.includeAuthorizedOperations
+        let includesOperations = version >= 3 && request.includeAuthorizedOperations
         loop.gather(context, parts) { [view = loop.view] parts in
             var groups = parts.flatMap { ($0 as? DescribeGroupsResponse)?.groups ?? [] }
-            if tellsOperations {
+            if includesOperations {
                 for index in groups.indices where groups[index].errorCode == 0 {
                     groups[index].authorizedOperations = view.operations(
                         on: .group, groups[index].groupID, context)

@@ -41,7 +41,7 @@ private struct GroupOffsetsHandler {
             } operation: { [view = loop.view] machine, caller, _ in
                 machine.fetchOffsets(
                     group, requireStable: request.requireStable, version: version, caller
-                ) { view.allows(.describe, .topic, $0, context, isAsked: group.topics != nil) }
+                ) { view.allows(.describe, .topic, $0, context, auditsDenial: group.topics != nil) }
             }
         }
         loop.gather(context, parts) { parts in
@@ -49,7 +49,7 @@ private struct GroupOffsetsHandler {
             guard version < 8, let only = found.first else {
                 return OffsetFetchResponse(groups: found)
             }
-            return request.answer(of: only, version: version)
+            return request.makeResponse(of: only, version: version)
         }
     }
 
@@ -91,7 +91,7 @@ extension OffsetFetchRequest {
 
     /// Converts one group's result to a response before version 8. Version 1 has only per-partition
     /// errors.
-    fileprivate func answer(
+    fileprivate func makeResponse(
         of group: OffsetFetchResponse.OffsetFetchResponseGroup, version: Int16
     ) -> OffsetFetchResponse {
         if version < 2, group.errorCode != 0 {

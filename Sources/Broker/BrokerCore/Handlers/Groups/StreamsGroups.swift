@@ -27,11 +27,11 @@ private struct StreamsGroupHandler {
     func streamsGroupHeartbeat(
         _ request: StreamsGroupHeartbeatRequest, _ context: RequestContext
     ) {
-        func refusal(_ error: KafkaError) -> any KafkaMessage {
+        func errorResponse(_ error: KafkaError) -> any KafkaMessage {
             StreamsGroupHeartbeatResponse(errorCode: error.rawValue)
         }
         guard loop.view.groupEnvironment.hasStreamsGroups else {
-            return loop.respond(refusal(.unsupportedVersion), to: context)
+            return loop.respond(errorResponse(.unsupportedVersion), to: context)
         }
         let shard = loop.groupShard(of: request.groupID, for: .read, context)
         if case .success = shard, let topology = request.topology {
@@ -43,10 +43,10 @@ private struct StreamsGroupHandler {
                     to: context)
             }
             guard names.allSatisfy({ loop.allows(.describe, .topic, $0, context) }) else {
-                return loop.respond(refusal(.topicAuthorizationFailed), to: context)
+                return loop.respond(errorResponse(.topicAuthorizationFailed), to: context)
             }
         }
-        loop.coordinate(shard, context, failed: refusal) { machine, caller, now in
+        loop.coordinate(shard, context, failed: errorResponse) { machine, caller, now in
             machine.streamsHeartbeat(request, from: GroupClient(context, loop.view), caller, now)
         }
     }
@@ -75,7 +75,7 @@ private struct StreamsGroupHandler {
                 machine.describeStreamsGroup(group, caller)
             }
         }
-        let tellsOperations = request.includeAuthorizedOperations
+        let includesOperations = request.includeAuthorizedOperations
         loop.gather(context, parts) { [view = loop.view] parts in
             var groups = parts.flatMap { ($0 as? StreamsGroupDescribeResponse)?.groups ?? [] }
             for index in groups.indices where groups[index].errorCode == 0 {
@@ -89,7 +89,7 @@ private struct StreamsGroupHandler {
                         groupID: groups[index].groupID)
                     continue
                 }
-                guard tellsOperations else { continue }
+                guard includesOperations else { continue }
                 groups[index].authorizedOperations = view.operations(
                     on: .group, groups[index].groupID, context)
             }

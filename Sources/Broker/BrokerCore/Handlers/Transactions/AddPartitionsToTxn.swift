@@ -94,14 +94,14 @@ private struct AddPartitionsToTxnHandler {
     }
 
     func addOffsetsToTxn(_ request: AddOffsetsToTxnRequest, _ context: RequestContext) {
-        func refuse(_ error: KafkaError) {
+        func reject(_ error: KafkaError) {
             loop.respond(AddOffsetsToTxnResponse(errorCode: error.rawValue), to: context)
         }
         guard loop.allows(.write, .transactionalID, request.transactionalID, context) else {
-            return refuse(.transactionalIDAuthorizationFailed)
+            return reject(.transactionalIDAuthorizationFailed)
         }
         guard loop.allows(.read, .group, request.groupID, context) else {
-            return refuse(.groupAuthorizationFailed)
+            return reject(.groupAuthorizationFailed)
         }
         let partition = loop.view.offsetsPartition(of: request.groupID)
         let addition = PartitionAddition(

@@ -34,13 +34,13 @@ private struct DescribeProducersHandler {
         }
         let found = loop.topic(named: topic, for: .read, context)
         guard let cell = found[number] else {
-            response.errorCode = (found.refusal ?? loop.view.refusal(named: topic, number)).rawValue
+            response.errorCode = (found.denial ?? loop.view.lookupError(named: topic, number)).rawValue
             return response
         }
         let replica = cell.enter()
         defer { cell.leave() }
         if case .offline = replica.role {
-            response.errorCode = replica.refusal.rawValue
+            response.errorCode = replica.unavailableError.rawValue
             return response
         }
         response.activeProducers = replica.log.activeProducers().map {

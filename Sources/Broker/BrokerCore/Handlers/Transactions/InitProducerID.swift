@@ -29,7 +29,7 @@ private struct InitProducerIDHandler {
             return loop.respond(failure(.invalidRequest), to: context)
         }
         guard let id = request.transactionalID else {
-            guard mayWriteSomething(context) else {
+            guard mayWriteIdempotently(context) else {
                 return loop.respond(failure(.clusterAuthorizationFailed), to: context)
             }
             return loop.onController(
@@ -65,9 +65,9 @@ private struct InitProducerIDHandler {
 
     /// Returns whether a client may write idempotently. This used to require its own ACL; since
     /// KIP-679, WRITE on any topic is enough.
-    private func mayWriteSomething(_ context: RequestContext) -> Bool {
+    private func mayWriteIdempotently(_ context: RequestContext) -> Bool {
         let cluster = ACLResource.clusterName
-        return loop.allows(.idempotentWrite, .cluster, cluster, context, isAsked: false)
+        return loop.allows(.idempotentWrite, .cluster, cluster, context, auditsDenial: false)
             || loop.view.authorizer?.allowsAny(.write, .topic, by: context.requester) ?? true
     }
 }

@@ -25,13 +25,13 @@ private struct TransactionAdminHandler {
                     machine.describe(id, Respondent(caller) { description(of: id, $0) })
                 })
         }
-        loop.gather(context, parts) { [view = loop.view] answers in
-            var states = answers.flatMap {
+        loop.gather(context, parts) { [view = loop.view] responses in
+            var states = responses.flatMap {
                 ($0 as? DescribeTransactionsResponse)?.transactionStates ?? []
             }
             for index in states.indices {
                 states[index].topics.removeAll {
-                    !view.allows(.describe, .topic, $0.topic, context, isAsked: false)
+                    !view.allows(.describe, .topic, $0.topic, context, auditsDenial: false)
                 }
             }
             return DescribeTransactionsResponse(transactionStates: states)
@@ -58,8 +58,8 @@ private struct TransactionAdminHandler {
                 })
         }
         let unknown = request.stateFilters.filter { TransactionState(name: $0) == nil }
-        loop.gather(context, parts) { [view = loop.view] answers in
-            let listings = answers.compactMap { $0 as? ListTransactionsResponse }
+        loop.gather(context, parts) { [view = loop.view] responses in
+            let listings = responses.compactMap { $0 as? ListTransactionsResponse }
             var response = ListTransactionsResponse(unknownStateFilters: unknown)
             // A shard that this node does not lead any more has nothing to list.
             let loading = KafkaError.coordinatorLoadInProgress.rawValue
@@ -70,7 +70,7 @@ private struct TransactionAdminHandler {
                     listings.flatMap(\.transactionStates)
                 ).filter {
                     view.allows(
-                        .describe, .transactionalID, $0.transactionalID, context, isAsked: false)
+                        .describe, .transactionalID, $0.transactionalID, context, auditsDenial: false)
                 }
             }
             return response

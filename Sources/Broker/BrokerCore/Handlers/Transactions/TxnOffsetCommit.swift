@@ -19,24 +19,24 @@ private struct TxnOffsetCommitHandler {
 
     func txnOffsetCommit(_ request: TxnOffsetCommitRequest, _ context: RequestContext) {
         let version = context.apiVersion
-        func refuse(_ error: KafkaError) {
+        func reject(_ error: KafkaError) {
             loop.respond(request.refusal(error, version: version), to: context)
         }
         guard loop.allows(.write, .transactionalID, request.transactionalID, context) else {
-            return refuse(.transactionalIDAuthorizationFailed)
+            return reject(.transactionalIDAuthorizationFailed)
         }
-        guard !request.groupID.isEmpty else { return refuse(.invalidGroupID) }
+        guard !request.groupID.isEmpty else { return reject(.invalidGroupID) }
         let cell: ShardCell<GroupMachine>
         switch loop.groupShard(of: request.groupID, for: .read, context) {
         case .success(let shard): cell = shard
-        case .failure(let error): return refuse(error)
+        case .failure(let error): return reject(error)
         }
         let names = request.topics.compactMap {
             version >= 6 ? loop.view.image.topics[$0.topicID]?.name : $0.name
         }
         let isReadable = names.contains { loop.allows(.read, .topic, $0, context) }
         // If no topic is authorized, there is no need to contact the transaction coordinator.
-        guard isReadable || names.isEmpty else { return refuse(.topicAuthorizationFailed) }
+        guard isReadable || names.isEmpty else { return reject(.topicAuthorizationFailed) }
         let raisesEpochs = version >= 5
         guard raisesEpochs || loop.view.transactionSettings.verifiesPartitions else {
             return commit(request, to: cell, .none, context)
@@ -45,7 +45,7 @@ private struct TxnOffsetCommitHandler {
         do throws(AppendError) {
             check = .needs(try beginVerification(request, cell.partition, context))
         } catch {
-            return refuse(error.kafkaError)
+            return reject(error.kafkaError)
         }
         guard check != .needs(nil) else { return commit(request, to: cell, check, context) }
         let partition = cell.partition.topicPartition
@@ -54,7 +54,7 @@ private struct TxnOffsetCommitHandler {
             producer: ProducerIdentity(
                 id: ProducerID(request.producerID), epoch: request.producerEpoch),
             partitions: [partition], version: raisesEpochs ? 2 : 0, waits: raisesEpochs)
-        loop.joinAnywhere(addition, verifyOnly: !raisesEpochs, now: context.now) {
+        loop.joinViaAnyBroker(addition, verifyOnly: !raisesEpochs, now: context.now) {
             errors, now in
             let error = errors[partition] ?? .unknownServerError
             guard error == .none else {

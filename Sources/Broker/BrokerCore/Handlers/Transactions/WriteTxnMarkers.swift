@@ -9,8 +9,8 @@ extension API {
     ) { WriteTxnMarkersHandler(loop: $0).writeTxnMarkers($1, $2) }
 }
 
-extension WriteTxnMarkersRequest: RefusableRequest {
-    var blankAnswer: WriteTxnMarkersResponse {
+extension WriteTxnMarkersRequest: RejectableRequest {
+    var emptyResponse: WriteTxnMarkersResponse {
         WriteTxnMarkersResponse(
             markers: markers.map { marker in
                 .init(
@@ -24,7 +24,7 @@ extension WriteTxnMarkersRequest: RefusableRequest {
     }
 }
 
-extension WriteTxnMarkersResponse: RefusableResponse {
+extension WriteTxnMarkersResponse: RejectableResponse {
     mutating func fail(_ error: KafkaError) {
         for marker in markers.indices {
             for topic in markers[marker].topics.indices {
@@ -48,18 +48,18 @@ private struct WriteTxnMarkersHandler {
             WriteTxnMarkersResponse(markers: $0)
         }
         if let response = results.response { return loop.respond(response, to: context) }
-        for (index, asked) in request.markers.enumerated() {
-            let partitions = asked.topics.flatMap { topic in
+        for (index, requested) in request.markers.enumerated() {
+            let partitions = requested.topics.flatMap { topic in
                 topic.partitionIndexes.map { TopicPartition(topic: topic.name, partition: $0) }
             }
             let marker = CoordinatorMarker(
-                producerID: ProducerID(asked.producerID), producerEpoch: asked.producerEpoch,
+                producerID: ProducerID(requested.producerID), producerEpoch: requested.producerEpoch,
                 marker: TransactionMarker(
-                    isCommit: asked.transactionResult, coordinatorEpoch: asked.coordinatorEpoch),
-                transactionVersion: Int16(asked.transactionVersion))
+                    isCommit: requested.transactionResult, coordinatorEpoch: requested.coordinatorEpoch),
+                transactionVersion: Int16(requested.transactionVersion))
             loop.write(marker, to: partitions, now: context.now) { errors, _ in
                 let written = Written(
-                    producerID: asked.producerID,
+                    producerID: requested.producerID,
                     topics: errors.keys.byTopic.map { topic in
                         .init(
                             name: topic.topic,

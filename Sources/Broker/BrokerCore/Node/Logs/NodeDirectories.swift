@@ -114,7 +114,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     }
 
     @discardableResult
-    public func noteCleaned(
+    public func recordCleaned(
         _ partition: TopicPartition, to offset: Offset?, in directory: String
     ) -> Bool {
         locked {
@@ -124,7 +124,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         }
     }
 
-    public func noteMoved(_ partition: TopicPartition, from source: String, to target: String) {
+    public func recordMove(_ partition: TopicPartition, from source: String, to target: String) {
         locked {
             cleaned[target, default: [:]][partition] = cleaned[source]?.removeValue(
                 forKey: partition)
@@ -141,8 +141,8 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         guard locked({ isComplete }) else { return }
         var entries = moves.offsets(kind, in: directory).map { ($0.key, $0.value) }
         for cell in cells(in: directory) {
-            let noted = cell.locked { offset(kind, of: $0, in: directory) }
-            if let noted { entries.append((cell.topicPartition, noted)) }
+            let recorded = cell.locked { offset(kind, of: $0, in: directory) }
+            if let recorded { entries.append((cell.topicPartition, recorded)) }
         }
         let file = OffsetCheckpoint(kind, in: directory, fileSystem: fileSystem)
         if kind == .highWatermark, let written = highWatermarks.removeValue(forKey: directory),
@@ -152,13 +152,13 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
             return
         }
         let offsets = Dictionary(entries) { $1 }
-        noteCheckpointed(Set(offsets.keys), in: directory)
+        recordCheckpoint(Set(offsets.keys), in: directory)
         try file.write(offsets)
         if kind == .highWatermark { highWatermarks[directory] = entries }
     }
 
     /// Records partitions that may appear in the directory's checkpoints from now on.
-    func noteCheckpointed(_ names: Set<TopicPartition>, in directory: String) {
+    func recordCheckpoint(_ names: Set<TopicPartition>, in directory: String) {
         locked { checkpointed[directory, default: []].formUnion(names) }
     }
 

@@ -39,7 +39,7 @@ extension NodeController {
         if directories.online.isEmpty {
             return end("all log directories have failed; the last one was \(directory): \(reason)")
         }
-        if let id { duties.noteLoss(of: id) }
+        if let id { controllerUpdates.recordDirectoryLoss(of: id) }
     }
 
     /// Fails the node, which cannot continue without its metadata log.
@@ -59,8 +59,8 @@ extension NodeController {
             deliver(message, to: sink)
         }
         active = nil
-        while !ownAnswers.isEmpty { ownAnswers.removeFirst()() }
-        refuseProducerIDs(.coordinatorNotAvailable)
+        while !localResponses.isEmpty { localResponses.removeFirst()() }
+        failProducerIDRequests(.coordinatorNotAvailable)
         publish()
     }
 
@@ -70,13 +70,13 @@ extension NodeController {
         let wanted = Set(paths.contains("*") ? directories.all.map(\.path) : paths)
         guard Set(directories.all.filter(\.isCordoned).map(\.path)) != wanted else { return }
         directories.cordon(wanted)
-        duties.noteCordons()
+        controllerUpdates.recordCordons()
     }
 }
 
 extension QuorumError {
     /// Whether the error was caused by the disk rather than by the record being written.
-    var isOfDisk: Bool {
+    var isDiskError: Bool {
         switch self {
         case .io, .log, .append, .corrupt: true
         case .encode, .batch, .notLeader, .lastEpoch: false

@@ -25,12 +25,12 @@ extension NodeController {
         }
         for resource in delta.sortedConfigs { applyConfig(resource) }
         applyTieringChanges(delta, since: before)
-        noteTopicChanges(delta)
-        workOnLogs()
+        recordTopicChanges(delta)
+        scheduleLogOperations()
         publish()
     }
     /// Records the changed topics for the group coordinators.
-    private func noteTopicChanges(_ delta: MetadataDelta) {
+    private func recordTopicChanges(_ delta: MetadataDelta) {
         let version = committedEnd.rawValue - 1
         for topic in delta.sortedDeletedTopics {
             topicChanges.note(.init(topic: topic.name, version: version, isCreation: false))
@@ -69,18 +69,18 @@ extension NodeController {
         if table.topics[topic.id]?[partition] == nil {
             // The log may be in an offline directory. Creating an empty one in another directory
             // would lose acknowledged records.
-            if isNew || liesNowhere(image) { create(partition, of: topic, image) }
+            if isNew || hasNoDirectory(image) { create(partition, of: topic, image) }
             return
         }
         effects.wakes += table.updateRole(of: partition, in: topic)
         if let cell = table.topics[topic.id]?[partition] { coordinators.update(cell) }
-        noteDuties(partition, of: topic, image)
+        collectControllerUpdates(partition, of: topic, image)
     }
 
     /// Returns whether no directory, online or offline, can hold the log of a partition that this
     /// node has not opened. If all directories are online, an unknown directory in the partition's
     /// record must have been replaced.
-    private func liesNowhere(_ partition: PartitionImage) -> Bool {
+    private func hasNoDirectory(_ partition: PartitionImage) -> Bool {
         let id = partition.directory(of: options.nodeID.rawValue)
         let online = directories.online
         return online.count == directories.all.count || online.contains { $0.id == id }
@@ -89,7 +89,7 @@ extension NodeController {
     /// Queues the creation of a partition's log in the directory that its record names, or else in
     /// the emptiest one.
     private func create(_ partition: Int32, of topic: TopicImage, _ image: PartitionImage) {
-        guard !logWork.isCreating(ReplicaKey(topicID: topic.id, partition: partition)) else {
+        guard !logOperations.isCreating(ReplicaKey(topicID: topic.id, partition: partition)) else {
             return
         }
         let name = TopicPartition(topic: topic.name, partition: partition)
@@ -98,7 +98,7 @@ extension NodeController {
         let wanted = preferred ?? image.directory(of: options.nodeID.rawValue)
         guard let directory = directories.choices(preferring: wanted).first else { return }
         directories.countPartitions(1, in: directory.path)
-        logWork.add(
+        logOperations.add(
             .create(
                 PlannedCreation(
                     name: name, topicID: topic.id, directory: directory.path,
@@ -131,11 +131,11 @@ extension NodeController {
         endMove(of: cell)
         let directory = cell.logDirectory
         let name = cell.topicPartition
-        directories.noteCleaned(name, to: nil, in: directory)
+        directories.recordCleaned(name, to: nil, in: directory)
         // A log in an offline directory is treated as a stray at the next startup.
         guard directories.isOnline(directory) else { return }
         let delay = cell.locked { $0.log.config.fileDeleteDelayMs }
-        logWork.add(
+        logOperations.add(
             .discard(discard(cell, of: name, in: directory, delayMs: delay)))
     }
 }

@@ -174,7 +174,7 @@ public final class NodeCleaner: @unchecked Sendable {
             cleaning.cell.locked { replica in
                 // Another log may have taken over the name by now.
                 guard !replica.log.isRetired else { return }
-                round.view.directories.noteCleaned(partition, to: end, in: directory)
+                round.view.directories.recordCleaned(partition, to: end, in: directory)
             }
         } catch {
             round.cleaning = nil
@@ -216,7 +216,7 @@ public final class NodeCleaner: @unchecked Sendable {
         switch error {
         case .io(let cause): outcome.failures.append((cell.logDirectory, cause))
         case .corrupt(let path, let reason):
-            surroundings.report(.log(.compactionEnded(path: path, reason: reason)))
+            surroundings.report(.log(.logUncleanable(path: path, reason: reason)))
             schedule.markUncleanable(cell.topicPartition, reason: reason)
         // The log was truncated or moved concurrently; the next round considers it again.
         case .superseded: break

@@ -21,7 +21,7 @@ extension NodeController {
             take(quorumEffects.removeFirst())
             return true
         }
-        if let (sink, message) = active?.nextAnswer(at: quorum.highWatermark) {
+        if let (sink, message) = active?.nextResponse(at: quorum.highWatermark) {
             deliver(message, to: sink)
             return true
         }
@@ -86,7 +86,7 @@ extension NodeController {
         committedEnd = max(committedEnd, end)
         if run.delta.acls { authorizer = nil }
         if run.delta.features || !run.delta.configs.isEmpty { settingsChanged() }
-        reportPassedOver(run.delta.configs)
+        reportSkipped(run.delta.configs)
         if shownKRaftVersion != quorum.committedKRaftVersion {
             shownKRaftVersion = quorum.committedKRaftVersion
             publish()
@@ -97,16 +97,16 @@ extension NodeController {
         lingering.note(
             run.delta.brokers, before: before, after: controller.image, now: clock().monotonicMs)
         apply(run.delta, since: before)
-        noteLeaving(run.delta)
+        recordShutdownProgress(run.delta)
     }
 
     /// Reports broker configs that are stored but that this node does not apply.
-    private func reportPassedOver(_ changed: Set<ConfigResource>) {
+    private func reportSkipped(_ changed: Set<ConfigResource>) {
         let own = ConfigResource.broker(options.nodeID.rawValue)
         guard changed.contains(own) || changed.contains(.allBrokers) else { return }
         let names = controller.brokerConfigs.passedOver
         guard !names.isEmpty else { return }
-        surroundings.report(.config(.notInForce(names)))
+        surroundings.report(.config(.notApplied(names)))
     }
 
     /// Replaces all metadata with the contents of a snapshot.
@@ -164,7 +164,7 @@ extension NodeController {
         let isSelf = leader == options.nodeID
         if let active, !isSelf || active.epoch != epoch {
             for (sink, message) in active.resign(.notController) {
-                refuse(sink, .notController, message)
+                reject(sink, .notController, message)
             }
             self.active = nil
         }
@@ -173,7 +173,7 @@ extension NodeController {
         // Contact the new leader immediately.
         let now = clock().monotonicMs
         lifecycle.nextAttempt = min(lifecycle.nextAttempt, now)
-        duties.nextAttempt = min(duties.nextAttempt, now)
+        controllerUpdates.nextAttempt = min(controllerUpdates.nextAttempt, now)
         registration.nextAttempt = min(registration.nextAttempt, now)
         publish()
     }
@@ -246,14 +246,14 @@ extension NodeEvent {
     fileprivate init(_ report: QuorumReport) {
         self =
             switch report {
-            case .asksForVotes(let epoch): .quorum(.electionBegun(epoch))
+            case .asksForVotes(let epoch): .quorum(.electionStarted(epoch))
             case .leads(let epoch, let start): .quorum(.leads(epoch, from: start))
             case .leadsNoLonger(let epoch): .quorum(.leadsNoLonger(epoch))
             case .lostMajority(let silentMs): .quorum(.majorityLost(silentMs: silentMs))
-            case .cutsLog(let offset): .quorum(.logCut(at: offset))
+            case .cutsLog(let offset): .quorum(.logTruncated(at: offset))
             case .fetchesSnapshot(let name): .quorum(.snapshotFetched(name))
             case .cannotReadSnapshot(let reason): .quorum(.snapshotNotRead(reason: reason))
-            case .refuses(let reason): .quorum(.messageRefused(reason: reason))
+            case .refuses(let reason): .quorum(.messageRejected(reason: reason))
             }
     }
 }

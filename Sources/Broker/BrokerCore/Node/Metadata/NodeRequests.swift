@@ -10,16 +10,16 @@ extension NodeController {
 
     /// Passes a request to the active controller, or rejects it if this node is not the active
     /// controller.
-    func serve(_ request: any ControllerRequest, _ context: DecisionContext, for sink: AnswerSink) {
+    func serve(_ request: any ControllerRequest, _ context: DecisionContext, for sink: ResponseSink) {
         guard let active, failure == nil else {
             let error: KafkaError = failure == nil ? .notController : .kafkaStorageError
-            return refuse(sink, error, request.refusal(error))
+            return reject(sink, error, request.errorResponse(error))
         }
-        active.answer(request, context, for: sink)
+        active.respond(request, context, for: sink)
     }
 
     /// Delivers a response that rejects the request.
-    func refuse(_ sink: AnswerSink, _ error: KafkaError, _ message: any KafkaMessage) {
+    func reject(_ sink: ResponseSink, _ error: KafkaError, _ message: any KafkaMessage) {
         if case .forwarded(let ticket) = sink, error == .notController {
             // The forwarding broker will find the controller and retry.
             complete(ticket, EnvelopeResponse(errorCode: error.rawValue))
@@ -30,11 +30,11 @@ extension NodeController {
 
     /// Sends a request to the local or remote active controller. `then` receives the response or an
     /// error, always in a later step of `settle`.
-    func ask<Request: ControllerRequest>(
+    func sendRequest<Request: ControllerRequest>(
         _ request: Request, then: @escaping (Result<Request.Response, KafkaError>) -> Void
     ) {
         switch controllerLocation {
-        case .unknown: ownAnswers.append { then(.failure(.notController)) }
+        case .unknown: localResponses.append { then(.failure(.notController)) }
         case .here:
             let context = DecisionContext(
                 now: clock().wallMs, requestVersion: Request.validVersions.upperBound)
@@ -49,7 +49,7 @@ extension NodeController {
                     then(.success(response))
                 })
         case .at(let node, let endpoint):
-            ask(
+            sendRequest(
                 node, at: endpoint, request,
                 timeoutMs: controller.settings.brokerSessionTimeoutMs / 2
             ) { outcome in
@@ -74,7 +74,7 @@ extension NodeController {
     func send(_ request: QuorumRequest) { send(request.message, of: request) }
 
     private func send<Message: KafkaRequest>(_ message: Message, of request: QuorumRequest) {
-        ask(
+        sendRequest(
             request.node,
             at: PeerEndpoint(
                 host: request.endpoint.host, port: request.endpoint.port, isController: true),

@@ -71,7 +71,7 @@ extension NodeController {
             image.isr.contains(where: { $0 != options.nodeID.rawValue }),
             image.directory(of: options.nodeID.rawValue) != DirectoryID.lost
         {
-            duties.placed.append((topic.id, partition, DirectoryID.lost))
+            controllerUpdates.placed.append((topic.id, partition, DirectoryID.lost))
         }
     }
 

@@ -102,7 +102,7 @@ extension NodeController {
             openPartitions(plans)
             return true
         }
-        guard hasOpenedPartitions, logWork.isEmpty else { return false }
+        guard hasOpenedPartitions, logOperations.isEmpty else { return false }
         lifecycle.stage = .serving
         if !lifecycle.hasServed { effects.serves = true }
         lifecycle.hasServed = true
@@ -128,7 +128,7 @@ extension NodeController {
         request.rack = options.rack
         request.logDirs = directories.online.compactMap(\.id).sorted()
         request.previousBrokerEpoch = lifecycle.previousEpoch
-        ask(request) { [unowned self] result in
+        sendRequest(request) { [unowned self] result in
             lifecycle.isAsking = false
             let now = clock().monotonicMs
             switch result {
@@ -164,32 +164,32 @@ extension NodeController {
         request.brokerEpoch = lifecycle.epoch
         request.currentMetadataOffset = committedEnd.rawValue - 1
         // Report directory changes before unfencing, which may make this broker a leader.
-        let isFirstTold = duties.tellsDirectories && ownRegistration?.isFenced ?? true
-        request.wantFence = lifecycle.stage == .registered || isFirstTold
+        let isFirstReport = controllerUpdates.reportsDirectories && ownRegistration?.isFenced ?? true
+        request.wantFence = lifecycle.stage == .registered || isFirstReport
         request.wantShutDown = lifecycle.stage == .leaving
-        request.offlineLogDirs = duties.lostDirectories
-        if duties.cordons {
+        request.offlineLogDirs = controllerUpdates.lostDirectories
+        if controllerUpdates.cordons {
             request.cordonedLogDirs =
                 directories.all.filter(\.isCordoned).compactMap(\.id).sorted()
         }
-        let told = duties.directoryChanges
-        ask(request) { [unowned self] result in
+        let reported = controllerUpdates.directoryChanges
+        sendRequest(request) { [unowned self] result in
             lifecycle.isAsking = false
             let now = clock().monotonicMs
             switch result {
             case .success(let response) where response.errorCode == 0:
                 lifecycle.refusal = .none
                 lifecycle.heardMs = now
-                duties.toldDirectoryChanges = told
-                heartbeatAnswered(response, now)
-                if isFirstTold { lifecycle.nextAttempt = now }
+                controllerUpdates.reportedDirectoryChanges = reported
+                heartbeatCompleted(response, now)
+                if isFirstReport { lifecycle.nextAttempt = now }
             case .success(let response): heartbeatRefused(KafkaError(code: response.errorCode), now)
             case .failure: lifecycle.retry(now: now)
             }
         }
     }
 
-    private func heartbeatAnswered(_ response: BrokerHeartbeatResponse, _ now: Int64) {
+    private func heartbeatCompleted(_ response: BrokerHeartbeatResponse, _ now: Int64) {
         guard lifecycle.stage == .leaving else {
             return lifecycle.retry(after: lifecycle.heartbeatMs, now: now)
         }
@@ -261,7 +261,7 @@ extension NodeController {
 
     /// Sends a heartbeat immediately when a broker enters controlled shutdown. That broker may stop
     /// only after all others have confirmed that they know it leads nothing.
-    func noteLeaving(_ delta: MetadataDelta) {
+    func recordShutdownProgress(_ delta: MetadataDelta) {
         let isLeaving = delta.brokers.contains {
             controller.image.brokers[$0]?.inControlledShutdown == true
         }
@@ -313,7 +313,7 @@ extension NodeController {
         request.features = supportedFeatures.map {
             .init(name: $0.name, minSupportedVersion: $0.min, maxSupportedVersion: $0.max)
         }
-        ask(request) { [unowned self] result in
+        sendRequest(request) { [unowned self] result in
             registration.isAsking = false
             // On success, the registration will appear in the metadata.
             registration.nextAttempt = clock().monotonicMs + BrokerLifecycle.retryMs

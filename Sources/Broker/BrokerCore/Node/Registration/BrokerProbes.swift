@@ -24,7 +24,7 @@ extension NodeController {
         guard let registration = active.image.brokers[broker], registration.epoch == epoch,
             let endpoint = registration.endpoint(of: listener)
         else { return }
-        ask(
+        sendRequest(
             BrokerID(broker), at: PeerEndpoint(host: endpoint.host, port: endpoint.port),
             lane: .probe, ApiVersionsRequest.ofMartlet, timeoutMs: active.timers.fastFailoverMs
         ) { [unowned self] outcome in

@@ -28,7 +28,7 @@ struct IsrProposals {
 
     /// Removes and returns the proposals for the next request, ordered by topic and partition.
     fileprivate mutating func take() -> [IsrProposal] {
-        let places = waiting.keys.sorted().prefix(BrokerDuties.partitionsAtOnce)
+        let places = waiting.keys.sorted().prefix(ControllerUpdates.maxPartitionsPerRequest)
         return places.compactMap { waiting.removeValue(forKey: $0) }
     }
 
@@ -54,7 +54,7 @@ extension NodeController {
     }
 
     /// Sends the queued proposals. Returns whether a request was sent.
-    func askForIsr(now: Int64) -> Bool {
+    func sendIsrProposals(now: Int64) -> Bool {
         guard !isrProposals.waiting.isEmpty, !isrProposals.isAsking, knowsController,
             now >= isrProposals.nextAttempt
         else { return false }
@@ -68,7 +68,7 @@ extension NodeController {
             }
             request.topics[request.topics.count - 1].partitions.append(.init(proposal))
         }
-        ask(request) { [unowned self] result in
+        sendRequest(request) { [unowned self] result in
             isrProposals.isAsking = false
             guard case .success(let response) = result, response.errorCode == 0 else {
                 // The partitions are waiting for a result, so retry. Proposals that are stale by
@@ -84,11 +84,11 @@ extension NodeController {
         return true
     }
 
-    private func report(_ answer: IsrAnswer, of proposal: IsrProposal) {
+    private func report(_ response: IsrAnswer, of proposal: IsrProposal) {
         guard let cell = table.topics[proposal.topicID]?[proposal.partition] else { return }
-        if case .refused = answer { counts.failedISRUpdates += 1 }
+        if case .refused = response { counts.failedISRUpdates += 1 }
         effects.wakes += cell.locked {
-            $0.isrAnswered(proposal, answer, durability: options.durability)
+            $0.isrAnswered(proposal, response, durability: options.durability)
         }
     }
 }

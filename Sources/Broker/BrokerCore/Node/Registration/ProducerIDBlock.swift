@@ -26,11 +26,11 @@ extension NodeController {
             return true
         }
         guard brokerEpoch >= 0, knowsController else {
-            refuseProducerIDs(.coordinatorNotAvailable)
+            failProducerIDRequests(.coordinatorNotAvailable)
             return true
         }
         producerIDs.isAsking = true
-        ask(
+        sendRequest(
             AllocateProducerIDsRequest(brokerID: options.nodeID.rawValue, brokerEpoch: brokerEpoch)
         ) { [unowned self] result in
             producerIDs.isAsking = false
@@ -39,13 +39,13 @@ extension NodeController {
                 producerIDs.free = start..<start + Int64(max(0, response.producerIDLen))
             }
             // Clients retry, and the controller may be known by then.
-            if producerIDs.free.isEmpty { refuseProducerIDs(.coordinatorNotAvailable) }
+            if producerIDs.free.isEmpty { failProducerIDRequests(.coordinatorNotAvailable) }
         }
         return true
     }
 
     /// Fails all callers that are waiting for a producer id.
-    func refuseProducerIDs(_ error: KafkaError) {
+    func failProducerIDRequests(_ error: KafkaError) {
         while !producerIDs.waiters.isEmpty { producerIDs.waiters.removeFirst()(.failure(error)) }
     }
 }

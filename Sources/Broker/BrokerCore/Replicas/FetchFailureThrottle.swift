@@ -2,7 +2,7 @@ import KafkaWire
 
 /// Decides when to report a failing fetcher to the operator: at the first failure that is not
 /// transient, then periodically while the failures last, and when they end.
-struct FetcherReports {
+struct FetchFailureThrottle {
     private var lastReport: Int64?
 
     /// The number of consecutive failures before the first report; a leader change causes a few.
@@ -10,7 +10,7 @@ struct FetcherReports {
     static let intervalMs: Int64 = 60_000
 
     /// Returns whether to report the latest of `failures` consecutive failures.
-    mutating func speaks(failures: Int, now: ClockReading) -> Bool {
+    mutating func shouldReport(failures: Int, now: ClockReading) -> Bool {
         guard failures >= Self.quietFailures,
             lastReport.map({ now.monotonicMs - $0 >= Self.intervalMs }) ?? true
         else { return false }

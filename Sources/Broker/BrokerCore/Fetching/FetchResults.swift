@@ -49,9 +49,9 @@ final class FetchedRecords {
 }
 
 /// The results of reading a session's partitions, in the order in which they are served.
-struct FetchFindings {
+struct FetchResults {
     /// A partition that is included in the response.
-    struct Told {
+    struct Entry {
         let place: FetchSession.Place
         let partition: Int32
         let fetch: PartitionFetch
@@ -59,13 +59,13 @@ struct FetchFindings {
 
     /// The partitions in the response. An incremental response includes only those with records,
     /// changes or errors.
-    private(set) var told: [Told] = []
+    private(set) var entries: [Entry] = []
     /// The results that have a slice.
     private(set) var served: [FetchedRecords] = []
     private(set) var bytes = 0
     /// The slices that are not in memory.
     private(set) var cold: [FileSlice] = []
-    private let leastBytes: Int
+    private let minBytes: Int
     private let budget: Int
     /// Whether the client has exceeded its quota and receives no records.
     private let isThrottled: Bool
@@ -74,24 +74,24 @@ struct FetchFindings {
     /// Whether the fetcher backs off by itself after an error. Followers do, and they may learn of
     /// a new partition before this node has it.
     private let pauses: Bool
-    private var mustAnswer = false
+    private var mustRespond = false
     /// The number of partitions that exist. A missing partition must not make its client fetch in a
     /// busy loop.
     private var known: Int
 
     /// - Parameters:
     ///   - reading: the number of the session's partitions that are read.
-    ///   - mostBytes: the maximum size of any response.
-    init(of state: PendingFetch, reading: Int, mostBytes: Int32) {
-        let mostBytes = Int(min(state.request.maxBytes, mostBytes))
-        leastBytes = min(Int(state.request.minBytes), mostBytes)
-        budget = min(mostBytes, state.quotaBytes)
+    ///   - maxResponseBytes: the maximum size of any response.
+    init(of state: PendingFetch, reading: Int, maxResponseBytes: Int32) {
+        let maxResponseBytes = Int(min(state.request.maxBytes, maxResponseBytes))
+        minBytes = min(Int(state.request.minBytes), maxResponseBytes)
+        budget = min(maxResponseBytes, state.quotaBytes)
         isThrottled = state.throttleMs > 0
-        cachedOnly = state.warmings < PartitionCell.mostWarmings
+        cachedOnly = state.warmings < PartitionCell.maxPrefetches
         isIncremental = state.isIncremental
         pauses = state.reader.isReplica
         known = state.session.count - reading
-        if !isIncremental { told.reserveCapacity(reading) }
+        if !isIncremental { entries.reserveCapacity(reading) }
     }
 
     /// Returns the limits for reading the next partition.
@@ -106,7 +106,7 @@ struct FetchFindings {
     mutating func add(
         _ fetch: PartitionFetch, for interest: FetchInterest, at place: FetchSession.Place
     ) -> Bool {
-        var isNews =
+        var hasChanged =
             !isIncremental || fetch.isUrgent || interest.toldError
             || fetch.highWatermark != interest.toldHighWatermark
             || fetch.logStartOffset != interest.toldLogStartOffset
@@ -115,18 +115,18 @@ struct FetchFindings {
             if records.slice != nil {
                 served.append(records)
                 bytes += records.byteCount
-                isNews = true
+                hasChanged = true
             }
         }
-        if isNews { told.append(Told(place: place, partition: interest.partition, fetch: fetch)) }
+        if hasChanged { entries.append(Entry(place: place, partition: interest.partition, fetch: fetch)) }
         let isUnknown = fetch.error == .unknownTopicID || fetch.error == .unknownTopicOrPartition
         if !isUnknown || pauses {
             known += 1
-            if fetch.isUrgent { mustAnswer = true }
+            if fetch.isUrgent { mustRespond = true }
         }
-        return isNews
+        return hasChanged
     }
 
     /// Whether the response can be sent without waiting for more data.
-    var isEnough: Bool { mustAnswer || known == 0 || bytes >= leastBytes }
+    var isEnough: Bool { mustRespond || known == 0 || bytes >= minBytes }
 }

@@ -6,7 +6,7 @@ import KafkaSecurity
 /// SaslHandshake selects the mechanism, SaslAuthenticate carries its messages, and then a session
 /// starts. A session with an expiry is renewed by re-authenticating with the same mechanism as the
 /// same user (KIP-368). A rejected client gets no second attempt on the connection.
-final class ConnectionLogin {
+final class SaslAuthenticator {
     struct Session {
         let client: LoggedIn
         let mechanism: LoginMechanism
@@ -41,7 +41,7 @@ final class ConnectionLogin {
     }
 
     /// Whether the next frame is a raw SASL message without a header.
-    var expectsBareMessage: Bool {
+    var expectsHeaderlessMessage: Bool {
         switch exchange {
         case .running(_, let isBare), .checking(_, let isBare, _): isBare
         case .none, .refused: false
@@ -60,8 +60,8 @@ final class ConnectionLogin {
 
     /// Starts an exchange with the named mechanism.
     ///
-    /// - Throws: `LoginRefusal` if the mechanism is not enabled or differs from the session's.
-    func begin(_ name: String, isBare: Bool, _ nonces: inout Nonces) throws(LoginRefusal) {
+    /// - Throws: `AuthenticationFailure` if the mechanism is not enabled or differs from the session's.
+    func begin(_ name: String, isBare: Bool, _ nonces: inout Nonces) throws(AuthenticationFailure) {
         guard let mechanism = LoginMechanism(rawValue: name), rules.mechanisms.contains(mechanism)
         else { throw .unknownMechanism(name) }
         if let session, session.mechanism != mechanism {
@@ -74,14 +74,14 @@ final class ConnectionLogin {
     enum Progress {
         /// Respond with these bytes. Once the client is authenticated, `sessionMs` is the session
         /// lifetime in ms (0 for unlimited).
-        case answer([UInt8], sessionMs: Int64?)
+        case respond([UInt8], sessionMs: Int64?)
         case check(LoginEvidence)
     }
 
     /// Processes a SASL message from the client.
     func take(
-        _ message: [UInt8], _ accounts: LoginAccounts, _ context: RequestContext
-    ) throws(LoginRefusal) -> Progress {
+        _ message: [UInt8], _ accounts: ClusterAccounts, _ context: RequestContext
+    ) throws(AuthenticationFailure) -> Progress {
         guard case .running(var server, let isBare) = exchange else {
             preconditionFailure("a SASL message was processed before a mechanism was negotiated")
         }
@@ -102,7 +102,7 @@ final class ConnectionLogin {
     }
 
     /// Processes the result of the credential check.
-    func take(_ verdict: LoginVerdict, now: ClockReading) throws(LoginRefusal) -> Progress {
+    func take(_ verdict: LoginVerdict, now: ClockReading) throws(AuthenticationFailure) -> Progress {
         guard case .checking(var server, let isBare, _) = exchange else {
             preconditionFailure("a credential check finished, but none was in progress")
         }
@@ -115,12 +115,12 @@ final class ConnectionLogin {
 
     private func follow(
         _ step: SaslServer.Step, _ server: SaslServer, _ isBare: Bool, now: ClockReading
-    ) throws(LoginRefusal) -> Progress {
+    ) throws(AuthenticationFailure) -> Progress {
         switch step {
         case .check(let evidence): return .check(evidence)
         case .challenge(let bytes):
             exchange = .running(server, isBare: isBare)
-            return .answer(bytes, sessionMs: nil)
+            return .respond(bytes, sessionMs: nil)
         case .done(let client, let bytes):
             if let session, session.client.principal != client.principal {
                 throw .otherUser(client.principal.name, insteadOf: session.client.principal.name)
@@ -130,16 +130,16 @@ final class ConnectionLogin {
                 client: client, mechanism: server.mechanism,
                 end: lasts > 0 ? now.deadline(afterMs: lasts) : nil)
             exchange = .none
-            return .answer(bytes, sessionMs: lasts)
+            return .respond(bytes, sessionMs: lasts)
         }
     }
 
     /// Marks authentication as failed.
-    func refuse() { exchange = .refused }
+    func reject() { exchange = .refused }
 }
 
 /// The reason why authentication failed.
-enum LoginRefusal: Error, CustomStringConvertible {
+enum AuthenticationFailure: Error, CustomStringConvertible {
     case unknownMechanism(String)
     case credentials(SaslRefusal)
     /// Re-authentication used a different mechanism or a different user.
@@ -151,7 +151,7 @@ enum LoginRefusal: Error, CustomStringConvertible {
         switch self {
         case .unknownMechanism(let name):
             "SASL mechanism \(SaslRefusal.quoted(name)) is not enabled on this listener"
-        case .credentials(let refusal): "\(refusal)"
+        case .credentials(let error): "\(error)"
         case .otherMechanism(let name, let first):
             "cannot re-authenticate with mechanism \(name): the session uses \(first.rawValue)"
         case .otherUser(let user, let first):
@@ -161,7 +161,7 @@ enum LoginRefusal: Error, CustomStringConvertible {
     }
 
     /// The message for the client, which does not reveal which users exist.
-    var answer: String {
+    var clientMessage: String {
         switch self {
         case .credentials: "Authentication failed: wrong user name or password"
         case .unknownMechanism, .otherMechanism, .otherUser: "Authentication failed: \(self)"

@@ -4,7 +4,7 @@ import LogStorage
 import MetadataQuorum
 
 /// One operation on a partition's files.
-enum LogStep: Sendable {
+enum LogOperation: Sendable {
     /// Opens an existing log.
     case open(PlannedOpen)
     case create(PlannedCreation)
@@ -60,20 +60,20 @@ struct PlannedDiscard: Sendable {
     let delayMs: Int64
 }
 
-/// The result of a `LogStep`.
-enum LogStepResult {
+/// The result of a `LogOperation`.
+enum LogOperationResult {
     /// `nil` if the log belongs to a deleted topic with the same name.
     case opened(PlannedOpen, OpenedPartition?)
     case created(PlannedCreation, PartitionLog)
     case discarded(PlannedDiscard)
-    case failed(LogStep, LogError)
+    case failed(LogOperation, LogError)
 }
 
 /// Disk work that the controller thread does not wait for. An I/O thread runs it and passes the
 /// result to `NodeController.finished`.
 public struct DiskJob: Sendable {
     enum Work: Sendable {
-        case steps([LogStep])
+        case steps([LogOperation])
         /// Deletes all the given files and directories.
         case removals(PendingDeletions)
         /// Writes the snapshot of an image.
@@ -108,7 +108,7 @@ public struct DiskJob: Sendable {
         }
     }
 
-    private func run(_ steps: [LogStep]) -> [LogStepResult] {
+    private func run(_ steps: [LogOperation]) -> [LogOperationResult] {
         var created: [String: Set<TopicPartition>] = [:]
         for case .create(let plan) in steps {
             created[plan.directory, default: []].insert(plan.name)
@@ -127,7 +127,7 @@ public struct DiskJob: Sendable {
         }
     }
 
-    private func run(_ step: LogStep) -> LogStepResult {
+    private func run(_ step: LogOperation) -> LogOperationResult {
         do throws(LogError) {
             switch step {
             case .open(let plan): return .opened(plan, try open(plan))
@@ -191,7 +191,7 @@ public struct DiskJob: Sendable {
     }
 
     /// Makes the renames durable, syncing each log directory once.
-    private func settleDirectories(_ results: inout [LogStepResult]) {
+    private func settleDirectories(_ results: inout [LogOperationResult]) {
         var touched: [String: [Int]] = [:]
         for (index, result) in results.enumerated() {
             guard case .discarded(let plan) = result else { continue }
@@ -214,7 +214,7 @@ public struct DiskJob: Sendable {
 public struct DiskJobResult: @unchecked Sendable {
     // Sendable: the I/O thread stops using the logs when it hands them over.
     enum Outcome {
-        case steps([LogStep], [LogStepResult])
+        case steps([LogOperation], [LogOperationResult])
         case removals(FileError?)
         case snapshot(SnapshotDraft, QuorumError?)
     }

@@ -1,7 +1,7 @@
 import KafkaWire
 
 /// Splits a connection's byte stream into responses, copying each body once into its own array.
-struct PeerAnswerReader {
+struct PeerResponseReader {
     /// A framing error, described for the log.
     struct Fault: Error { let reason: String }
 
@@ -17,7 +17,7 @@ struct PeerAnswerReader {
     private let limit: Int
 
     /// Whether a partial response has been received, including at least its correlation id.
-    var isWithinAnswer: Bool { prefixCount == Self.prefixBytes }
+    var isWithinResponse: Bool { prefixCount == Self.prefixBytes }
     private static let prefixBytes = 8
 
     /// - Parameter limit: the maximum response size in bytes, excluding the length prefix.
@@ -34,12 +34,12 @@ struct PeerAnswerReader {
     ) throws(Fault) {
         var position = 0
         while true {
-            while !isWithinAnswer {
+            while !isWithinResponse {
                 guard position < bytes.byteCount else { return }
                 prefix = prefix << 8 | UInt64(Self.byte(bytes, position))
                 prefixCount += 1
                 position += 1
-                if isWithinAnswer { try begin(header) }
+                if isWithinResponse { try begin(header) }
             }
             if expectsTags, missing > 0, position < bytes.byteCount {
                 expectsTags = false

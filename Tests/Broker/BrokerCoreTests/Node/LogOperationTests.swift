@@ -19,12 +19,12 @@ import Testing
     }
 
     private func delete(_ topic: String, _ client: TestClient) throws {
-        let answer = try client.call(
+        let response = try client.call(
             DeleteTopicsRequest(topics: [.init(name: topic)], timeoutMs: 1000), version: 6)
-        #expect(answer.responses.map(\.errorCode) == [0])
+        #expect(response.responses.map(\.errorCode) == [0])
     }
 
-    @Test func aTopicOfFewPartitionsIsThereWithTheAnswer() throws {
+    @Test func smallTopicExistsWhenCreationResponds() throws {
         let node = try TestNode()
         node.holdsJobs = true
         let client = node.connect()
@@ -35,14 +35,14 @@ import Testing
         #expect(try names(node).allSatisfy { $0.hasSuffix("-delete") })
     }
 
-    @Test func aTopicOfManyPartitionsIsMadeByIOThreads() throws {
+    @Test func largeTopicIsCreatedOnIOThreads() throws {
         let node = try TestNode()
         node.holdsJobs = true
         let client = node.connect()
         try client.createTopic("wide", partitions: Self.many)
         #expect(try names(node).isEmpty)
         #expect(node.jobs.count == 8)
-        #expect(node.view.refusal(named: "wide", 0) == .notLeaderOrFollower)
+        #expect(node.view.lookupError(named: "wide", 0) == .notLeaderOrFollower)
         // The controller keeps working in the meantime.
         try client.createTopic("other")
         #expect(node.view.image.topics["other"] != nil)
@@ -52,7 +52,7 @@ import Testing
         #expect(try client.produce(["a"], to: "other") == 0)
     }
 
-    @Test func whatIsDeletedWhileItIsMadeGoesAgain() throws {
+    @Test func topicDeletedDuringCreationIsRemoved() throws {
         let node = try TestNode()
         node.holdsJobs = true
         let client = node.connect()
@@ -70,7 +70,7 @@ import Testing
         #expect(try names(node).isEmpty)
     }
 
-    @Test func aTopicOfTheSameNameIsMadeOnceTheOldOneIsGone() throws {
+    @Test func recreationWaitsForDeletionOfOldTopic() throws {
         let node = try TestNode()
         node.holdsJobs = true
         let client = node.connect()
@@ -90,7 +90,7 @@ import Testing
         #expect(next.reports.all.isEmpty)
     }
 
-    @Test func aConfigThatChangesMeanwhileHolds() throws {
+    @Test func appliesConfigChangedDuringCreation() throws {
         let node = try TestNode()
         node.holdsJobs = true
         let client = node.connect()
@@ -108,7 +108,7 @@ import Testing
         }
     }
 
-    @Test func aDirectoryThatFailsMeanwhileIsReplacedByAnother() throws {
+    @Test func retriesCreationInAnotherDirectory() throws {
         let node = try TestNode(directories: ["/data", "/more"])
         node.holdsJobs = true
         let client = node.connect()
@@ -132,7 +132,7 @@ import Testing
         #expect(held(next) == Int(Self.many))
     }
 
-    @Test func whatWasNotOpenedIsNotTakenForCleanlyClosed() throws {
+    @Test func unopenedLogIsNotMarkedClean() throws {
         let node = try TestNode()
         try node.connect().createTopic("wide", partitions: Self.many)
         let next = try TestNode(on: node.fileSystem.afterKill(), clock: node.clock, holdsJobs: true)
@@ -146,7 +146,7 @@ import Testing
 
     /// When the directory is renamed, the flush thread still has the log queued and may be flushing
     /// it.
-    @Test func aDeletedLogIsNotSyncedAnyMore() throws {
+    @Test func deletedLogIsNotSynced() throws {
         let node = try TestNode()
         let client = node.connect()
         try client.createTopic("wide")

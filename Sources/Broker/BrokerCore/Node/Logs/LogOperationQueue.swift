@@ -7,32 +7,32 @@ import LogStorage
 ///
 /// The steps of one partition (identified by name, that is, by its path on disk) run in order, one
 /// at a time. Steps of different partitions run concurrently.
-struct LogWork {
-    private var waiting: [TopicPartition: [LogStep]] = [:]
+struct LogOperationQueue {
+    private var waiting: [TopicPartition: [LogOperation]] = [:]
     /// The partitions with a queued step and none in progress, in the order of their first steps.
     private var ready = Deque<TopicPartition>()
     /// The partitions with a step in progress.
     private var busy: Set<TopicPartition> = []
-    private var jobsUnderWay = 0
+    private var jobsInFlight = 0
     private var stepsWaiting = 0
     /// The replicas whose log creation is queued or in progress.
     private var creating: Set<ReplicaKey> = []
 
     /// The maximum number of concurrent jobs; the I/O threads are shared with other work.
-    static let jobsAtOnce = 8
+    static let maxJobsInFlight = 8
     /// The maximum number of steps per job.
-    static let stepsInJob = 32
+    static let maxStepsPerJob = 32
     /// Up to this many steps run synchronously, so that a new topic's partitions exist by the time
     /// its creator gets the response. This takes a few milliseconds.
-    static let stepsOnTheSpot = 64
+    static let maxInlineSteps = 64
 
-    var isEmpty: Bool { stepsWaiting == 0 && jobsUnderWay == 0 }
+    var isEmpty: Bool { stepsWaiting == 0 && jobsInFlight == 0 }
     /// Whether the queued work may run synchronously.
-    var isSmall: Bool { jobsUnderWay == 0 && stepsWaiting <= Self.stepsOnTheSpot }
+    var isSmall: Bool { jobsInFlight == 0 && stepsWaiting <= Self.maxInlineSteps }
 
     func isCreating(_ key: ReplicaKey) -> Bool { creating.contains(key) }
 
-    mutating func add(_ step: LogStep) {
+    mutating func add(_ step: LogOperation) {
         let name = step.name
         if let key = step.createdReplica { creating.insert(key) }
         if waiting[name, default: []].isEmpty, !busy.contains(name) { ready.append(name) }
@@ -41,7 +41,7 @@ struct LogWork {
     }
 
     /// Queues a step ahead of all other queued steps of the same partition.
-    mutating func addFirst(_ step: LogStep) {
+    mutating func addFirst(_ step: LogOperation) {
         let name = step.name
         if waiting[name, default: []].isEmpty, !busy.contains(name) { ready.append(name) }
         waiting[name, default: []].insert(step, at: 0)
@@ -50,10 +50,10 @@ struct LogWork {
 
     /// Returns the next runnable steps and marks them as in progress, or `nil` if there are none or
     /// the job limit is reached. Steps that fail `isWanted` are dropped.
-    mutating func takeJob(_ isWanted: (LogStep) -> Bool) -> [LogStep]? {
-        guard jobsUnderWay < Self.jobsAtOnce else { return nil }
-        let limit = min(Self.stepsInJob, max(1, stepsWaiting / Self.jobsAtOnce))
-        var steps: [LogStep] = []
+    mutating func takeJob(_ isWanted: (LogOperation) -> Bool) -> [LogOperation]? {
+        guard jobsInFlight < Self.maxJobsInFlight else { return nil }
+        let limit = min(Self.maxStepsPerJob, max(1, stepsWaiting / Self.maxJobsInFlight))
+        var steps: [LogOperation] = []
         while steps.count < limit, !ready.isEmpty {
             let name = ready.removeFirst()
             guard let step = takeStep(of: name, isWanted) else { continue }
@@ -61,13 +61,13 @@ struct LogWork {
             steps.append(step)
         }
         guard !steps.isEmpty else { return nil }
-        jobsUnderWay += 1
+        jobsInFlight += 1
         return steps
     }
 
     private mutating func takeStep(
-        of name: TopicPartition, _ isWanted: (LogStep) -> Bool
-    ) -> LogStep? {
+        of name: TopicPartition, _ isWanted: (LogOperation) -> Bool
+    ) -> LogOperation? {
         while let step = waiting[name]?.first {
             waiting[name]?.removeFirst()
             stepsWaiting -= 1
@@ -79,8 +79,8 @@ struct LogWork {
     }
 
     /// Records the end of a job, which lets its partitions run their next steps.
-    mutating func finished(_ steps: [LogStep]) {
-        jobsUnderWay -= 1
+    mutating func finished(_ steps: [LogOperation]) {
+        jobsInFlight -= 1
         for step in steps {
             busy.remove(step.name)
             if let key = step.createdReplica { creating.remove(key) }
@@ -93,9 +93,9 @@ struct LogWork {
     }
 
     /// Removes and returns all queued steps, with no ordering guarantee between partitions.
-    mutating func takeAll() -> [LogStep] {
+    mutating func takeAll() -> [LogOperation] {
         let steps = waiting.sorted { $0.key < $1.key }.flatMap(\.value)
-        self = LogWork()
+        self = LogOperationQueue()
         return steps
     }
 }

@@ -4,9 +4,9 @@ import LogStorage
 import Replication
 
 /// Encodes fetch results in the format of `FetchResponse`, without building one (ADR 25).
-struct FetchAnswer {
+struct FetchResponseEncoder {
     let session: FetchSession
-    let told: [FetchFindings.Told]
+    let entries: [FetchResults.Entry]
     let version: Int16
     /// The current leaders, for clients that fetched from the wrong broker (KIP-951).
     var hints: LeaderHints
@@ -19,17 +19,17 @@ struct FetchAnswer {
             writer.write(KafkaError.none.rawValue)
             writer.write(session.id)
         }
-        writer.writeArrayCount(told.indices.count(where: beginsTopic), compact: flexible)
+        writer.writeArrayCount(entries.indices.count(where: beginsTopic), compact: flexible)
         var (start, token) = (0, 0)
-        while start < told.count {
-            let end = (start + 1..<told.count).first(where: beginsTopic) ?? told.count
-            let topic = session[told[start].place]
+        while start < entries.count {
+            let end = (start + 1..<entries.count).first(where: beginsTopic) ?? entries.count
+            let topic = session[entries[start].place]
             if version < 13 { try writer.write(topic.topic, compact: flexible) }
             if version >= 13 { writer.write(topic.topicID) }
             writer.writeArrayCount(end - start, compact: flexible)
             for index in start..<end {
                 var data = FetchResponse.PartitionData()
-                fill(&data, with: told[index], of: topic.topicID, token: &token)
+                fill(&data, with: entries[index], of: topic.topicID, token: &token)
                 try data.encode(to: &writer, version: version)
             }
             if flexible { writer.writeUnsignedVarint(0) }
@@ -40,9 +40,9 @@ struct FetchAnswer {
 
     /// Records in the session the values sent to the client and the partitions that returned
     /// records.
-    func noteInSession() {
+    func recordInSession() {
         var served: [FetchSession.Place] = []
-        for item in told {
+        for item in entries {
             session.told(
                 item.place, highWatermark: item.fetch.highWatermark,
                 logStartOffset: item.fetch.logStartOffset, error: item.fetch.error != .none)
@@ -52,7 +52,7 @@ struct FetchAnswer {
     }
 
     private func beginsTopic(_ index: Int) -> Bool {
-        index == 0 || !session.isOneTopic(told[index - 1].place, told[index].place)
+        index == 0 || !session.isOneTopic(entries[index - 1].place, entries[index].place)
     }
 
     /// Clients using versions up to 5 do not treat KAFKA_STORAGE_ERROR as retriable.
@@ -61,7 +61,7 @@ struct FetchAnswer {
     }
 
     private mutating func fill(
-        _ data: inout FetchResponse.PartitionData, with item: FetchFindings.Told,
+        _ data: inout FetchResponse.PartitionData, with item: FetchResults.Entry,
         of topic: KafkaUUID, token: inout Int
     ) {
         let fetch = item.fetch

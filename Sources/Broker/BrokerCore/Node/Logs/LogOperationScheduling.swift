@@ -8,7 +8,7 @@ extension NodeController {
     /// Applies the result of a disk job.
     public func finished(_ result: DiskJobResult) {
         take(result)
-        workOnLogs()
+        scheduleLogOperations()
         settle()
     }
 
@@ -20,15 +20,15 @@ extension NodeController {
     private static var bulkViewMs: Int64 { 100 }
 
     /// Runs the queued steps: synchronously if there are few, otherwise on I/O threads.
-    func workOnLogs() {
-        while hasOpenedPartitions, logWork.isSmall, let steps = takeSteps() {
+    func scheduleLogOperations() {
+        while hasOpenedPartitions, logOperations.isSmall, let steps = takeSteps() {
             take(job(.steps(steps)).run())
         }
         while let steps = takeSteps() { effects.jobs.append(job(.steps(steps))) }
     }
 
-    private func takeSteps() -> [LogStep]? {
-        logWork.takeJob { step in
+    private func takeSteps() -> [LogOperation]? {
+        logOperations.takeJob { step in
             if isWanted(step) { return true }
             directories.countPartitions(-1, in: step.directory)
             return false
@@ -43,13 +43,13 @@ extension NodeController {
 
     /// Returns `false` for a queued log creation whose partition is no longer assigned to this
     /// node.
-    private func isWanted(_ step: LogStep) -> Bool {
+    private func isWanted(_ step: LogOperation) -> Bool {
         guard case .create(let plan) = step else { return true }
-        return isPlacedHere(plan.topicID, plan.name.partition)
+        return isAssignedHere(plan.topicID, plan.name.partition)
     }
 
     /// Whether the image has a replica of the partition on this node.
-    func isPlacedHere(_ topicID: KafkaUUID, _ partition: Int32) -> Bool {
+    func isAssignedHere(_ topicID: KafkaUUID, _ partition: Int32) -> Bool {
         let replicas = controller.image.topics[topicID]?[partition]?.replicas
         return replicas?.contains(options.nodeID.rawValue) ?? false
     }
@@ -60,19 +60,19 @@ extension NodeController {
             if let error { surroundings.report(.log(.filesNotRemoved(reason: "\(error)"))) }
         case .snapshot(let draft, let error): snapshotEnded(draft, error)
         case .steps(let steps, let results):
-            logWork.finished(steps)
+            logOperations.finished(steps)
             knownConfigs = [:]
             for result in results { take(result) }
             if !hasOpenedPartitions {
-                if logWork.isEmpty { finishOpening() }
-            } else if logWork.isEmpty || clock().monotonicMs >= nextBulkView {
+                if logOperations.isEmpty { finishOpening() }
+            } else if logOperations.isEmpty || clock().monotonicMs >= nextBulkView {
                 publish()
                 nextBulkView = clock().monotonicMs + Self.bulkViewMs
             }
         }
     }
 
-    private func take(_ result: LogStepResult) {
+    private func take(_ result: LogOperationResult) {
         switch result {
         case .opened(let plan, let opened?): adopt(opened, plan)
         case .opened(let plan, nil):
@@ -93,7 +93,7 @@ extension NodeController {
         opened.log.config = config(of: plan.topic.name)
         table.adopt(opened, of: plan.topic)
         if plan.load.cleanedOffset > .zero {
-            directories.noteCleaned(
+            directories.recordCleaned(
                 opened.log.topicPartition, to: plan.load.cleanedOffset, in: plan.directory)
         }
         directories.countPartitions(1, in: plan.directory)
@@ -102,10 +102,10 @@ extension NodeController {
     private func adopt(_ log: PartitionLog, _ plan: PlannedCreation) {
         let partition = plan.name.partition
         guard let topic = controller.image.topics[plan.topicID],
-            isPlacedHere(plan.topicID, partition)
+            isAssignedHere(plan.topicID, partition)
         else {
             // The partition was removed from this node while its log was being created.
-            return logWork.addFirst(
+            return logOperations.addFirst(
                 .discard(discard(nil, of: plan.name, in: plan.directory, delayMs: 0)))
         }
         // If the directory has failed in the meantime, the log is not adopted and `update` picks
@@ -119,7 +119,7 @@ extension NodeController {
         update(partition, of: topic, isNew: true)
     }
 
-    private func failed(_ step: LogStep, _ error: LogError) {
+    private func failed(_ step: LogOperation, _ error: LogError) {
         takeOffline(step.directory, reason: "\(step.directory)/\(step.name): \(error)")
         guard case .create(let plan) = step else { return }
         directories.countPartitions(-1, in: plan.directory)
@@ -173,8 +173,8 @@ extension NodeController {
     /// Finishes the queued work at shutdown. Deleted logs are renamed now, because the next startup
     /// would not know that they were deleted. Pending creations and opens are left to the next
     /// startup.
-    func endLogWork() {
-        let discards = logWork.takeAll().filter { if case .discard = $0 { true } else { false } }
+    func finishLogOperations() {
+        let discards = logOperations.takeAll().filter { if case .discard = $0 { true } else { false } }
         guard case .steps(_, let results) = job(.steps(discards)).run().outcome else { return }
         for result in results { take(result) }
     }

@@ -34,11 +34,11 @@ extension NodeController {
             }
         }
         unplaceCopies(&opens, &foundCopies)
-        setAsideDoubles(&opens)
+        setAsideDuplicates(&opens)
         adoptAbandonedCopies(&opens, &foundCopies)
-        for open in opens { logWork.add(.open(open)) }
+        for open in opens { logOperations.add(.open(open)) }
         if opens.isEmpty { finishOpening() }
-        workOnLogs()
+        scheduleLogOperations()
     }
 
     /// Finishes startup once the logs on disk are open. Catches up with the image, which may have
@@ -46,7 +46,7 @@ extension NodeController {
     func finishOpening() {
         hasOpenedPartitions = true
         directories.partitionsAreOpen()
-        for cell in table.cells where !isPlacedHere(cell.topicID, cell.topicPartition.partition) {
+        for cell in table.cells where !isAssignedHere(cell.topicID, cell.topicPartition.partition) {
             removeReplica(cell)
         }
         resumeMoves(foundCopies)
@@ -71,7 +71,7 @@ extension NodeController {
 
     /// Resolves partitions found in two directories: keeps the one that the image names, or else
     /// the first.
-    private func setAsideDoubles(_ opens: inout [PlannedOpen]) {
+    private func setAsideDuplicates(_ opens: inout [PlannedOpen]) {
         var chosen: [TopicPartition: PlannedOpen] = [:]
         for open in opens {
             let name = open.load.name.topicPartition

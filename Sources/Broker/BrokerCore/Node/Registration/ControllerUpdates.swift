@@ -5,8 +5,8 @@ import LogStorage
 
 /// The updates that this broker must send to the controller. They are collected while metadata
 /// changes are applied and sent afterwards.
-struct BrokerDuties {
-    typealias Placed = (topicID: KafkaUUID, partition: Int32, directory: KafkaUUID)
+struct ControllerUpdates {
+    typealias DirectoryAssignment = (topicID: KafkaUUID, partition: Int32, directory: KafkaUUID)
     typealias Recovered = (topicID: KafkaUUID, partition: Int32)
 
     /// The ids of failed directories. Every heartbeat lists all of them.
@@ -16,40 +16,40 @@ struct BrokerDuties {
     /// The number of directory losses and cordon changes, and how many of them the controller has
     /// received.
     private(set) var directoryChanges = 0
-    var toldDirectoryChanges = 0
+    var reportedDirectoryChanges = 0
     /// The replicas whose actual directory differs from the image, with that directory.
-    var placed: [Placed] = []
+    var placed: [DirectoryAssignment] = []
     /// The partitions that this node leads after an unclean election and whose logs are recovered.
     var recovered: [Recovered] = []
     /// Whether the corresponding requests are in flight.
-    var isPlacing = false
+    var isAssigningDirectories = false
     var isRecovering = false
     /// When to retry after a failed request, in monotonic ms.
     var nextAttempt = Int64.min
 
     /// The maximum number of partitions per request, which keeps the batch of records small.
-    static let partitionsAtOnce = 2000
+    static let maxPartitionsPerRequest = 2000
 
     /// Whether there are directory changes that the controller has not received.
-    var tellsDirectories: Bool { directoryChanges != toldDirectoryChanges }
+    var reportsDirectories: Bool { directoryChanges != reportedDirectoryChanges }
 
-    mutating func noteLoss(of directory: KafkaUUID) {
+    mutating func recordDirectoryLoss(of directory: KafkaUUID) {
         lostDirectories.append(directory)
         directoryChanges += 1
     }
-    mutating func noteCordons() {
+    mutating func recordCordons() {
         cordons = true
         directoryChanges += 1
     }
 
     /// When to retry failed updates.
     var nextAction: Int64 {
-        let isWaiting = (!placed.isEmpty && !isPlacing) || (!recovered.isEmpty && !isRecovering)
+        let isWaiting = (!placed.isEmpty && !isAssigningDirectories) || (!recovered.isEmpty && !isRecovering)
         return isWaiting && nextAttempt > .min ? nextAttempt : .max
     }
 
-    mutating func take<Item>(_ list: WritableKeyPath<BrokerDuties, [Item]>) -> [Item] {
-        let taken = Array(self[keyPath: list].prefix(Self.partitionsAtOnce))
+    mutating func take<Item>(_ list: WritableKeyPath<ControllerUpdates, [Item]>) -> [Item] {
+        let taken = Array(self[keyPath: list].prefix(Self.maxPartitionsPerRequest))
         self[keyPath: list].removeFirst(taken.count)
         return taken
     }
@@ -58,43 +58,43 @@ struct BrokerDuties {
 extension NodeController {
     /// Starts the next pending request to the controller. Returns `false` if nothing is pending or
     /// due yet.
-    func meetDuties() -> Bool {
+    func sendControllerUpdates() -> Bool {
         let now = clock().monotonicMs
         settledAt = now
         if stepControllerRegistration(now: now) { return true }
-        if duties.tellsDirectories, lifecycle.stage == .serving { lifecycle.nextAttempt = .min }
+        if controllerUpdates.reportsDirectories, lifecycle.stage == .serving { lifecycle.nextAttempt = .min }
         if stepLifecycle(now: now) || probeSuspects(now: now) { return true }
-        if handOutProducerIDs() || askForIsr(now: now) { return true }
-        guard lifecycle.stage == .serving, knowsController, now >= duties.nextAttempt else {
+        if handOutProducerIDs() || sendIsrProposals(now: now) { return true }
+        guard lifecycle.stage == .serving, knowsController, now >= controllerUpdates.nextAttempt else {
             return false
         }
-        return tellPlacements() || tellRecoveries()
+        return sendDirectoryAssignments() || sendLeaderRecoveries()
     }
 
     /// Queues the updates that the controller needs for a partition that was just reconciled with
     /// the image.
-    func noteDuties(_ partition: Int32, of topic: TopicImage, _ image: PartitionImage) {
+    func collectControllerUpdates(_ partition: Int32, of topic: TopicImage, _ image: PartitionImage) {
         guard let cell = table.topics[topic.id]?[partition],
             let directory = directories.online.first(where: { $0.path == cell.logDirectory })
         else { return }
         if let id = directory.id, controller.image.metadataVersion.supportsDirectories,
             image.directory(of: options.nodeID.rawValue) != id
         {
-            duties.placed.append((topic.id, partition, id))
+            controllerUpdates.placed.append((topic.id, partition, id))
         }
         if image.isRecovering, image.leader == options.nodeID.rawValue {
-            duties.recovered.append((topic.id, partition))
+            controllerUpdates.recovered.append((topic.id, partition))
         }
     }
 
-    private func dutyFailed() {
-        duties.nextAttempt = clock().monotonicMs + BrokerLifecycle.retryMs
+    private func controllerUpdateFailed() {
+        controllerUpdates.nextAttempt = clock().monotonicMs + BrokerLifecycle.retryMs
     }
 
-    private func tellPlacements() -> Bool {
-        guard !duties.placed.isEmpty, !duties.isPlacing else { return false }
-        duties.isPlacing = true
-        let placed = duties.take(\.placed)
+    private func sendDirectoryAssignments() -> Bool {
+        guard !controllerUpdates.placed.isEmpty, !controllerUpdates.isAssigningDirectories else { return false }
+        controllerUpdates.isAssigningDirectories = true
+        let placed = controllerUpdates.take(\.placed)
         var request = AssignReplicasToDirsRequest(
             brokerID: options.nodeID.rawValue, brokerEpoch: brokerEpoch)
         request.directories = placed.map {
@@ -104,24 +104,24 @@ extension NodeController {
                     .init(topicID: $0.topicID, partitions: [.init(partitionIndex: $0.partition)])
                 ])
         }
-        ask(request) { [unowned self] result in
-            duties.isPlacing = false
+        sendRequest(request) { [unowned self] result in
+            controllerUpdates.isAssigningDirectories = false
             if (try? result.get())?.errorCode == KafkaError.none.rawValue { return }
             // Retry only the assignments that still differ from the image.
-            duties.placed += placed.filter { item in
+            controllerUpdates.placed += placed.filter { item in
                 controller.image.topics[item.topicID]?[item.partition]?
                     .directory(of: options.nodeID.rawValue).map { $0 != item.directory } ?? false
             }
-            dutyFailed()
+            controllerUpdateFailed()
         }
         return true
     }
 
-    private func tellRecoveries() -> Bool {
+    private func sendLeaderRecoveries() -> Bool {
         // Only an active broker may be in an ISR.
-        guard !duties.recovered.isEmpty, !duties.isRecovering, ownRegistration?.isActive == true
+        guard !controllerUpdates.recovered.isEmpty, !controllerUpdates.isRecovering, ownRegistration?.isActive == true
         else { return false }
-        let recovered = duties.take(\.recovered)
+        let recovered = controllerUpdates.take(\.recovered)
         var request = AlterPartitionRequest(
             brokerID: options.nodeID.rawValue, brokerEpoch: brokerEpoch)
         for (topicID, index) in recovered {
@@ -139,12 +139,12 @@ extension NodeController {
                     ]))
         }
         guard !request.topics.isEmpty else { return true }
-        duties.isRecovering = true
-        ask(request) { [unowned self] result in
-            duties.isRecovering = false
+        controllerUpdates.isRecovering = true
+        sendRequest(request) { [unowned self] result in
+            controllerUpdates.isRecovering = false
             if (try? result.get())?.errorCode == KafkaError.none.rawValue { return }
-            duties.recovered += recovered
-            dutyFailed()
+            controllerUpdates.recovered += recovered
+            controllerUpdateFailed()
         }
         return true
     }
