@@ -25,7 +25,9 @@ private func fuzzSasl(_ bytes: RawSpan) {
     require(!first.isEmpty, "the client's first SASL message is empty")
     for _ in 0..<4 {
         let challenge = input.piece()
-        guard let step = try? client.take(challenge), case .send(let response) = step else { return }
+        guard let step = try? client.take(challenge), case .send(let response) = step else {
+            return
+        }
         let text = String(decoding: response, as: UTF8.self)
         require(!text.contains(password), "the password was sent in clear text")
         if case .scram = credentials {

@@ -29,7 +29,8 @@ struct MarkReport {
                 < (seeds[$0] ?? 0, reached[$0] ?? 0, $1.rawValue)
         }
         for mark in order {
-            printLine("mark \(mark.rawValue): \(reached[mark] ?? 0) times in \(seeds[mark] ?? 0) seeds")
+            printLine(
+                "mark \(mark.rawValue): \(reached[mark] ?? 0) times in \(seeds[mark] ?? 0) seeds")
         }
         let missing = order.filter { reached[$0] == nil }
         printLine("\(Mark.allCases.count) marks, \(missing.count) not reached")

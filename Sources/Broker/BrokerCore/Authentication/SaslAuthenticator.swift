@@ -102,7 +102,8 @@ final class SaslAuthenticator {
     }
 
     /// Processes the result of the credential check.
-    func take(_ verdict: LoginVerdict, now: ClockReading) throws(AuthenticationFailure) -> Progress {
+    func take(_ verdict: LoginVerdict, now: ClockReading) throws(AuthenticationFailure) -> Progress
+    {
         guard case .checking(var server, let isBare, _) = exchange else {
             preconditionFailure("a credential check finished, but none was in progress")
         }

@@ -58,7 +58,8 @@ extension BrokerLoop: CoordinatorServices {
                     machine.verifyPartitions(addition, Respondent(caller, JoinResponse.message))
                 } else {
                     machine.addPartitions(
-                        addition, Respondent(caller) { JoinResponse.message($0.map { [:] }) }, moment
+                        addition, Respondent(caller) { JoinResponse.message($0.map { [:] }) },
+                        moment
                     )
                 }
             },

@@ -62,8 +62,8 @@ extension MarkerOutbox.Item {
     /// retriable error.
     func results(in response: WriteTxnMarkersResponse?) -> [TopicPartition: KafkaError] {
         var results = partitions.mapped { _ in .networkException }
-        for written in response?.markers ?? [] where written.producerID == marker.producerID.rawValue
-        {
+        for written in response?.markers ?? []
+        where written.producerID == marker.producerID.rawValue {
             for topic in written.topics {
                 for result in topic.partitions {
                     let partition = TopicPartition(

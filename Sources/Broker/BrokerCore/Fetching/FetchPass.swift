@@ -84,7 +84,9 @@ extension FetchHandler {
                     interest, readCommitted: readCommitted, mayReadFollower: mayReadFollower,
                     bounds)
                 if fetch.endsBeforeAcknowledged { state.unsynced.append(cell) }
-                if let nearer = preferredReadReplica(to: state.request.rackID, replica, interest, fetch) {
+                if let nearer = preferredReadReplica(
+                    to: state.request.rackID, replica, interest, fetch)
+                {
                     fetch.records = nil
                     fetch.preferredReadReplica = nearer
                 }

@@ -118,7 +118,9 @@ struct FetchResults {
                 hasChanged = true
             }
         }
-        if hasChanged { entries.append(Entry(place: place, partition: interest.partition, fetch: fetch)) }
+        if hasChanged {
+            entries.append(Entry(place: place, partition: interest.partition, fetch: fetch))
+        }
         let isUnknown = fetch.error == .unknownTopicID || fetch.error == .unknownTopicOrPartition
         if !isUnknown || pauses {
             known += 1

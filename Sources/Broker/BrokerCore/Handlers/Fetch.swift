@@ -143,7 +143,8 @@ struct FetchHandler {
                 interests.append(
                     FetchInterest(
                         topicID: topic.topicID, topic: topic.topic, partition: requested.partition,
-                        fetchOffset: Offset(requested.fetchOffset), maxBytes: requested.partitionMaxBytes,
+                        fetchOffset: Offset(requested.fetchOffset),
+                        maxBytes: requested.partitionMaxBytes,
                         currentLeaderEpoch: LeaderEpoch(requested.currentLeaderEpoch),
                         lastFetchedEpoch: LeaderEpoch(requested.lastFetchedEpoch),
                         logStartOffset: Offset(requested.logStartOffset)))

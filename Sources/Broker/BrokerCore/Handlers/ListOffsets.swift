@@ -38,7 +38,8 @@ private struct ListOffsetsHandler {
                     ListOffsetsResponse(topics: lookups.map { $0.makeResponse() }), to: context)
             }
             loop.inBackground(context) {
-                BackgroundResult(message: ListOffsetsResponse(topics: lookups.map { $0.makeResponse() }))
+                BackgroundResult(
+                    message: ListOffsetsResponse(topics: lookups.map { $0.makeResponse() }))
             }
         }
     }
@@ -79,7 +80,9 @@ private struct OffsetLookup: Sendable {
         let distinct = topic.partitions.filter { seen.insert($0.partitionIndex).inserted }
         return .init(
             name: topic.name,
-            partitions: distinct.map { makeResponse($0, isRepeated: (uses[$0.partitionIndex] ?? 0) > 1) })
+            partitions: distinct.map {
+                makeResponse($0, isRepeated: (uses[$0.partitionIndex] ?? 0) > 1)
+            })
     }
 
     private func makeResponse(
@@ -94,12 +97,14 @@ private struct OffsetLookup: Sendable {
             response.errorCode = KafkaError.invalidRequest.rawValue
             return response
         }
-        guard requested.timestamp >= 0 || version >= Self.firstVersions[requested.timestamp] ?? .max else {
+        guard requested.timestamp >= 0 || version >= Self.firstVersions[requested.timestamp] ?? .max
+        else {
             response.errorCode = KafkaError.unsupportedVersion.rawValue
             return response
         }
         guard let cell = found[requested.partitionIndex] else {
-            let error = found.denial ?? view.lookupError(named: topic.name, requested.partitionIndex)
+            let error =
+                found.denial ?? view.lookupError(named: topic.name, requested.partitionIndex)
             response.errorCode = error.rawValue
             return response
         }

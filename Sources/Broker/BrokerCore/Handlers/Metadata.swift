@@ -32,7 +32,8 @@ private struct MetadataHandler {
                 request, version: context.apiVersion, lingering: view.lingeringBrokers
             ) {
                 !rejected.contains($0)
-                    && loop.allows(.describe, .topic, $0, context, auditsDenial: request.topics != nil)
+                    && loop.allows(
+                        .describe, .topic, $0, context, auditsDenial: request.topics != nil)
             }
             response.authorize(request, view, context)
             return loop.respond(response, to: context)
@@ -83,7 +84,8 @@ private struct MetadataHandler {
 
     /// Sets an error for each topic that could not be created, so that the client does not retry
     /// forever.
-    private static func report(failures: CreateTopicsResponse, in response: inout MetadataResponse) {
+    private static func report(failures: CreateTopicsResponse, in response: inout MetadataResponse)
+    {
         for topic in failures.topics
         where topic.errorCode != KafkaError.none.rawValue
             && topic.errorCode != KafkaError.topicAlreadyExists.rawValue

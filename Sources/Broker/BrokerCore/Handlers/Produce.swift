@@ -161,7 +161,8 @@ struct ProduceHandler {
 
     /// Records a partition's failure. The caller must not hold the lock of `cell`.
     private func fail(
-        _ exchange: ProduceExchange, _ position: Int, in cell: PartitionCell, _ failure: ProduceFailure
+        _ exchange: ProduceExchange, _ position: Int, in cell: PartitionCell,
+        _ failure: ProduceFailure
     ) {
         func fail(_ error: KafkaError, _ message: String?, _ records: [RecordRejection] = []) {
             countFailure(error, in: cell)

@@ -45,7 +45,8 @@ struct SaslHandler {
     }
 
     /// Processes a raw SASL message without a header, as sent after SaslHandshake version 0.
-    func receivedHeaderless(_ frame: RawSpan, _ login: SaslAuthenticator, _ context: RequestContext) {
+    func receivedHeaderless(_ frame: RawSpan, _ login: SaslAuthenticator, _ context: RequestContext)
+    {
         let message = unsafe frame.withUnsafeBytes { unsafe Array($0) }
         proceed(login, context) { () throws(AuthenticationFailure) in
             try login.take(message, accounts(login, context), context)
@@ -66,7 +67,8 @@ struct SaslHandler {
         }
     }
 
-    private func accounts(_ login: SaslAuthenticator, _ context: RequestContext) -> ClusterAccounts {
+    private func accounts(_ login: SaslAuthenticator, _ context: RequestContext) -> ClusterAccounts
+    {
         ClusterAccounts(login.rules, loop.view.controller, now: context.now.wallMs)
     }
 
@@ -96,7 +98,8 @@ struct SaslHandler {
             }
         } catch {
             let response = SaslAuthenticateResponse(
-                errorCode: KafkaError.saslAuthenticationFailed.rawValue, errorMessage: error.clientMessage)
+                errorCode: KafkaError.saslAuthenticationFailed.rawValue,
+                errorMessage: error.clientMessage)
             reject(login, error, isBare ? nil : response, context)
         }
     }

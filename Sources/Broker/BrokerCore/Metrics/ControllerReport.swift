@@ -13,7 +13,8 @@ public struct ControllerReport: Sendable {
 
     /// Returns the growth of the metadata log, in records per second, over a series of reports.
     static func rate(of reports: [ControllerReport]) -> Double {
-        guard let first = reports.first, let last = reports.last, last.createdMs > first.createdMs else {
+        guard let first = reports.first, let last = reports.last, last.createdMs > first.createdMs
+        else {
             return 0
         }
         let records = last.quorum.logEndOffset - first.quorum.logEndOffset

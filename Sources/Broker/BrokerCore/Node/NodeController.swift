@@ -228,7 +228,8 @@ public final class NodeController {
         func own(_ instant: Int64) -> Int64 { instant > settledAt ? instant : .max }
         let next = min(
             quorum.nextDeadline ?? .max, active?.nextDeadline ?? .max, lingering.nextExpiry,
-            own(lifecycle.nextAction), own(controllerUpdates.nextAction), own(isrProposals.nextAction),
+            own(lifecycle.nextAction), own(controllerUpdates.nextAction),
+            own(isrProposals.nextAction),
             own(registration.nextAction))
         return next == .max ? nil : next
     }

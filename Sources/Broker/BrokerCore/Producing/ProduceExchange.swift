@@ -112,7 +112,8 @@ final class ProduceExchange {
         _ records: [RecordRejection] = []
     ) {
         let requested = partitions[position]
-        partitions[position] = Partition(index: requested.index, records: requested.records, error: error)
+        partitions[position] = Partition(
+            index: requested.index, records: requested.records, error: error)
         if message != nil || !records.isEmpty { reasons[position] = (message, records) }
     }
 
@@ -191,7 +192,8 @@ final class ProduceExchange {
     }
 
     private func explain(
-        _ position: Int, of topic: Topic, in response: inout ProduceResponse.PartitionProduceResponse,
+        _ position: Int, of topic: Topic,
+        in response: inout ProduceResponse.PartitionProduceResponse,
         _ version: Int16, _ hints: inout LeaderHints
     ) {
         let error = partitions[position].error
@@ -222,7 +224,8 @@ struct SpareExchanges {
 
     /// Returns `exchange` to the pool. It must not be used afterwards.
     mutating func keep(_ exchange: ProduceExchange) {
-        guard max(spare.count + 1, exchange.topics.count, exchange.partitions.count) <= Self.capacity
+        guard
+            max(spare.count + 1, exchange.topics.count, exchange.partitions.count) <= Self.capacity
         else { return }
         exchange.forget()
         spare.append(exchange)

@@ -153,7 +153,9 @@ final class ReplicaFetcher: Resumable {
         nextBackoffEnd = .max
         if let next = backingOff.values.min() { scheduleBackoffEnd(at: next, on: loop) }
         for key in Self.sorted(partitions.filter { ended[$0.key] != nil }) {
-            guard let partition = partitions[key], case .backingOff = partition.phase else { continue }
+            guard let partition = partitions[key], case .backingOff = partition.phase else {
+                continue
+            }
             if let pauseMs = throttledPauseMs(partition, now, on: loop) {
                 backOff(key, until: now.deadline(afterMs: pauseMs), on: loop)
             } else {
@@ -259,7 +261,9 @@ final class ReplicaFetcher: Resumable {
             for data in topic.partitions {
                 let key = ReplicaKey(topicID: topic.topicID, partition: data.partitionIndex)
                 // The log may have been truncated and requested again since this request was sent.
-                guard let requested = partitions[key]?.fetchedBy, requested <= request else { continue }
+                guard let requested = partitions[key]?.fetchedBy, requested <= request else {
+                    continue
+                }
                 take(data, bytes, for: key, now: now, on: loop)
             }
         }

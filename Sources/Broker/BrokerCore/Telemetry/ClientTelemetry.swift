@@ -44,7 +44,8 @@ struct ClientTelemetry {
         defer { clients[id] = client }
         let last = max(client.lastSubscribe, client.lastPush)
         let hasChanged = client.subscription != subscription
-        guard hasChanged || client.mayResubscribe || Self.isOver(subscription, since: last, now: now)
+        guard
+            hasChanged || client.mayResubscribe || Self.isOver(subscription, since: last, now: now)
         else { return .throttlingQuotaExceeded }
         client.subscription = subscription
         client.lastSubscribe = now

@@ -141,8 +141,7 @@ final class ReadWorkload {
         }
         found[offset] = id
         if let fault = world.history.see(id, at: offset, of: key) { world.violation(fault) }
-        if let last = lastOf[id.producer], id.number != last.number + 1, !mayRepeat(last.offset)
-        {
+        if let last = lastOf[id.producer], id.number != last.number + 1, !mayRepeat(last.offset) {
             world.violation(
                 "\(key): offset \(offset) has record \(id), out of order after "
                     + "\(id.producer)/\(last.number)")

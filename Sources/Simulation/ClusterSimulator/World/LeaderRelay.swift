@@ -42,7 +42,9 @@ final class LeaderRelay {
         // truncate.
         let delayMs = world.operators.draw(isBack ? 100...1500 : 1500...2500)
         for way in ways(relay) { world.network.clog(way, by: delayMs * 1_000_000) }
-        world.scheduleOperatorAction(ms: delayMs / 2...delayMs) { [self] in elect(relay, delayMs, isBack) }
+        world.scheduleOperatorAction(ms: delayMs / 2...delayMs) { [self] in
+            elect(relay, delayMs, isBack)
+        }
     }
 
     private func ways(_ relay: Relay) -> [SimulatedNetwork.Way] {

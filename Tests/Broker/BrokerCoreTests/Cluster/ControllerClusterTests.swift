@@ -305,8 +305,7 @@ import Testing
     }
 
     @Test(arguments: [(nodes: Int32(1), records: 0...0), (nodes: 2, records: 8...10)])
-    func singleVoterWritesNoOpsOnlyForObservers(nodes: Int32, records: ClosedRange<Int>) throws
-    {
+    func singleVoterWritesNoOpsOnlyForObservers(nodes: Int32, records: ClosedRange<Int>) throws {
         let cluster = try TestCluster(nodes: nodes, voters: 1)
         try cluster.runUntilServing()
         let quorum = cluster[1].controller.quorum

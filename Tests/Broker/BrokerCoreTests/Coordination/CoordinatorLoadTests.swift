@@ -32,7 +32,8 @@ import Testing
         }
         let reported = load(cell)
         #expect(reported.isLoaded && reported.reports.count == 1)
-        #expect(reported.reports.first?.contains("skipped 1 unreadable records while loading") == true)
+        #expect(
+            reported.reports.first?.contains("skipped 1 unreadable records while loading") == true)
         let next = try node.restarted()
         #expect(next.reports.all.contains { $0.contains("skipped 1 unreadable records") })
         #expect(try next.connect().committed(group: "g-1") == 3)

@@ -104,7 +104,8 @@ import Testing
             try TestRecords.batch(
                 ["s\(sequence)"],
                 .init(
-                    producerID: ProducerID(created.producerID), producerEpoch: created.producerEpoch,
+                    producerID: ProducerID(created.producerID),
+                    producerEpoch: created.producerEpoch,
                     baseSequence: sequence))
         }
         #expect(try produce(client, batch(0)) == KafkaError.none)

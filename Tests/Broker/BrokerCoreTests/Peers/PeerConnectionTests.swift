@@ -55,12 +55,14 @@ import Testing
         var question = try peer.connect()
         var requested = 1
         while question.version > 0 {
-            peer.answer(question, try Self.errorResponse(upTo: 99).encoded(version: 0), headerVersion: 0)
+            peer.answer(
+                question, try Self.errorResponse(upTo: 99).encoded(version: 0), headerVersion: 0)
             question = try #require(peer.takeSent().first)
             requested += 1
             try #require(requested < 10)
         }
-        peer.answer(question, try Self.errorResponse(upTo: 99).encoded(version: 0), headerVersion: 0)
+        peer.answer(
+            question, try Self.errorResponse(upTo: 99).encoded(version: 0), headerVersion: 0)
         #expect(peer.closes == 1)
         guard case .unreachable = peer.failures[1] else {
             Issue.record("expected unreachable, got \(String(describing: peer.failures[1]))")

@@ -33,7 +33,8 @@ import Testing
         try reader.receive(ListOffsetsResponse.self, version: 7)?.message.topics[0].partitions[0]
     }
 
-    @Test(arguments: [0, 1] as [Int16]) func listOffsetsSeesAcknowledgedRecords(acks: Int16) throws {
+    @Test(arguments: [0, 1] as [Int16]) func listOffsetsSeesAcknowledgedRecords(acks: Int16) throws
+    {
         node.clock.advance(ms: 10)
         let now = node.clock.now.wallMs
         for (index, timestamp) in [-1, -3, now].enumerated() {

@@ -106,7 +106,9 @@ private final class SessionReader {
         #expect(try reads() == before)
     }
 
-    @Test(arguments: [false, true]) func returnsNewRecordOfAnyPartitionImmediately(whileItWaits: Bool) throws {
+    @Test(arguments: [false, true]) func returnsNewRecordOfAnyPartitionImmediately(
+        whileItWaits: Bool
+    ) throws {
         try reader.settle()
         for partition in [3, 3, 7, 0, 3, 7, 1] as [Int32] {
             if whileItWaits { #expect(try reader.fetch() == nil) }

@@ -44,7 +44,8 @@ import Testing
     private func offset(at timestamp: Int64) throws -> Int64 {
         let requested = ListOffsetsRequest.ListOffsetsTopic(
             name: "old", partitions: [.init(partitionIndex: 0, timestamp: timestamp)])
-        let response = try client.call(ListOffsetsRequest(replicaID: -1, topics: [requested]), version: 7)
+        let response = try client.call(
+            ListOffsetsRequest(replicaID: -1, topics: [requested]), version: 7)
         return response.topics[0].partitions[0].offset
     }
 

@@ -34,7 +34,8 @@ extension DeleteTopicsRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         guard active.decider.brokerConfigs.flag("delete.topic.enable") else {
             // Versions before 3 do not support TOPIC_DELETION_DISABLED.
-            return errorResponse(context.requestVersion < 3 ? .invalidRequest : .topicDeletionDisabled)
+            return errorResponse(
+                context.requestVersion < 3 ? .invalidRequest : .topicDeletionDisabled)
         }
         return active.decide { controller, _ in
             controller.deleteTopics(self, context: context)

@@ -18,7 +18,8 @@ private struct ACLHandler {
     func describeAcls(_ request: DescribeAclsRequest, _ context: RequestContext) {
         let isDisabled = loop.view.authorizer == nil
         loop.respond(
-            isDisabled ? request.errorResponse(.securityDisabled) : loop.view.image.describeACLs(request),
+            isDisabled
+                ? request.errorResponse(.securityDisabled) : loop.view.image.describeACLs(request),
             to: context)
     }
 }

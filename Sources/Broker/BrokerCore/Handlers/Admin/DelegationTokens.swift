@@ -36,7 +36,8 @@ private struct DelegationTokenHandler {
 
     func decideToken(_ request: some ControllerRequest, _ context: RequestContext) {
         guard mayUseTokens(context) else {
-            return loop.respond(request.errorResponse(.delegationTokenRequestNotAllowed), to: context)
+            return loop.respond(
+                request.errorResponse(.delegationTokenRequestNotAllowed), to: context)
         }
         loop.toController(request, context)
     }
@@ -49,7 +50,8 @@ private struct DelegationTokenHandler {
         let own = context.requester.principal.description
         let response = loop.view.controller.describeDelegationTokens(request) { token in
             ([token.owner, token.requester] + token.renewers).containsBytes(of: own)
-                || loop.allows(.describe, .delegationToken, token.tokenID, context, auditsDenial: false)
+                || loop.allows(
+                    .describe, .delegationToken, token.tokenID, context, auditsDenial: false)
                 || loop.allows(.describeTokens, .user, token.owner, context, auditsDenial: false)
         }
         loop.respond(response, to: context)

@@ -28,7 +28,8 @@ private struct DeleteRecordsHandler {
         }
         // As in Apache Kafka, records that a client has already written with `acks=1` can be
         // deleted.
-        loop.whenReadable(cells, .required, maxWaitMs: ReadableWait.maxWaitMs, now: context.now) { _ in
+        loop.whenReadable(cells, .required, maxWaitMs: ReadableWait.maxWaitMs, now: context.now) {
+            _ in
             raiseLogStarts(request, found, context)
         }
     }

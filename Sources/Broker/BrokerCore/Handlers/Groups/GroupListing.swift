@@ -42,7 +42,8 @@ private struct GroupAdminHandler {
             }
             return ListGroupsResponse(
                 groups: lists.flatMap(\.groups).filter {
-                    seesAll || view.allows(.describe, .group, $0.groupID, context, auditsDenial: false)
+                    seesAll
+                        || view.allows(.describe, .group, $0.groupID, context, auditsDenial: false)
                 })
         }
     }

@@ -34,7 +34,8 @@ private struct DescribeProducersHandler {
         }
         let found = loop.topic(named: topic, for: .read, context)
         guard let cell = found[number] else {
-            response.errorCode = (found.denial ?? loop.view.lookupError(named: topic, number)).rawValue
+            response.errorCode =
+                (found.denial ?? loop.view.lookupError(named: topic, number)).rawValue
             return response
         }
         let replica = cell.enter()

@@ -70,7 +70,8 @@ private struct TransactionAdminHandler {
                     listings.flatMap(\.transactionStates)
                 ).filter {
                     view.allows(
-                        .describe, .transactionalID, $0.transactionalID, context, auditsDenial: false)
+                        .describe, .transactionalID, $0.transactionalID, context,
+                        auditsDenial: false)
                 }
             }
             return response

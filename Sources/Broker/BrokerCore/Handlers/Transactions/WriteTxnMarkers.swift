@@ -53,9 +53,11 @@ private struct WriteTxnMarkersHandler {
                 topic.partitionIndexes.map { TopicPartition(topic: topic.name, partition: $0) }
             }
             let marker = CoordinatorMarker(
-                producerID: ProducerID(requested.producerID), producerEpoch: requested.producerEpoch,
+                producerID: ProducerID(requested.producerID),
+                producerEpoch: requested.producerEpoch,
                 marker: TransactionMarker(
-                    isCommit: requested.transactionResult, coordinatorEpoch: requested.coordinatorEpoch),
+                    isCommit: requested.transactionResult,
+                    coordinatorEpoch: requested.coordinatorEpoch),
                 transactionVersion: Int16(requested.transactionVersion))
             loop.write(marker, to: partitions, now: context.now) { errors, _ in
                 let written = Written(

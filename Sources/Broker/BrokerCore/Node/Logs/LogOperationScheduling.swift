@@ -174,7 +174,9 @@ extension NodeController {
     /// would not know that they were deleted. Pending creations and opens are left to the next
     /// startup.
     func finishLogOperations() {
-        let discards = logOperations.takeAll().filter { if case .discard = $0 { true } else { false } }
+        let discards = logOperations.takeAll().filter {
+            if case .discard = $0 { true } else { false }
+        }
         guard case .steps(_, let results) = job(.steps(discards)).run().outcome else { return }
         for result in results { take(result) }
     }

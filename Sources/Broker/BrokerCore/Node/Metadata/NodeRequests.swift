@@ -10,7 +10,8 @@ extension NodeController {
 
     /// Passes a request to the active controller, or rejects it if this node is not the active
     /// controller.
-    func serve(_ request: any ControllerRequest, _ context: DecisionContext, for sink: ResponseSink) {
+    func serve(_ request: any ControllerRequest, _ context: DecisionContext, for sink: ResponseSink)
+    {
         guard let active, failure == nil else {
             let error: KafkaError = failure == nil ? .notController : .kafkaStorageError
             return reject(sink, error, request.errorResponse(error))

@@ -164,7 +164,8 @@ extension NodeController {
         request.brokerEpoch = lifecycle.epoch
         request.currentMetadataOffset = committedEnd.rawValue - 1
         // Report directory changes before unfencing, which may make this broker a leader.
-        let isFirstReport = controllerUpdates.reportsDirectories && ownRegistration?.isFenced ?? true
+        let isFirstReport =
+            controllerUpdates.reportsDirectories && ownRegistration?.isFenced ?? true
         request.wantFence = lifecycle.stage == .registered || isFirstReport
         request.wantShutDown = lifecycle.stage == .leaving
         request.offlineLogDirs = controllerUpdates.lostDirectories

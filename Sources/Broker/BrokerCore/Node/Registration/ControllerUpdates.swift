@@ -44,7 +44,8 @@ struct ControllerUpdates {
 
     /// When to retry failed updates.
     var nextAction: Int64 {
-        let isWaiting = (!placed.isEmpty && !isAssigningDirectories) || (!recovered.isEmpty && !isRecovering)
+        let isWaiting =
+            (!placed.isEmpty && !isAssigningDirectories) || (!recovered.isEmpty && !isRecovering)
         return isWaiting && nextAttempt > .min ? nextAttempt : .max
     }
 
@@ -62,10 +63,13 @@ extension NodeController {
         let now = clock().monotonicMs
         settledAt = now
         if stepControllerRegistration(now: now) { return true }
-        if controllerUpdates.reportsDirectories, lifecycle.stage == .serving { lifecycle.nextAttempt = .min }
+        if controllerUpdates.reportsDirectories, lifecycle.stage == .serving {
+            lifecycle.nextAttempt = .min
+        }
         if stepLifecycle(now: now) || probeSuspects(now: now) { return true }
         if handOutProducerIDs() || sendIsrProposals(now: now) { return true }
-        guard lifecycle.stage == .serving, knowsController, now >= controllerUpdates.nextAttempt else {
+        guard lifecycle.stage == .serving, knowsController, now >= controllerUpdates.nextAttempt
+        else {
             return false
         }
         return sendDirectoryAssignments() || sendLeaderRecoveries()
@@ -73,7 +77,8 @@ extension NodeController {
 
     /// Queues the updates that the controller needs for a partition that was just reconciled with
     /// the image.
-    func collectControllerUpdates(_ partition: Int32, of topic: TopicImage, _ image: PartitionImage) {
+    func collectControllerUpdates(_ partition: Int32, of topic: TopicImage, _ image: PartitionImage)
+    {
         guard let cell = table.topics[topic.id]?[partition],
             let directory = directories.online.first(where: { $0.path == cell.logDirectory })
         else { return }
@@ -92,7 +97,9 @@ extension NodeController {
     }
 
     private func sendDirectoryAssignments() -> Bool {
-        guard !controllerUpdates.placed.isEmpty, !controllerUpdates.isAssigningDirectories else { return false }
+        guard !controllerUpdates.placed.isEmpty, !controllerUpdates.isAssigningDirectories else {
+            return false
+        }
         controllerUpdates.isAssigningDirectories = true
         let placed = controllerUpdates.take(\.placed)
         var request = AssignReplicasToDirsRequest(
@@ -119,7 +126,8 @@ extension NodeController {
 
     private func sendLeaderRecoveries() -> Bool {
         // Only an active broker may be in an ISR.
-        guard !controllerUpdates.recovered.isEmpty, !controllerUpdates.isRecovering, ownRegistration?.isActive == true
+        guard !controllerUpdates.recovered.isEmpty, !controllerUpdates.isRecovering,
+            ownRegistration?.isActive == true
         else { return false }
         let recovered = controllerUpdates.take(\.recovered)
         var request = AlterPartitionRequest(
