@@ -13,8 +13,8 @@ public struct RequestStatistics: Sendable {
     private var responseQueue = PhaseTimes()
     private var responseSend = PhaseTimes()
     private var total = PhaseTimes()
-    /// Up to `timingInterval` requests per minute are all timed. Beyond that, one in `sampled` is timed
-    /// and weighted accordingly.
+    /// Up to `timingInterval` requests per minute are all timed. Beyond that, one in `sampled` is
+    /// timed and weighted accordingly.
     static let timingInterval = 8192
     static let sampled = 8
 

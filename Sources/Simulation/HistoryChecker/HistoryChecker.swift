@@ -194,8 +194,8 @@ public struct HistoryChecker {
         if let other, write.isIdempotent {
             report.add(
                 .duplicated,
-                "'\(values[number])' is at offset \(other.offset) of \(id.topic)-\(other.partition) "
-                    + "and at \(offset) of \(id.topic)-\(id.partition)",
+                "'\(values[number])' is at offset \(other.offset) of "
+                    + "\(id.topic)-\(other.partition) and at \(offset) of \(id.topic)-\(id.partition)",
                 [write.line, other.line, line])
         }
         partitions[id, default: PartitionState()].values[offset] = (number, line)

@@ -60,7 +60,8 @@ final class SaslAuthenticator {
 
     /// Starts an exchange with the named mechanism.
     ///
-    /// - Throws: `AuthenticationFailure` if the mechanism is not enabled or differs from the session's.
+    /// - Throws: `AuthenticationFailure` if the mechanism is not enabled or differs from the
+    ///   session's.
     func begin(_ name: String, isBare: Bool, _ nonces: inout Nonces) throws(AuthenticationFailure) {
         guard let mechanism = LoginMechanism(rawValue: name), rules.mechanisms.contains(mechanism)
         else { throw .unknownMechanism(name) }

@@ -98,7 +98,8 @@ struct Connections {
 
     /// Starts a SASL exchange with the named mechanism.
     ///
-    /// - Throws: `AuthenticationFailure` if the mechanism is not enabled or differs from the session's.
+    /// - Throws: `AuthenticationFailure` if the mechanism is not enabled or differs from the
+    ///   session's.
     mutating func startExchange(
         _ login: SaslAuthenticator, mechanism: String, isBare: Bool
     ) throws(AuthenticationFailure) {

@@ -4,8 +4,8 @@
 /// A connection that holds at most `smallBytes` is always read. Once the total reaches the limit,
 /// only one of the other connections, the *favoured* one, is read. A frame of any size can
 /// therefore complete, be served and release its memory, and the total stays below the limit plus
-/// one frame. A favoured connection that makes no progress for `stallTimeoutMs` is closed. Below the
-/// limit, all connections are read again.
+/// one frame. A favoured connection that makes no progress for `stallTimeoutMs` is closed. Below
+/// the limit, all connections are read again.
 ///
 /// Invariants: a paused connection is not the favoured one; while any connection is paused, one is
 /// favoured.

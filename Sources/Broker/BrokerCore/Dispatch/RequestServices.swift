@@ -53,7 +53,8 @@ protocol RequestServices: AnyObject {
     )
 
     /// Runs `body` once all acknowledged records in `cells` are readable, as far as followers have
-    /// replicated them. Runs it immediately if they already are, and after `maxWaitMs` at the latest.
+    /// replicated them. Runs it immediately if they already are, and after `maxWaitMs` at the
+    /// latest.
     func whenReadable(
         _ cells: [PartitionCell], _ urgency: FlushUrgency, maxWaitMs: Int64, now: ClockReading,
         _ body: @escaping (Self) -> Void

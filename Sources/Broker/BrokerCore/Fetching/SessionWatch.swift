@@ -6,9 +6,9 @@ import Replication
 ///
 /// A partition is either *dirty*, so that the next pass reads it, or *quiet*. A pass leaves it
 /// quiet only if the reader is up to date and, if it is a follower, in sync. A quiet partition is
-/// registered with its replica or has a wake in flight. It is marked dirty by a request that names it,
-/// by a wake, by new metadata, and periodically, because leaders must see their followers fetch and
-/// readers must learn of a new log start offset.
+/// registered with its replica or has a wake in flight. It is marked dirty by a request that names
+/// it, by a wake, by new metadata, and periodically, because leaders must see their followers fetch
+/// and readers must learn of a new log start offset.
 final class SessionWatch {
     let session: FetchSession
     let reader: FetchReader

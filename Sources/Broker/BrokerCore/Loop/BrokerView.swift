@@ -117,7 +117,8 @@ public final class BrokerView: Sendable {
         lookupError(image.topics[name]?[partition])
     }
 
-    /// Like `lookupError(named:_:)`, but looks up the topic by id from version 13 of Produce and Fetch.
+    /// Like `lookupError(named:_:)`, but looks up the topic by id from version 13 of Produce and
+    /// Fetch.
     public func lookupError(
         id: KafkaUUID, name: String, version: Int16, _ partition: Int32
     ) -> KafkaError {

@@ -10,9 +10,9 @@ import KafkaWire
 /// this node has authenticated if required → `ready`. An expiring session is re-authenticated in
 /// `settingUp`, during which nothing else is sent.
 ///
-/// Any failure leads to `backingOff` and, after the backoff, to `connecting` if requests are queued or
-/// to `idle` otherwise. Once `ready`, requests are sent in order and responses arrive in the same
-/// order. A failed or broken connection immediately fails all requests of the lane; requests
+/// Any failure leads to `backingOff` and, after the backoff, to `connecting` if requests are queued
+/// or to `idle` otherwise. Once `ready`, requests are sent in order and responses arrive in the
+/// same order. A failed or broken connection immediately fails all requests of the lane; requests
 /// submitted during the backoff wait for the next attempt. A response timeout closes the
 /// connection, because it is stuck and would block later requests.
 struct PeerConnectionCore {
@@ -135,7 +135,7 @@ struct PeerConnectionCore {
                     expected.removeFirst()
                     return first.apiKey.responseHeaderVersion(for: first.version)
                 },
-                answer: { body in
+                response: { body in
                     bodies.append(body)
                     return true
                 })

@@ -28,9 +28,9 @@ struct PeerResponseReader {
     /// - Parameters:
     ///   - header: returns the header version of the response with the given correlation id, or
     ///     `nil` if that response is not the next one expected.
-    ///   - answer: receives each complete body and returns whether to continue.
+    ///   - response: receives each complete body and returns whether to continue.
     mutating func add(
-        _ bytes: RawSpan, header: (Int32) -> Int16?, answer: ([UInt8]) -> Bool
+        _ bytes: RawSpan, header: (Int32) -> Int16?, response: ([UInt8]) -> Bool
     ) throws(Fault) {
         var position = 0
         while true {
@@ -56,7 +56,7 @@ struct PeerResponseReader {
             position += count
             missing -= count
             guard missing == 0 else { return }
-            guard answer(try finish()) else { return }
+            guard response(try finish()) else { return }
         }
     }
 

@@ -38,8 +38,8 @@ final class ProduceExchange {
     private(set) var acks: Int16 = 0
     private(set) var timeoutMs: Int32 = 0
     private(set) var topics: [Topic] = []
-    /// The partitions of all topics, in request order. A partition's `position` is its index in this
-    /// array.
+    /// The partitions of all topics, in request order. A partition's `position` is its index in
+    /// this array.
     private(set) var partitions: [Partition] = []
     /// Whether a partition's first batch is transactional.
     private(set) var isTransactional = false

@@ -11,7 +11,8 @@ public enum ReplicationEvent: Sendable {
         case .fetchFailed(let leader, let partitions, let reason):
             EventMessage(
                 "fetch-failed", .replication, .warn,
-                "fetch from broker \(leader) failed (\(partitions) partitions), retrying: \(reason)",
+                "fetch from broker \(leader) failed (\(partitions) partitions), retrying: "
+                    + reason,
                 [("leader", "\(leader)"), ("partitions", "\(partitions)"), ("reason", reason)])
         case .fetchResumed(let leader):
             EventMessage(

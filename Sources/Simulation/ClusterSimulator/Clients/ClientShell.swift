@@ -5,18 +5,18 @@ import ClientCore
 final class ClientShell<Machine: ClientMachine> {
     private unowned let world: SimulatedWorld
     private var machine: Machine
-    private let tell: (Machine.Output) -> Void
+    private let notify: (Machine.Output) -> Void
     private var connections: [ConnectionID: SimulatedConnection] = [:]
     private var frames: [ConnectionID: FrameSplitter] = [:]
     /// The time of the next scheduled advance, in ns.
     private var wake = Int64.max
     private(set) var isStopped = false
 
-    /// - Parameter tell: receives the core's outputs in order; it may call `enter`.
-    init(_ world: SimulatedWorld, _ machine: Machine, tell: @escaping (Machine.Output) -> Void) {
+    /// - Parameter notify: receives the core's outputs in order; it may call `enter`.
+    init(_ world: SimulatedWorld, _ machine: Machine, notify: @escaping (Machine.Output) -> Void) {
         self.world = world
         self.machine = machine
-        self.tell = tell
+        self.notify = notify
     }
 
     /// The brokers of the world, for `bootstrap.servers`.
@@ -62,7 +62,7 @@ final class ClientShell<Machine: ClientMachine> {
         let (effects, outputs) = (machine.takeEffects(), machine.takeOutputs())
         if let next = machine.nextWake { advance(at: max(next.nanoseconds, world.scheduler.now)) }
         for effect in effects { carryOut(effect) }
-        for output in outputs where !isStopped { tell(output) }
+        for output in outputs where !isStopped { notify(output) }
     }
 
     private func take(_ event: ConnectionEvent) {
@@ -112,11 +112,11 @@ final class ClientShell<Machine: ClientMachine> {
 extension ClientShell where Machine == ProducerCore {
     convenience init(
         _ world: SimulatedWorld, _ settings: ProducerSettings,
-        tell: @escaping (ProducerCore.Output) -> Void
+        notify: @escaping (ProducerCore.Output) -> Void
     ) {
         do throws(ClientError) {
             let core = try ProducerCore(settings, seed: world.random.next())
-            self.init(world, core, tell: tell)
+            self.init(world, core, notify: notify)
         } catch {
             preconditionFailure("invalid settings for a simulated producer: \(error)")
         }
@@ -126,9 +126,9 @@ extension ClientShell where Machine == ProducerCore {
 extension ClientShell where Machine == ConsumerCore {
     convenience init(
         _ world: SimulatedWorld, _ settings: ConsumerSettings,
-        tell: @escaping (ConsumerCore.Output) -> Void
+        notify: @escaping (ConsumerCore.Output) -> Void
     ) {
-        self.init(world, ConsumerCore(settings, seed: world.random.next()), tell: tell)
+        self.init(world, ConsumerCore(settings, seed: world.random.next()), notify: notify)
     }
 
     /// Subscribes the consumer, so that it joins its group. `name` identifies it in violations.
