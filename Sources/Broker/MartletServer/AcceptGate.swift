@@ -102,7 +102,7 @@ final class AcceptGate: ChannelDuplexHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         let channel = unwrapInboundIn(data)
         guard connections.hasDescriptor(for: channel, on: listener) else {
-            log.refuse(
+            log.reject(
                 channel,
                 "the process is running out of file descriptors; raise the limit (LimitNOFILE=, "
                     + "ulimit -Hn)")
@@ -115,11 +115,11 @@ final class AcceptGate: ChannelDuplexHandler {
             isHandingOver = true
             context.fireChannelRead(data)
             resumeAfterTurn(of: channel, context)
-        case .tooMany: log.refuse(channel, "max.connections.per.ip")
+        case .tooMany: log.reject(channel, "max.connections.per.ip")
         case .tooFast(let pause):
             // Delay the close, or the client would reconnect immediately.
             channel.eventLoop.scheduleTask(in: .nanoseconds(pause)) { [log] in
-                log.refuse(channel, "connection_creation_rate")
+                log.reject(channel, "connection_creation_rate")
             }
         }
     }
@@ -141,7 +141,7 @@ final class AcceptGate: ChannelDuplexHandler {
 
 extension EventLog {
     /// Logs and closes a rejected connection.
-    fileprivate func refuse(_ channel: any Channel, _ limit: String) {
+    fileprivate func reject(_ channel: any Channel, _ limit: String) {
         let address = channel.remoteAddress?.ipAddress ?? "unknown"
         report(.connection(.refused(address: address, limit: limit)))
         channel.close(promise: nil)

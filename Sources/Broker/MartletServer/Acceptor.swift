@@ -113,12 +113,12 @@ final class Acceptor: @unchecked Sendable {
         do {
             return try bootstrap.bind(host: binding.boundHost, port: binding.port).wait()
         } catch {
-            throw Self.refusal(of: binding, error)
+            throw Self.bindError(of: binding, error)
         }
     }
 
     /// Returns an error that explains why a listener could not be bound and how to fix it.
-    static func refusal(of binding: Binding, _ error: any Error) -> NodeError {
+    static func bindError(of binding: Binding, _ error: any Error) -> NodeError {
         NodeError(
             "cannot listen on \(binding.boundHost):\(binding.port) (listener \(binding.name)): "
                 + "\(error.reason); stop the process that uses the port, or set another port in "

@@ -34,7 +34,7 @@ final class ClientListeners: @unchecked Sendable {
                 held.append(port)
                 bindings[index].port = port.port
             } catch {
-                throw Acceptor.refusal(of: binding, error)
+                throw Acceptor.bindError(of: binding, error)
             }
         }
         self.bindings = bindings

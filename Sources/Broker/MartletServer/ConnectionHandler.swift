@@ -103,7 +103,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard !isClosing else { return }
         let bytes = unwrapInboundIn(data)
-        loop.heard(from: self)
+        loop.recordActivity(from: self)
         usedSinceSweep = true
         if hasAuthenticated { buffer.limit = frameLimit }
         isReading = true

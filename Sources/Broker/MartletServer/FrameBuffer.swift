@@ -49,7 +49,7 @@ struct FrameBuffer: ~Copyable {
             let count = min(rest.count, try missing)
             reserve(count)
             room(count).copyMemory(from: UnsafeRawBufferPointer(rebasing: rest[..<count]))
-            guard try took(count, isFollowed: count < rest.count, body) else { return }
+            guard try didRead(count, isFollowed: count < rest.count, body) else { return }
             rest = UnsafeMutableRawBufferPointer(rebasing: rest[count...])
         }
     }
@@ -61,7 +61,7 @@ struct FrameBuffer: ~Copyable {
     ) throws(Fault) {
         let count = min(try missing, memory.count - used)
         guard count >= Self.minDirectReadBytes else { return }
-        _ = try took(read(room(count)), isFollowed: false, body)
+        _ = try didRead(read(room(count)), isFollowed: false, body)
     }
 
     /// Returns the size of the frame at the start of `bytes`, including the length prefix.
@@ -82,7 +82,7 @@ struct FrameBuffer: ~Copyable {
 
     /// Records that `count` bytes were written to `room`, and delivers the frame if it is complete.
     /// Returns whether to continue.
-    private mutating func took(
+    private mutating func didRead(
         _ count: Int, isFollowed: Bool, _ body: FrameConsumer
     ) throws(Fault) -> Bool {
         used += count

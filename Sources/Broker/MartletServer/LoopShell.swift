@@ -83,7 +83,7 @@ final class LoopShell: @unchecked Sendable {
     }
 
     /// Records that bytes have arrived on a connection.
-    func heard(from handler: ConnectionHandler) {
+    func recordActivity(from handler: ConnectionHandler) {
         arrival = clock.now
         isArrivalFresh = true
         core.heard(from: handler.id, now: arrival)

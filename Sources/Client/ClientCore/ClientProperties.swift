@@ -9,7 +9,7 @@ struct ClientProperties {
     /// The value without surrounding whitespace.
     subscript(key: String) -> String? { values[key]?.javaTrimmed }
 
-    func refuse(_ key: String, _ reason: String) -> ClientError {
+    func reject(_ key: String, _ reason: String) -> ClientError {
         .invalidSetting(key: key, value: values[key] ?? "", reason: reason)
     }
 
@@ -18,7 +18,7 @@ struct ClientProperties {
     ) throws(ClientError) -> Int? {
         guard let text = self[key] else { return nil }
         guard let number = Int(text), (minimum...maximum).contains(number) else {
-            throw refuse(key, "expected an integer from \(minimum) to \(maximum)")
+            throw reject(key, "expected an integer from \(minimum) to \(maximum)")
         }
         return number
     }
@@ -28,7 +28,7 @@ struct ClientProperties {
     func duration(_ key: String, from minimum: Int64 = 0) throws(ClientError) -> Duration? {
         guard let text = self[key] else { return nil }
         guard let number = Int64(text), number >= minimum else {
-            throw refuse(key, "expected a number of milliseconds, at least \(minimum)")
+            throw reject(key, "expected a number of milliseconds, at least \(minimum)")
         }
         return .milliseconds(number)
     }
@@ -38,7 +38,7 @@ struct ClientProperties {
         case nil: return nil
         case "true": return true
         case "false": return false
-        default: throw refuse(key, "expected true or false")
+        default: throw reject(key, "expected true or false")
         }
     }
 
@@ -74,7 +74,7 @@ extension NetworkSettings {
         case nil: break
         case "rebootstrap": rebootstraps = true
         case "none": rebootstraps = false
-        default: throw given.refuse("metadata.recovery.strategy", "expected rebootstrap or none")
+        default: throw given.reject("metadata.recovery.strategy", "expected rebootstrap or none")
         }
     }
 
@@ -120,7 +120,7 @@ extension ProducerSettings {
         case "all", "-1": acks = .all
         case "1": acks = .leader
         case "0": acks = .none
-        default: throw given.refuse("acks", "expected all, 1 or 0")
+        default: throw given.reject("acks", "expected all, 1 or 0")
         }
         if let flag = try given.flag("enable.idempotence") { isIdempotent = flag }
         try given.take("batch.size", into: &batchSize)
@@ -137,7 +137,7 @@ extension ProducerSettings {
         try given.take("partitioner.ignore.keys", into: &ignoresKeys)
         if let name = given["partitioner"] {
             guard let kind = Partitioning(rawValue: name) else {
-                throw given.refuse("partitioner", "expected murmur2_random or consistent_random")
+                throw given.reject("partitioner", "expected murmur2_random or consistent_random")
             }
             partitioning = kind
         }
@@ -146,13 +146,13 @@ extension ProducerSettings {
     private mutating func applyCompression(_ given: ClientProperties) throws(ClientError) {
         if let name = given["compression.type"] {
             guard let type = CompressionType(name: name) else {
-                throw given.refuse("compression.type", "expected none, gzip, snappy, lz4 or zstd")
+                throw given.reject("compression.type", "expected none, gzip, snappy, lz4 or zstd")
             }
             compression = type
         }
         let key = "compression.\(compression.name).level"
         if let text = given[key] {
-            guard let level = Int(text) else { throw given.refuse(key, "expected an integer") }
+            guard let level = Int(text) else { throw given.reject(key, "expected an integer") }
             compressionLevel = level
         }
     }

@@ -64,10 +64,10 @@ public struct ClientStatistics: Sendable {
 
     init() {}
 
-    mutating func note(_ latency: Latency) {
+    mutating func track(_ latency: Latency) {
         if latencies.count < Self.sampleLimit { latencies.append(latency) }
     }
-    mutating func note(_ throttle: Throttle) {
+    mutating func track(_ throttle: Throttle) {
         if throttles.count < Self.sampleLimit { throttles.append(throttle) }
     }
     mutating func recordRebalance(_ duration: Duration) {
@@ -106,7 +106,7 @@ extension ProducerCore {
         var taken = network.takeStatistics()
         taken.bufferedBytes = bufferedBytes
         taken.bufferBytes = settings.bufferMemory
-        network.telemetry.ledger.note(taken, timestamp: timestamp, now)
+        network.telemetry.ledger.track(taken, timestamp: timestamp, now)
         return taken
     }
 }
@@ -121,7 +121,7 @@ extension ConsumerCore {
         taken.assignedPartitions = order.count
         taken.idleRatio = idleness.take(now)
         taken.greatestLag = order.compactMap { lag($0) }.max()
-        network.telemetry.ledger.note(taken, timestamp: timestamp, now)
+        network.telemetry.ledger.track(taken, timestamp: timestamp, now)
         if let id = group?.member.memberID, !id.isEmpty {
             network.telemetry.labels["group_member_id"] = id
         }
@@ -133,7 +133,7 @@ extension AdminCore {
     public mutating func metrics(now: ClientInstant) -> [ClientMetric] { network.metrics(now) }
     public mutating func takeStatistics(now: ClientInstant, timestamp: Int64) -> ClientStatistics {
         let taken = network.takeStatistics()
-        network.telemetry.ledger.note(taken, timestamp: timestamp, now)
+        network.telemetry.ledger.track(taken, timestamp: timestamp, now)
         return taken
     }
 }

@@ -22,7 +22,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     private let log: Logger
     private let network: NetworkSettings
     private let tls: TLSConnector?
-    private let tell: @Sendable ([Machine.Output]) -> Void
+    private let emit: @Sendable ([Machine.Output]) -> Void
     // Accessed only on the event loop.
     private var channels: [ConnectionID: any Channel] = [:]
     /// The connection attempts that the core is waiting for.
@@ -40,12 +40,12 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     /// When the next metrics report is due.
     private var reportAt = ClientInstant(nanoseconds: 0)
 
-    /// - Parameter tell: receives the outputs in order, on the event loop.
+    /// - Parameter emit: receives the outputs in order, on the event loop.
     /// - Throws: `invalidSetting` if a key or certificate cannot be read.
     package init(
         _ machine: sending Machine, eventLoop: any EventLoop, log: Logger,
         network: NetworkSettings, metrics: ClientMetrics,
-        tell: @escaping @Sendable ([Machine.Output]) -> Void
+        emit: @escaping @Sendable ([Machine.Output]) -> Void
     ) throws(ClientError) {
         tls = if let settings = network.tls { try TLSConnector(settings) } else { nil }
         self.machine = machine
@@ -53,7 +53,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         self.log = log
         self.network = network
         self.metrics = metrics
-        self.tell = tell
+        self.emit = emit
         for (name, reason) in network.unusedProperties.sorted(by: { $0.key < $1.key }) {
             log.warning(
                 "ignoring a client property that has no effect",
@@ -117,7 +117,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         }.value
         for effect in done.effects { perform(effect) }
         schedule(report(done.statistics, now, or: done.wake), now)
-        if !done.outputs.isEmpty { tell(done.outputs) }
+        if !done.outputs.isEmpty { emit(done.outputs) }
         endInstanceWaits(done.instanceIDs)
         if !done.isFinishing { finalPush.take()?.succeed() }
     }
@@ -156,7 +156,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
             isPumpDue = false
             return UncheckedBox(machine.takeOutputs())
         }.value
-        if !outputs.isEmpty { tell(outputs) }
+        if !outputs.isEmpty { emit(outputs) }
     }
 
     private func perform(_ effect: ConnectionEffect) {

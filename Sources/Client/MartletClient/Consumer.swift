@@ -62,7 +62,7 @@ public final class Consumer: Sendable {
             metrics: ClientMetrics(
                 .consumer, clientID: settings.network.clientID, factory: metrics)
         ) { outputs in
-            for output in outputs { waiters.tell(output) }
+            for output in outputs { waiters.emit(output) }
         }
         reader = ConsumerReader(loop, waiters, settings, hooks)
         let loop = loop

@@ -54,7 +54,7 @@ extension Consumer {
                     return (nil, true)
                 } catch { return (error, false) }
             }
-            if let refused { waiters.tell(.committed(id, refused)) }
+            if let refused { waiters.emit(.committed(id, refused)) }
         }
         if let error { throw error }
     }
@@ -73,7 +73,7 @@ extension Consumer {
                     return (nil, true)
                 } catch { return (error, false) }
             }
-            if let refused { waiters.tell(.fetched(id, .failure(refused))) }
+            if let refused { waiters.emit(.fetched(id, .failure(refused))) }
         }
         return try found.get()
     }

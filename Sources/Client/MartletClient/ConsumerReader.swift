@@ -180,10 +180,10 @@ final class ConsumerReader: @unchecked Sendable {
             defer { progress.batch = nil }
             return progress.batch
         }
-        if let batch { tell(batch, batch.nextOffset, count: batch.records.count) }
+        if let batch { emit(batch, batch.nextOffset, count: batch.records.count) }
     }
 
-    private func tell(_ batch: ConsumerBatch, _ offset: Offset, count: Int = 0) {
+    private func emit(_ batch: ConsumerBatch, _ offset: Offset, count: Int = 0) {
         loop.enterUntimed { core in
             core.consumed(
                 batch.partition, generation: batch.generation, to: offset,
@@ -200,7 +200,7 @@ final class ConsumerReader: @unchecked Sendable {
         let place = place.load(ordering: .acquiring)
         let index = place >> 32 == progress.serial ? Int(place & 0xFFFF_FFFF) : 0
         let isEmpty = batch.records.isEmpty
-        tell(batch, isEmpty ? batch.nextOffset : batch.records[index].offset)
+        emit(batch, isEmpty ? batch.nextOffset : batch.records[index].offset)
     }
 
     /// Reports the final position and stops returning records.

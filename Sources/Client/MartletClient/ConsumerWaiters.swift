@@ -55,7 +55,7 @@ final class ConsumerWaiters: Sendable {
         state.withLock { $0.waiters.removeValue(forKey: id) }
     }
 
-    func tell(_ output: ConsumerCore.Output) {
+    func emit(_ output: ConsumerCore.Output) {
         switch output {
         case .readable: wakeReader(true)
         case .rebalance(let event, let ticket):

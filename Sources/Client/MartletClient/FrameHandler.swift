@@ -21,7 +21,7 @@ final class FrameHandler: ChannelInboundHandler {
     }
 
     private let limit: Int
-    private let tell: (Event) -> Void
+    private let emit: (Event) -> Void
     private var prefix: [UInt8] = []
     private var frame: [UInt8] = []
     /// The number of bytes still needed to complete the frame; `nil` between frames.
@@ -33,9 +33,9 @@ final class FrameHandler: ChannelInboundHandler {
     private static let reservedBytes = 1 << 20
 
     /// - Parameter limit: the maximum frame size in bytes.
-    init(limit: Int, _ tell: @escaping (Event) -> Void) {
+    init(limit: Int, _ emit: @escaping (Event) -> Void) {
         self.limit = limit
-        self.tell = tell
+        self.emit = emit
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -99,11 +99,11 @@ final class FrameHandler: ChannelInboundHandler {
         guard !frames.isEmpty else { return }
         let whole = frames
         frames = []
-        tell(.frames(whole))
+        emit(.frames(whole))
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        if case .handshakeCompleted? = event as? TLSUserEvent { tell(.encrypted) }
+        if case .handshakeCompleted? = event as? TLSUserEvent { emit(.encrypted) }
         context.fireUserInboundEventTriggered(event)
     }
 
@@ -114,6 +114,6 @@ final class FrameHandler: ChannelInboundHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        tell(failure.map { .securityFailed($0) } ?? .closed(reason))
+        emit(failure.map { .securityFailed($0) } ?? .closed(reason))
     }
 }

@@ -69,7 +69,7 @@ public final class Producer: Sendable {
                             "partition": "\(id)", "count": "\(count)", "error": "\(error)",
                         ])
                 }
-                waiters.tell(output)
+                waiters.emit(output)
             }
         }
     }
@@ -142,7 +142,7 @@ public final class Producer: Sendable {
         var record = record
         let end = hooks.begin(&record)
         do throws(ClientError) {
-            try await enqueueWithoutHooks(record, note(end, before: whenDone))
+            try await enqueueWithoutHooks(record, track(end, before: whenDone))
         } catch {
             end(.failure(error))
             throw error
@@ -166,7 +166,7 @@ public final class Producer: Sendable {
 
     /// Returns a callback that passes a record's result to the interceptors and the tracer before
     /// `whenDone`.
-    private func note(
+    private func track(
         _ end: @escaping ProducerHooks.End, before whenDone: SendCallback?
     ) -> SendCallback {
         { [waiters] result in
@@ -192,7 +192,7 @@ public final class Producer: Sendable {
         var record = record
         let end = hooks.begin(&record)
         do throws(ClientError) {
-            if try tryEnqueueWithoutHooks(record, note(end, before: whenDone)) { return true }
+            if try tryEnqueueWithoutHooks(record, track(end, before: whenDone)) { return true }
         } catch {
             end(.failure(error))
             throw error

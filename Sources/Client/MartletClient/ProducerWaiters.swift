@@ -41,9 +41,9 @@ final class ProducerWaiters: Sendable {
         state.withLock { $0.failure = $0.failure ?? error }
     }
 
-    func tell(_ output: ProducerCore.Output) {
+    func emit(_ output: ProducerCore.Output) {
         switch output {
-        case .delivered(let deliveries): deliveries.tell()
+        case .delivered(let deliveries): deliveries.emit()
         case .failed(let error, _, let count, let handlers):
             if count > handlers.count { recordFailure(error) }
             for handler in handlers { handler.end(.failure(error)) }

@@ -17,7 +17,7 @@ package final class HTTPListener: Sendable {
     private let executors: [ObjectIdentifier: LoopExecutor]
     private let connections = ConnectionTasks()
     /// How long to wait for cancelled requests to finish, in seconds.
-    private static let patience = 5
+    private static let shutdownTimeout = 5
 
     /// Binds a port, or a free one for 0, and listens on it. See the other initializer.
     package convenience init(
@@ -93,7 +93,7 @@ package final class HTTPListener: Sendable {
     /// Cancels all requests, closes the connections and stops the threads.
     package func close() throws {
         try channel.close().wait()
-        connections.end(within: Self.patience)
+        connections.end(within: Self.shutdownTimeout)
         for executor in executors.values { executor.detach() }
         try group.syncShutdownGracefully()
     }

@@ -16,7 +16,7 @@ public struct OAuthToken: Sendable, Equatable {
 /// authentication.
 struct OAuthBearerClient: Sendable {
     let token: OAuthToken
-    private var refusal: String?
+    private var rejection: String?
 
     init(_ token: OAuthToken) { self.token = token }
 
@@ -38,9 +38,9 @@ struct OAuthBearerClient: Sendable {
     }
 
     mutating func take(_ challenge: [UInt8]) throws(SaslError) -> SaslClient.Step {
-        if let refusal { throw .refused(refusal) }
+        if let rejection { throw .refused(rejection) }
         guard !challenge.isEmpty else { return .done }
-        refusal = String(decoding: challenge.prefix(500), as: UTF8.self)
+        rejection = String(decoding: challenge.prefix(500), as: UTF8.self)
         return .send([1])
     }
 

@@ -3,11 +3,11 @@ import KafkaText
 /// The client side of SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677), without channel
 /// binding. Both sides prove that they know the password without sending it.
 ///
-/// States: `begun` (the nonce was sent) → `proven` (the proof was sent) → done. As in Kafka, names
-/// and passwords are used as their raw UTF-8 bytes.
+/// States: `started` (the nonce was sent) → `proven` (the proof was sent) → done. As in Kafka,
+/// names and passwords are used as their raw UTF-8 bytes.
 struct ScramClient: Sendable {
     private enum State {
-        case begun
+        case started
         case proven(serverSignature: [UInt8])
         case done
     }
@@ -16,7 +16,7 @@ struct ScramClient: Sendable {
     private let username: String
     private let password: Secret
     private let nonce: String
-    private var state = State.begun
+    private var state = State.started
 
     init(_ prover: ScramProver, username: String, password: Secret, nonce: String) {
         self.prover = prover
@@ -53,7 +53,7 @@ struct ScramClient: Sendable {
         }
         let attributes = ScramAttributes(text)
         switch state {
-        case .begun: return .send(try prove(text, attributes))
+        case .started: return .send(try prove(text, attributes))
         case .proven(let serverSignature):
             if let reason = attributes["e"] { throw .refused(String(reason)) }
             guard let verifier = attributes["v"].flatMap({ Base64.decode($0) }) else {

@@ -42,7 +42,7 @@ enum StoreContents {
     }
 
     private static func bytes(of path: String) throws(StoreError) -> [UInt8] {
-        guard let file = fopen(path, "rb") else { throw refusal(path, errno) }
+        guard let file = fopen(path, "rb") else { throw readError(path, errno) }
         defer { fclose(file) }
         var bytes: [UInt8] = []
         var part = [UInt8](repeating: 0, count: 65_536)
@@ -50,12 +50,12 @@ enum StoreContents {
             let count = fread(&part, 1, part.count, file)
             bytes += part[..<count]
             if count == part.count { continue }
-            guard ferror(file) == 0 else { throw refusal(path, errno) }
+            guard ferror(file) == 0 else { throw readError(path, errno) }
             return bytes
         }
     }
 
-    private static func refusal(_ path: String, _ code: Int32) -> StoreError {
+    private static func readError(_ path: String, _ code: Int32) -> StoreError {
         StoreError("\(path) cannot be read: \(strerror(code).map { String(cString: $0) } ?? "")")
     }
 }

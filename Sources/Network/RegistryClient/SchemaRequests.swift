@@ -47,7 +47,7 @@ package struct SchemaRequests: Sendable {
     /// - Throws: `RegistryAway` if no registry responds; `DataError` if it rejects the request. The
     ///   other methods throw the same errors.
     package func schema(id: Int32) async throws -> Found {
-        try await found(ask("GET", ["schemas", "ids", "\(id)"]), id: id)
+        try await found(request("GET", ["schemas", "ids", "\(id)"]), id: id)
     }
 
     /// Returns the ID of a schema under a subject.
@@ -66,13 +66,13 @@ package struct SchemaRequests: Sendable {
         ])
         let path = ["subjects", subject] + (registers ? ["versions"] : [])
         let query = normalizes ? "?normalize=true" : ""
-        return try Self.id(in: await ask("POST", path, query: query, body), subject)
+        return try Self.id(in: await request("POST", path, query: query, body), subject)
     }
 
     /// Returns the schema's version in each subject that contains it.
     package func versions(id: Int32) async throws -> [String: Int32] {
         var versions: [String: Int32] = [:]
-        for found in try await ask("GET", ["schemas", "ids", "\(id)", "versions"]).array ?? [] {
+        for found in try await request("GET", ["schemas", "ids", "\(id)", "versions"]).array ?? [] {
             guard let subject = found["subject"]?.string, let version = found["version"]?.integer
             else { continue }
             versions[subject] = Int32(exactly: version)
@@ -82,15 +82,16 @@ package struct SchemaRequests: Sendable {
 
     /// The latest schema of a subject.
     package func latest(under subject: String) async throws -> Found {
-        let response = try await ask("GET", ["subjects", subject, "versions", "latest"])
+        let response = try await request("GET", ["subjects", subject, "versions", "latest"])
         return try await found(response, id: Self.id(in: response, subject))
     }
 
     /// Returns all schemas of a subject, oldest first.
     package func all(under subject: String) async throws -> [Found] {
         var all: [Found] = []
-        for version in try await ask("GET", ["subjects", subject, "versions"]).array ?? [] {
-            let response = try await ask("GET", ["subjects", subject, "versions", "\(version)"])
+        for version in try await request("GET", ["subjects", subject, "versions"]).array ?? [] {
+            let response = try await request(
+                "GET", ["subjects", subject, "versions", "\(version)"])
             all.append(try await found(response, id: Self.id(in: response, subject)))
         }
         return all
@@ -119,7 +120,7 @@ package struct SchemaRequests: Sendable {
             else { continue }
             let version = reference["version"]?.integer ?? 1
             let subject = reference["subject"]?.string ?? ""
-            let found = try await ask("GET", ["subjects", subject, "versions", "\(version)"])
+            let found = try await request("GET", ["subjects", subject, "versions", "\(version)"])
             imports += try await self.imports(of: found)
             imports.append((name, found["schema"]?.string ?? ""))
         }
@@ -128,7 +129,7 @@ package struct SchemaRequests: Sendable {
 
     // MARK: Requests
 
-    private func ask(
+    private func request(
         _ method: String, _ path: [String], query: String = "", _ body: JSONValue? = nil
     ) async throws -> JSONValue {
         let path = path.map { PercentEncoding.encode($0) }.joined(separator: "/") + query

@@ -7,19 +7,19 @@ import StreamsCore
 /// directory is in use, the file `in-use` holds the boot ID. A process that finds the ID of another
 /// boot starts with an empty store.
 final class DirectoryLock {
-    private let folder: String
+    private let directory: String
     private let lock: Int32
 
-    init(_ folder: String, maximumAge: Duration) throws {
-        self.folder = folder
-        let path = "\(folder)/lock"
+    init(_ directory: String, maximumAge: Duration) throws {
+        self.directory = directory
+        let path = "\(directory)/lock"
         lock = open(path, O_CREAT | O_RDWR | O_CLOEXEC, 0o644)
         guard lock >= 0 else { throw StateStorageError("cannot open \(path): \(reason())") }
         guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
             let cause = errno == EWOULDBLOCK ? "another process has locked it" : reason()
             close(lock)
             throw StateStorageError(
-                "the state directory \(folder) is in use: \(cause); give each process its own "
+                "the state directory \(directory) is in use: \(cause); give each process its own "
                     + "directory"
             )
         }
@@ -34,8 +34,8 @@ final class DirectoryLock {
         return (try? String(contentsOfFile: path, encoding: .utf8)) ?? "unknown"
     }
 
-    private var markPath: String { "\(folder)/in-use" }
-    private var data: String { "\(folder)/data.mdb" }
+    private var markPath: String { "\(directory)/in-use" }
+    private var data: String { "\(directory)/data.mdb" }
 
     private var isSound: Bool {
         guard FileManager.default.fileExists(atPath: markPath) else { return true }
@@ -50,8 +50,8 @@ final class DirectoryLock {
 
     private func clear(unless isGood: Bool) throws {
         guard !isGood else { return }
-        for path in [data, "\(folder)/lock.mdb"] where FileManager.default.fileExists(atPath: path)
-        {
+        for path in [data, "\(directory)/lock.mdb"]
+        where FileManager.default.fileExists(atPath: path) {
             try FileManager.default.removeItem(atPath: path)
         }
     }
@@ -59,7 +59,7 @@ final class DirectoryLock {
     /// Syncs the marker file to disk before anything else is written.
     private func markUse() throws {
         try Self.boot.write(toFile: markPath, atomically: true, encoding: .utf8)
-        for path in [markPath, folder] {
+        for path in [markPath, directory] {
             let file = open(path, O_RDONLY | O_CLOEXEC)
             defer { if file >= 0 { close(file) } }
             guard file >= 0, fsync(file) == 0 else {

@@ -12,7 +12,7 @@ final class LMDBStorage: StateStorage {
     /// The initial file size and the minimum growth, in bytes.
     private static let firstSize = 4 << 20
 
-    private let folder: String
+    private let directory: String
     private let use: DirectoryLock
     private var environment: OpaquePointer?
     private var database: MDB_dbi = 0
@@ -22,16 +22,16 @@ final class LMDBStorage: StateStorage {
     private var isReading = false
     private var size = 0
 
-    init(_ folder: String, _ use: DirectoryLock) throws {
-        self.folder = folder
+    init(_ directory: String, _ use: DirectoryLock) throws {
+        self.directory = directory
         self.use = use
         let flags = UInt32(
             MDB_NOSYNC | MDB_WRITEMAP | MDB_NORDAHEAD | MDB_NOTLS | MDB_NOMEMINIT)
         try check(mdb_env_create(&environment), "opened")
-        let attributes = try? FileManager.default.attributesOfItem(atPath: "\(folder)/data.mdb")
+        let attributes = try? FileManager.default.attributesOfItem(atPath: "\(directory)/data.mdb")
         let written = attributes?[.size] as? Int ?? 0
         try resize(to: max(written, Self.firstSize))
-        try check(mdb_env_open(environment, folder, flags, 0o644), "opened")
+        try check(mdb_env_open(environment, directory, flags, 0o644), "opened")
         try transaction { try check(mdb_dbi_open($0, nil, 0, &database), "opened") }
     }
 
@@ -40,7 +40,7 @@ final class LMDBStorage: StateStorage {
     /// Grows the map. Disk space is reserved first, because writing a mapped page on a full disk
     /// raises SIGBUS.
     private func resize(to bytes: Int) throws {
-        let file = open("\(folder)/data.mdb", O_CREAT | O_RDWR | O_CLOEXEC, 0o644)
+        let file = open("\(directory)/data.mdb", O_CREAT | O_RDWR | O_CLOEXEC, 0o644)
         try check(file < 0 ? errno : 0, "opened")
         defer { Foundation.close(file) }
         // A new file keeps size zero, which is how LMDB recognizes it as new.
@@ -58,7 +58,7 @@ final class LMDBStorage: StateStorage {
         let remedy =
             code == ENOSPC ? "; free up disk space and restart the application" : ""
         throw StateStorageError(
-            "the state store in \(folder) cannot be \(what): "
+            "the state store in \(directory) cannot be \(what): "
                 + "\(String(cString: mdb_strerror(code)))"
                 + remedy)
     }

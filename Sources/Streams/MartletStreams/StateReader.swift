@@ -8,12 +8,12 @@ struct StateReader {
     private let consumer: Consumer
     /// Used only for offset requests, which would wait behind a fetch on the connections of
     /// `consumer`.
-    private let asking: Consumer
+    private let offsetConsumer: Consumer
 
     init(_ settings: StreamsSettings, _ log: Logger) throws(ClientError) {
         var reading = ConsumerSettings(network: settings.network)
         reading.offsetReset = .earliest
-        asking = try Consumer(reading, logger: log)
+        offsetConsumer = try Consumer(reading, logger: log)
         if settings.guarantee == .exactlyOnce { reading.isolation = .readCommitted }
         consumer = try Consumer(reading, logger: log)
     }
@@ -52,7 +52,7 @@ struct StateReader {
     /// Returns the end offsets including uncommitted records. A transaction that a killed instance
     /// left open may be followed by records that its successor committed.
     func ends(of partitions: [TopicPartition]) async throws -> [TopicPartition: Offset] {
-        partitions.isEmpty ? [:] : try await asking.endOffsets(partitions)
+        partitions.isEmpty ? [:] : try await offsetConsumer.endOffsets(partitions)
     }
 
     func partitions(of topics: [String]) async throws -> [TopicPartition] {
@@ -63,6 +63,6 @@ struct StateReader {
 
     func close() async {
         await consumer.close()
-        await asking.close()
+        await offsetConsumer.close()
     }
 }

@@ -128,7 +128,7 @@ public final class StreamsApplication: Sendable {
         while !mustStop {
             let worker = try StreamsWorker(self, processID: processID, number: number)
             do { return try await worker.run() } catch let error as ClientError {
-                guard error.mayPass else { throw error }
+                guard error.isTransient else { throw error }
                 log.warning("restarting worker \(number) after an error: \(error)")
                 if !mustStop { try await Task.sleep(for: settings.network.reconnectBackoffMax) }
             } catch let error as FormatPending {
@@ -142,7 +142,7 @@ public final class StreamsApplication: Sendable {
 
 extension ClientError {
     /// Whether a new producer and member may recover from the error.
-    fileprivate var mayPass: Bool {
+    fileprivate var isTransient: Bool {
         switch self {
         case .fenced, .transactionAborted, .logTruncated: return true
         case .broker(let error, _):

@@ -89,7 +89,7 @@ final class ProducerDriver {
 
     private func take(_ output: ProducerCore.Output) {
         switch output {
-        case .delivered(let deliveries): deliveries.tell()
+        case .delivered(let deliveries): deliveries.emit()
         case .failed(let error, _, _, let handlers):
             for handler in handlers { handler.end(.failure(error)) }
         case .resumed(let waiter, let error): resumed[waiter] = .some(error)

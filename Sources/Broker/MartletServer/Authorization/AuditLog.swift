@@ -13,7 +13,7 @@ final class AuditLog: @unchecked Sendable {
     // Sendable: `waiting` and the other mutable state are guarded by `lock`.
     private let lock = NIOLock()
     private var waiting: [AuditEvent] = []
-    private var leftOut = 0
+    private var droppedCount = 0
     private var isWriting = false
     private var hasFailed = false
     private let path: String
@@ -39,7 +39,7 @@ final class AuditLog: @unchecked Sendable {
     func note(_ event: AuditEvent) {
         let isFirst = lock.withLock {
             if waiting.count >= Self.maxQueuedEntries {
-                leftOut += 1
+                droppedCount += 1
             } else {
                 waiting.append(event)
             }
@@ -54,10 +54,10 @@ final class AuditLog: @unchecked Sendable {
             let (events, missing) = lock.withLock {
                 defer {
                     waiting = []
-                    leftOut = 0
+                    droppedCount = 0
                 }
                 isWriting = !waiting.isEmpty
-                return (waiting, leftOut)
+                return (waiting, droppedCount)
             }
             guard !events.isEmpty else { return }
             let encoder = JSONEncoder()

@@ -40,7 +40,7 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
                     try identify(CertificateSubject.name(of: certificate), context)
                 }
             } catch {
-                refuse("cannot parse the client's certificate", context)
+                reject("cannot parse the client's certificate", context)
             }
         }
         context.fireUserInboundEventTriggered(event)
@@ -48,12 +48,12 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
 
     private func identify(_ subject: String, _ context: ChannelHandlerContext) throws {
         guard let name = rules.name(of: subject) else {
-            return refuse("no rule in ssl.principal.mapping.rules matches \(subject)", context)
+            return reject("no rule in ssl.principal.mapping.rules matches \(subject)", context)
         }
         context.fireUserInboundEventTriggered(Known(principal: Principal(user: name)))
     }
 
-    private func refuse(_ reason: String, _ context: ChannelHandlerContext) {
+    private func reject(_ reason: String, _ context: ChannelHandlerContext) {
         isRejected = true
         log.report(
             .connection(

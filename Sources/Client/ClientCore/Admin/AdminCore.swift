@@ -61,7 +61,7 @@ public struct AdminSettings: Sendable {
         let given = ClientProperties(values: properties)
         if let text = properties["bootstrap.controllers"] {
             guard properties["bootstrap.servers"] == nil else {
-                throw given.refuse(
+                throw given.reject(
                     "bootstrap.controllers",
                     "set either bootstrap.controllers or bootstrap.servers, not both")
             }
@@ -202,8 +202,8 @@ public struct AdminCore: ClientMachine {
         }
         guard !call.isInFlight, call.notBefore.map({ $0 <= now }) ?? true else { return }
         guard let node = node(id, now) else {
-            if let refusal = refusal(of: call) {
-                end(id, .failure(refusal))
+            if let rejection = rejection(of: call) {
+                end(id, .failure(rejection))
             } else if settings.endsUnreachable,
                 let lastProblem = lastProblem(of: call)
             {
@@ -246,11 +246,11 @@ public struct AdminCore: ClientMachine {
     }
 
     /// Returns the security failure that makes every possible target of the call unusable, if any.
-    private func refusal(of call: Pending) -> ClientError? {
+    private func rejection(of call: Pending) -> ClientError? {
         if case .broker(let id) = call.target, network.metadata.brokers[id] != nil {
-            return network.refusal(of: .broker(id), after: call.securityFailures)
+            return network.rejection(of: .broker(id), after: call.securityFailures)
         }
-        return network.refusal(after: call.securityFailures)
+        return network.rejection(after: call.securityFailures)
     }
 
     /// Returns the reason why every possible target of the call is unreachable, if that is so.

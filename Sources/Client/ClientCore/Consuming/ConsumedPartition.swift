@@ -2,8 +2,8 @@ import KafkaWire
 
 /// A consumer's state for one assigned partition.
 ///
-/// The states are `unknown` (no position) → `asking` (ListOffsets in flight) → `fetching`, and back
-/// to `unknown` if the offset is out of range. When the leader epoch changes, `fetching` →
+/// The states are `unknown` (no position) → `requesting` (ListOffsets in flight) → `fetching`, and
+/// back to `unknown` if the offset is out of range. When the leader epoch changes, `fetching` →
 /// `validating` checks that the position is still in the log (KIP-320). `failed` lasts until a
 /// seek.
 final class ConsumedPartition {
@@ -12,7 +12,7 @@ final class ConsumedPartition {
         case unknown(OffsetSearch)
         /// The group's committed offset is being fetched.
         case awaitingCommitted
-        case asking
+        case requesting
         case fetching
         case validating
         case failed

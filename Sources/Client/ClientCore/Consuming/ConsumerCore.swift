@@ -245,7 +245,7 @@ public struct ConsumerCore: ClientMachine {
         outputs.append(.readable)
     }
 
-    mutating func tell(_ error: ClientError) {
+    mutating func emit(_ error: ClientError) {
         // A recurring error is queued again only after the reader has taken it.
         guard !errors.contains(error) else { return }
         errors.append(error)

@@ -90,7 +90,7 @@ extension ConsumerCore {
         let usesNames = ids.contains { network.metadata.topics[$0.topic]?.id ?? .zero == .zero }
         let key = NodeKey.broker(broker)
         guard let version = network.version(of: .fetch, key, atMost: usesNames ? 12 : .max) else {
-            return tell(.unsupportedRequest(.fetch, broker: "\(key)"))
+            return emit(.unsupportedRequest(.fetch, broker: "\(key)"))
         }
         let bytes = min(settings.fetchMaxBytes, room)
         var request = FetchRequest(
@@ -141,7 +141,7 @@ extension ConsumerCore {
             sessions[broker]?.reset()
             network.refresh.request()
             if !isSessionError(error) { delay(asked.generations, now) }
-            if case .malformedResponse = error { tell(error) }
+            if case .malformedResponse = error { emit(error) }
             return
         }
         network.statistics.recordFetch(bytes: frame.count)
@@ -225,7 +225,7 @@ extension ConsumerCore {
             partition.fetchOffset = next
         } catch {
             partition.state = .failed
-            tell(.corruptRecords("\(partition.id) at offset \(partition.fetchOffset): \(error)"))
+            emit(.corruptRecords("\(partition.id) at offset \(partition.fetchOffset): \(error)"))
         }
     }
 
@@ -241,7 +241,7 @@ extension ConsumerCore {
         // `UNKNOWN_SERVER_ERROR` may be transient too.
         guard error.isRetriable || error == .unknownServerError else {
             partition.state = .failed
-            return tell(.broker(error, message: "cannot fetch from \(partition.id)"))
+            return emit(.broker(error, message: "cannot fetch from \(partition.id)"))
         }
         let endpoint = answer.nodeEndpoints.first { $0.nodeID == part.currentLeader.leaderID }
         let isNewer = network.metadata.adopt(
@@ -260,7 +260,7 @@ extension ConsumerCore {
     private mutating func outOfRange(_ partition: ConsumedPartition) {
         guard let search = settings.positionSearch else {
             partition.state = .failed
-            return tell(.offsetOutOfRange("offset \(partition.fetchOffset) of \(partition.id)"))
+            return emit(.offsetOutOfRange("offset \(partition.fetchOffset) of \(partition.id)"))
         }
         partition.lookUp(search, generation: takeGeneration())
     }

@@ -21,7 +21,7 @@ extension ConsumerCore {
             guard let question = offsetQueries[number],
                 question.notBefore.map({ $0 <= now }) ?? true
             else { continue }
-            let waiting = question.open.filter { !question.asking.contains($0.key) }
+            let waiting = question.open.filter { !question.requesting.contains($0.key) }
             ask(
                 waiting.sorted { $0.key < $1.key }.map {
                     .init(partition: $0.key, timestamp: $0.value, origin: .question(number))
@@ -76,12 +76,12 @@ extension ConsumerCore {
         case .position(let generation, let search):
             guard let partition = partitions[item.partition], partition.generation == generation
             else { return }
-            partition.state = isAsking ? .asking : .unknown(search)
+            partition.state = isAsking ? .requesting : .unknown(search)
         case .question(let number):
             if isAsking {
-                offsetQueries[number]?.asking.insert(item.partition)
+                offsetQueries[number]?.requesting.insert(item.partition)
             } else {
-                offsetQueries[number]?.asking.remove(item.partition)
+                offsetQueries[number]?.requesting.remove(item.partition)
             }
         }
     }
@@ -132,7 +132,7 @@ extension ConsumerCore {
                 to: Offset(part.offset), epoch: LeaderEpoch(part.leaderEpoch),
                 generation: generation)
         case .question(let number):
-            offsetQueries[number]?.asking.remove(item.partition)
+            offsetQueries[number]?.requesting.remove(item.partition)
             offsetQueries[number]?.open[item.partition] = nil
             offsetQueries[number]?.found[item.partition] = FoundOffset(
                 offset: part.offset < 0 ? nil : Offset(part.offset), timestamp: part.timestamp,
@@ -151,7 +151,7 @@ extension ConsumerCore {
             else { return }
             if error.isRetriable { return delay(partition, now) }
             partition.state = .failed
-            tell(error)
+            emit(error)
         case .question(let number):
             guard offsetQueries[number] != nil else { return }
             offsetQueries[number]?.lastError = error
@@ -165,22 +165,22 @@ extension ConsumerCore {
 
     /// Reports each new security failure to the reader, once no usable broker is left.
     mutating func reportSecurityFailure() {
-        guard network.securityFailures > reportedSecurityFailures, let refusal = network.refusal
+        guard network.securityFailures > reportedSecurityFailures, let rejection = network.rejection
         else { return }
         reportedSecurityFailures = network.securityFailures
-        tell(refusal)
+        emit(rejection)
     }
 
     mutating func endWaits(_ now: ClientInstant) {
         for number in offsetQueries.keys.sorted() {
             guard let question = offsetQueries[number] else { continue }
-            let refusal = network.refusal(after: question.securityFailures)
+            let rejection = network.rejection(after: question.securityFailures)
             if question.open.isEmpty {
                 outputs.append(.offsets(number, .success(question.found)))
                 offsetQueries[number] = nil
-            } else if question.deadline <= now || refusal != nil {
+            } else if question.deadline <= now || rejection != nil {
                 let error =
-                    refusal ?? question.lastError ?? network.timedOut("looking up offsets")
+                    rejection ?? question.lastError ?? network.timedOut("looking up offsets")
                 outputs.append(.offsets(number, .failure(error)))
                 offsetQueries[number] = nil
             }
@@ -188,15 +188,15 @@ extension ConsumerCore {
         guard !topicWaits.isEmpty else { return }
         let network = network
         topicWaits.removeAll { wait in
-            let refusal = network.refusal(after: wait.securityFailures)
-            guard let end = Self.end(of: wait, network, refusal, now) else { return false }
+            let rejection = network.rejection(after: wait.securityFailures)
+            guard let end = Self.end(of: wait, network, rejection, now) else { return false }
             outputs.append(.partitions(wait.waiter, end))
             return true
         }
     }
 
     private static func end(
-        of wait: TopicWait, _ network: Network<Tag>, _ refusal: ClientError?,
+        of wait: TopicWait, _ network: Network<Tag>, _ rejection: ClientError?,
         _ now: ClientInstant
     ) -> Result<[Int32], ClientError>? {
         let topic = network.metadata.topics[wait.topic]
@@ -206,7 +206,7 @@ extension ConsumerCore {
         if let error = topic?.error, !error.isRetriable || wait.deadline <= now {
             return .failure(.broker(error, message: wait.topic))
         }
-        if let refusal { return .failure(refusal) }
+        if let rejection { return .failure(rejection) }
         return wait.deadline <= now
             ? .failure(network.timedOut("waiting for the metadata of topic \(wait.topic)")) : nil
     }
@@ -311,7 +311,7 @@ extension ConsumerCore {
             + "was \(partition.fetchOffset)"
         guard let search = settings.positionSearch else {
             partition.state = .failed
-            return tell(.logTruncated(place))
+            return emit(.logTruncated(place))
         }
         if isKnown {
             partition.seek(

@@ -64,7 +64,7 @@ public struct ConsumerSettings: Sendable {
         case "read_committed": isolation = .readCommitted
         case "read_uncommitted": isolation = .readUncommitted
         default:
-            throw given.refuse("isolation.level", "expected read_committed or read_uncommitted")
+            throw given.reject("isolation.level", "expected read_committed or read_uncommitted")
         }
         try applyOffsetReset(given)
         try given.take("fetch.min.bytes", into: &fetchMinBytes)
@@ -89,7 +89,7 @@ public struct ConsumerSettings: Sendable {
             guard text.hasPrefix(prefix),
                 let age = Duration(iso8601: String(text.dropFirst(prefix.count))), age >= .zero
             else {
-                throw given.refuse(
+                throw given.reject(
                     key, "expected earliest, latest, none or by_duration:PnDTnHnMn.nS")
             }
             offsetResetAge = age

@@ -28,7 +28,7 @@ struct OffsetQuery {
     var found: [TopicPartition: FoundOffset] = [:]
     var lastError: ClientError?
     /// The partitions whose request is in flight.
-    var asking: Set<TopicPartition> = []
+    var requesting: Set<TopicPartition> = []
     /// The end of the retry backoff after a failure.
     var notBefore: ClientInstant?
 }

@@ -103,7 +103,7 @@ struct StickyAssignment {
         for member in order { result[member] = [] }
         let free = keepOwned(members, counts)
         for partition in free {
-            guard let taker = least(subscribedTo: partition.topic) else { continue }
+            guard let taker = leastLoaded(subscribedTo: partition.topic) else { continue }
             result[taker]?.append(partition)
         }
         balance()
@@ -146,7 +146,7 @@ struct StickyAssignment {
 
     private func count(_ member: String) -> Int { result[member]?.count ?? 0 }
 
-    private func least(subscribedTo topic: String) -> String? {
+    private func leastLoaded(subscribedTo topic: String) -> String? {
         order.filter { topics[$0]?.contains(topic) == true }.min { count($0) < count($1) }
     }
 
@@ -158,7 +158,7 @@ struct StickyAssignment {
             moved = false
             for giver in order.sorted(by: { count($0) > count($1) }) {
                 for partition in (result[giver] ?? []).reversed() {
-                    guard let taker = least(subscribedTo: partition.topic),
+                    guard let taker = leastLoaded(subscribedTo: partition.topic),
                         count(taker) + 1 < count(giver)
                     else { continue }
                     result[giver]?.removeAll { $0 == partition }

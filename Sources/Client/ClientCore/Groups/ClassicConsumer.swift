@@ -81,9 +81,9 @@ extension ConsumerCore {
         subscription.generation = group.shares.lastGeneration
         do throws(WireError) {
             return try group.settings.assignors.map { assignor throws(WireError) in
-                var told = subscription
-                if assignor != .sticky, !isCooperative { told.owned = [] }
-                return .init(name: assignor.rawValue, metadata: try told.encoded(for: assignor))
+                var reported = subscription
+                if assignor != .sticky, !isCooperative { reported.owned = [] }
+                return .init(name: assignor.rawValue, metadata: try reported.encoded(for: assignor))
             }
         } catch {
             throw .invalidState("cannot encode the subscription: \(error)")

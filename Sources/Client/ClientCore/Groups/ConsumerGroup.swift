@@ -193,7 +193,7 @@ extension ConsumerCore {
             if let event { take(event, now) }
         } catch {
             switch error {
-            case .retrying(let error): if let error { tell(error) }
+            case .retrying(let error): if let error { emit(error) }
             case .evicted: handleEviction(now)
             case .fatal(let error): failGroup(error)
             }
@@ -261,6 +261,6 @@ extension ConsumerCore {
         group?.step(out: .failed)
         dropCommits(error)
         dropOffsetFetches(error)
-        tell(error)
+        emit(error)
     }
 }

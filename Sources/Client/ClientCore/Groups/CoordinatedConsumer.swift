@@ -6,7 +6,7 @@ struct ConsumerTarget {
     /// The target assignment from the coordinator.
     var wanted: [ConsumerGroupHeartbeatResponse.TopicPartitions]?
     /// The owned partitions last reported to the coordinator.
-    var told: [TopicPartition]?
+    var reported: [TopicPartition]?
 }
 
 /// The `consumer` group protocol (KIP-848). Heartbeats carry the subscription and the owned
@@ -21,7 +21,7 @@ extension ConsumerCore {
         do throws(ClientError) {
             let version = try network.servedVersion(of: .consumerGroupHeartbeat, node)
             let request = try heartbeat(group, version)
-            if reportsOwnedPartitions(group) { self.group?.target.told = order }
+            if reportsOwnedPartitions(group) { self.group?.target.reported = order }
             self.group?.member.sendHeartbeat(request, version: version, at: node, &network, now)
         } catch { failGroup(error) }
     }
@@ -35,7 +35,7 @@ extension ConsumerCore {
     /// Returns whether the next heartbeat includes the owned partitions, which lets the coordinator
     /// reassign the revoked ones.
     private func reportsOwnedPartitions(_ group: ConsumerGroup) -> Bool {
-        group.member.sendsEverything || (group.target.told != order && !hasCommitsOfRevoked)
+        group.member.sendsEverything || (group.target.reported != order && !hasCommitsOfRevoked)
     }
 
     private func heartbeat(
@@ -76,7 +76,7 @@ extension ConsumerCore {
             group?.target.wanted = assignment.topicPartitions
             if group?.rebalancing == nil { group?.rebalancing = now }
         } catch {
-            group?.target.told = nil
+            group?.target.reported = nil
             throw error
         }
     }

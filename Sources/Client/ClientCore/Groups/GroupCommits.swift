@@ -128,7 +128,7 @@ extension ConsumerCore {
             partition.state = .unknown(search)
         } else {
             partition.state = .failed
-            tell(
+            emit(
                 .offsetOutOfRange(
                     "the group has no committed offset for \(id), and auto.offset.reset is none"))
         }

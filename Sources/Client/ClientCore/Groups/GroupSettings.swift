@@ -63,14 +63,14 @@ public struct GroupSettings: Sendable {
         if let text = given["group.id"] { id = text }
         if let text = given["group.instance.id"] {
             guard !text.isEmpty else {
-                throw given.refuse("group.instance.id", "must not be empty")
+                throw given.reject("group.instance.id", "must not be empty")
             }
             instanceID = text
         }
         if let text = given["group.remote.assignor"] { remoteAssignor = text.isEmpty ? nil : text }
         if let text = given["group.protocol"] {
             guard let value = GroupProtocol(rawValue: text.lowercased()) else {
-                throw given.refuse("group.protocol", "expected classic or consumer")
+                throw given.reject("group.protocol", "expected classic or consumer")
             }
             groupProtocol = value
         }
@@ -79,12 +79,12 @@ public struct GroupSettings: Sendable {
             assignors = []
             for name in text.split(separator: ",") {
                 guard let assignor = Assignor(className: String(name)) else {
-                    throw given.refuse(
+                    throw given.reject(
                         key, "expected range, roundrobin, sticky or cooperative-sticky")
                 }
                 assignors.append(assignor)
             }
-            if assignors.isEmpty { throw given.refuse(key, "expected at least one assignor") }
+            if assignors.isEmpty { throw given.reject(key, "expected at least one assignor") }
         }
         try given.take("session.timeout.ms", into: &sessionTimeout)
         if let interval = try given.duration("heartbeat.interval.ms") {

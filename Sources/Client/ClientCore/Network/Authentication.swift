@@ -24,7 +24,7 @@ extension Network {
             else { return }
             follow(step, of: key, now)
         } catch let fault as ConnectionFault {
-            refuse(key, fault, now)
+            reject(key, fault, now)
         } catch {
             fail(key, reason: "\(question.apiKey.name): \(error)", now: now)
         }
@@ -44,16 +44,16 @@ extension Network {
                     question, of: key, timeout: isOpening ? setup : settings.requestTimeout, now)
             } catch {
                 // `client.id` is the only field of the ApiVersions request that can be too long.
-                let refusal: ClientError =
+                let rejection: ClientError =
                     isOpening
                     ? .invalidSetting(
                         key: "client.id", value: "\(settings.clientID.prefix(20))…",
                         reason: "\(error)")
                     : .security(.noCredentials("\(question.apiKey.name): \(error)"))
                 if isOpening {
-                    markUnusable(key, refusal, now: now)
+                    markUnusable(key, rejection, now: now)
                 } else {
-                    refuse(key, refusal, now: now)
+                    reject(key, rejection, now: now)
                 }
             }
         case .negotiated(let response):
@@ -92,22 +92,22 @@ extension Network {
             }
             follow(.ask(question), of: key, now)
         } catch let fault as ConnectionFault {
-            refuse(key, fault, now)
+            reject(key, fault, now)
         } catch let error as ClientError {
-            refuse(key, error, now: now)
+            reject(key, error, now: now)
         } catch {
             preconditionFailure("unexpected error while starting SASL authentication: \(error)")
         }
     }
 
     /// Closes the connection after a setup failure.
-    private mutating func refuse(_ key: NodeKey, _ fault: ConnectionFault, _ now: ClientInstant) {
+    private mutating func reject(_ key: NodeKey, _ fault: ConnectionFault, _ now: ClientInstant) {
         switch fault {
         case .malformed(let api, _), .refused(let api, _, _):
             guard api != .apiVersions else { return fail(key, reason: "\(fault)", now: now) }
         case .notServed, .mechanismRefused, .login: break
         }
-        refuse(key, ClientError(fault, of: key), now: now)
+        reject(key, ClientError(fault, of: key), now: now)
     }
 
     // MARK: Authentication failures
@@ -115,35 +115,35 @@ extension Network {
     /// Closes the connection after a security failure that a retry is unlikely to fix. The client
     /// still reconnects, because credentials and certificates change, but waiting callers can fail
     /// immediately.
-    mutating func refuse(_ key: NodeKey, _ error: ClientError, now: ClientInstant) {
+    mutating func reject(_ key: NodeKey, _ error: ClientError, now: ClientInstant) {
         markUnusable(key, error, now: now)
         statistics.securityFailures += 1
     }
 
-    /// Like `refuse`, for a node that the client cannot use at all. It does not count as a failed
+    /// Like `reject`, for a node that the client cannot use at all. It does not count as a failed
     /// authentication.
     mutating func markUnusable(_ key: NodeKey, _ error: ClientError, now: ClientInstant) {
         fail(key, reason: "\(error)", now: now)
-        nodes[key]?.refusal = error
+        nodes[key]?.rejection = error
         securityFailures += 1
     }
 
     /// Returns why the node is unusable, or `nil` if it is usable or no attempt on any node was
     /// rejected after the first `count` rejections.
-    func refusal(of key: NodeKey, after count: Int) -> ClientError? {
-        securityFailures > count ? nodes[key]?.refusal : nil
+    func rejection(of key: NodeKey, after count: Int) -> ClientError? {
+        securityFailures > count ? nodes[key]?.rejection : nil
     }
 
-    /// Like `refusal(of:after:)`, but only if all brokers are unusable, so that callers can stop
+    /// Like `rejection(of:after:)`, but only if all brokers are unusable, so that callers can stop
     /// waiting for any of them.
-    func refusal(after count: Int) -> ClientError? { securityFailures > count ? refusal : nil }
+    func rejection(after count: Int) -> ClientError? { securityFailures > count ? rejection : nil }
 
     /// The first broker's error, if the last attempt to every broker found it unusable.
-    var refusal: ClientError? {
+    var rejection: ClientError? {
         var first: ClientError?
         for key in generalNodes {
-            guard let refusal = nodes[key]?.refusal else { return nil }
-            first = first ?? refusal
+            guard let rejection = nodes[key]?.rejection else { return nil }
+            first = first ?? rejection
         }
         return first
     }

@@ -202,9 +202,9 @@ package struct Network<Tag> {
     mutating func applyThrottle<R: KafkaResponse>(
         _ answer: R, of key: NodeKey, _ now: ClientInstant
     ) {
-        guard let told = answer as? any ThrottledResponse else { return }
-        let pause = Duration.milliseconds(Int64(told.throttleTimeMs))
-        statistics.note(ClientStatistics.Throttle(api: R.apiKey, duration: max(.zero, pause)))
+        guard let reported = answer as? any ThrottledResponse else { return }
+        let pause = Duration.milliseconds(Int64(reported.throttleTimeMs))
+        statistics.track(ClientStatistics.Throttle(api: R.apiKey, duration: max(.zero, pause)))
         guard pause > .zero else { return }
         nodes[key]?.throttledUntil = now + pause
     }
@@ -309,7 +309,7 @@ package struct Network<Tag> {
             received(frame, from: key, now)
         case .securityFailed(let id, let failure):
             guard let key = owners[id] else { return }
-            refuse(key, .security(failure), now: now)
+            reject(key, .security(failure), now: now)
         case .credentials(let id, let credentials):
             guard let key = owners[id] else { return }
             take(credentials, for: key, now)
@@ -334,7 +334,7 @@ package struct Network<Tag> {
         }
         _ = nodes[key]?.connectionState?.takeAnswered()
         statistics.receivedBytes += 4 + frame.count
-        statistics.note(
+        statistics.track(
             ClientStatistics.Latency(
                 api: first.apiKey, duration: .nanoseconds(now.nanoseconds &- first.sent),
                 node: key.broker))
@@ -371,7 +371,7 @@ package struct Network<Tag> {
             settings.reconnectBackoff, settings.reconnectBackoffMax, failures: failures,
             using: &random)
         nodes[key]?.disconnect()
-        nodes[key]?.refusal = nil
+        nodes[key]?.rejection = nil
         nodes[key]?.lastProblem = reason
         nodes[key]?.failures = failures
         nodes[key]?.retryAt = now + pause
@@ -445,15 +445,15 @@ package struct Network<Tag> {
     }
 
     /// Applies the features that a broker reported, unless newer ones are known.
-    mutating func learn(_ told: ClusterFeatures) {
-        if told.epoch >= features.epoch { features = told }
+    mutating func learn(_ reported: ClusterFeatures) {
+        if reported.epoch >= features.epoch { features = reported }
     }
 
     /// Marks the connection as ready for requests, once its setup has completed.
     mutating func becomeReady(_ key: NodeKey) {
         guard let id = nodes[key]?.connection else { return }
         nodes[key]?.state = .ready(id)
-        nodes[key]?.refusal = nil
+        nodes[key]?.rejection = nil
         nodes[key]?.failures = 0
         nodes[key]?.setupFailures = 0
         nodes[key]?.retryAt = nil

@@ -44,7 +44,7 @@ struct NetworkNode<Tag> {
     /// The end of the reconnect backoff.
     var retryAt: ClientInstant?
     /// The error of the last attempt, if it was a security failure or the node is unusable.
-    var refusal: ClientError?
+    var rejection: ClientError?
     /// When the broker's throttle time ends (KIP-219).
     var throttledUntil: ClientInstant?
 

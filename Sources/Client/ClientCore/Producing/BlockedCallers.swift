@@ -45,7 +45,7 @@ struct BlockedCallers {
     /// Removes the waits that have finished or timed out, and returns their outputs.
     mutating func resume(
         free: Int, isEmpty: Bool, _ metadata: ClusterMetadata,
-        refusal: (error: ClientError, count: Int)?, lastProblem: String?, now: ClientInstant
+        rejection: (error: ClientError, count: Int)?, lastProblem: String?, now: ClientInstant
     ) -> [ProducerCore.Output] {
         var outputs: [ProducerCore.Output] = []
         var free = free
@@ -62,7 +62,7 @@ struct BlockedCallers {
             return true
         }
         topics.removeAll { wait in
-            let refused = refusal.flatMap { $0.count > wait.securityFailures ? $0.error : nil }
+            let refused = rejection.flatMap { $0.count > wait.securityFailures ? $0.error : nil }
             guard let end = Self.end(of: wait, metadata, refused, lastProblem, now) else {
                 return false
             }
@@ -78,7 +78,7 @@ struct BlockedCallers {
     }
 
     private static func end(
-        of wait: Topic, _ metadata: ClusterMetadata, _ refusal: ClientError?,
+        of wait: Topic, _ metadata: ClusterMetadata, _ rejection: ClientError?,
         _ lastProblem: String?, _ now: ClientInstant
     ) -> (error: ClientError?, Void)? {
         let topic = metadata.topics[wait.topic]
@@ -86,7 +86,7 @@ struct BlockedCallers {
         if let error = topic?.error, !error.isRetriable {
             return (.broker(error, message: wait.topic), ())
         }
-        if let refusal { return (refusal, ()) }
+        if let rejection { return (rejection, ()) }
         guard wait.deadline <= now else { return nil }
         if let error = topic?.error { return (.broker(error, message: wait.topic), ()) }
         let why = lastProblem.map { "; \($0)" } ?? ""

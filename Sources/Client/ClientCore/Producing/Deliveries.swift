@@ -21,7 +21,7 @@ public struct Deliveries: Sendable {
 
     /// Calls each callback with its record's metadata, in order. The shell must call it outside its
     /// lock.
-    public func tell() {
+    public func emit() {
         for waiter in waiters {
             let metadata = RecordMetadata(
                 topic: topic, partition: partition, offset: base.map { $0 + Int64(waiter.place) },

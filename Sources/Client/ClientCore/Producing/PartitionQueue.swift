@@ -24,7 +24,7 @@ final class PartitionQueue {
     /// The batches that were sent and have not completed, oldest first.
     var unacknowledged: [ProducerBatch] = []
     /// The number of batches that have been sent.
-    private var begun = 0
+    private var sentCount = 0
     /// Whether the queue is in `ProducerCore.listed`.
     var isListed = false
     /// The producer's id and epoch that the sequences belong to.
@@ -94,7 +94,7 @@ final class PartitionQueue {
         }
         let isKnown = producerID == knownProducer
         if let oldest = unacknowledged.first {
-            guard isKnown, begun - oldest.place < most else { return .nothing }
+            guard isKnown, sentCount - oldest.place < most else { return .nothing }
         }
         if let first = waiting.first { return .first(first) }
         guard let open else { return .nothing }
@@ -114,8 +114,8 @@ final class PartitionQueue {
     func begin(_ batch: ProducerBatch) {
         precondition(waiting.first === batch, "a partition's batches must be sent in order")
         waiting.removeFirst()
-        batch.place = begun
-        begun += 1
+        batch.place = sentCount
+        sentCount += 1
         unacknowledged.append(batch)
     }
 

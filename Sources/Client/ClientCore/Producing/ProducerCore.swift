@@ -117,7 +117,7 @@ public struct ProducerCore: ClientMachine {
         now: @autoclosure () -> ClientInstant
     ) -> AppendOutcome {
         if let fatal { return .refused(fatal) }
-        if let refusal = transaction?.refusal { return .refused(refusal) }
+        if let rejection = transaction?.rejection { return .refused(rejection) }
         guard let topic = queues(of: record.topic) else { return .topicUnknown }
         let size = record.estimatedSize
         guard size <= settings.largestRecord else {

@@ -179,7 +179,7 @@ extension ProducerCore {
             for batch in queue.all where !batch.isDone {
                 guard batch.created + settings.deliveryTimeout <= now else { break }
                 var reason = "delivery.timeout.ms expired for \(batch.count) records of \(queue.id)"
-                if let refusal = network.refusal { reason += "; \(refusal)" }
+                if let rejection = network.rejection { reason += "; \(rejection)" }
                 end(batch, of: queue, .failure(.timedOut(reason)))
                 // A batch in flight stays in the queue until its request completes.
                 guard !batch.isInFlight else { continue }

@@ -21,13 +21,13 @@ extension ProducerCore {
             while drain(now) {}
         } while !network.completions.isEmpty
         unlistIdleQueues()
-        var refusal: (error: ClientError, count: Int)?
-        if !waits.topics.isEmpty, let error = network.refusal {
-            refusal = (error, network.securityFailures)
+        var rejection: (error: ClientError, count: Int)?
+        if !waits.topics.isEmpty, let error = network.rejection {
+            rejection = (error, network.securityFailures)
         }
         outputs += waits.resume(
             free: settings.bufferMemory - bufferedBytes, isEmpty: bufferedBytes == 0,
-            network.metadata, refusal: refusal,
+            network.metadata, rejection: rejection,
             lastProblem: waits.topics.isEmpty ? nil : network.lastProblem, now: now)
         scheduleWake(now)
     }

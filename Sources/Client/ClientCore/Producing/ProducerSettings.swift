@@ -76,24 +76,24 @@ public struct ProducerSettings: Sendable {
     /// - Throws: `invalidSetting` for a setting that is out of range or contradicts another.
     public func validate() throws(ClientError) {
         try validateIdempotence()
-        if batchSize < 0 { throw refuse("batch.size", batchSize, "must not be negative") }
+        if batchSize < 0 { throw reject("batch.size", batchSize, "must not be negative") }
         if maxRequestSize < 1 {
-            throw refuse("max.request.size", maxRequestSize, "must be at least 1")
+            throw reject("max.request.size", maxRequestSize, "must be at least 1")
         }
-        if bufferMemory < 1 { throw refuse("buffer.memory", bufferMemory, "must be at least 1") }
+        if bufferMemory < 1 { throw reject("buffer.memory", bufferMemory, "must be at least 1") }
         if network.maxInFlight < 1 {
-            throw refuse(
+            throw reject(
                 "max.in.flight.requests.per.connection", network.maxInFlight, "must be at least 1")
         }
-        if linger < .zero { throw refuse("linger.ms", linger, "must not be negative") }
+        if linger < .zero { throw reject("linger.ms", linger, "must not be negative") }
         if deliveryTimeout < linger + network.requestTimeout {
-            throw refuse(
+            throw reject(
                 "delivery.timeout.ms", deliveryTimeout,
                 "must be at least linger.ms + request.timeout.ms (\(linger) + "
                     + "\(network.requestTimeout))")
         }
         if let compressionLevel, !compression.accepts(level: compressionLevel) {
-            throw refuse(
+            throw reject(
                 "compression.\(compression.name).level", compressionLevel,
                 "is not a valid level for this compression type")
         }
@@ -103,13 +103,13 @@ public struct ProducerSettings: Sendable {
     private func validateIdempotence() throws(ClientError) {
         if let transactionalID {
             if transactionalID.isEmpty {
-                throw refuse("transactional.id", transactionalID, "must not be empty")
+                throw reject("transactional.id", transactionalID, "must not be empty")
             }
             if givenIdempotence == false {
-                throw refuse("enable.idempotence", false, "must be true with a transactional.id")
+                throw reject("enable.idempotence", false, "must be true with a transactional.id")
             }
             if transactionTimeout < .milliseconds(1) {
-                throw refuse(
+                throw reject(
                     "transaction.timeout.ms", transactionTimeout, "must be at least 1 ms")
             }
         }
@@ -117,16 +117,16 @@ public struct ProducerSettings: Sendable {
         let reason =
             transactionalID == nil
             ? "while enable.idempotence is true" : "with a transactional.id"
-        if acks != .all { throw refuse("acks", acks.rawValue, "must be all \(reason)") }
-        if retries < 1 { throw refuse("retries", retries, "must be at least 1 \(reason)") }
+        if acks != .all { throw reject("acks", acks.rawValue, "must be all \(reason)") }
+        if retries < 1 { throw reject("retries", retries, "must be at least 1 \(reason)") }
         if network.maxInFlight > 5 {
-            throw refuse(
+            throw reject(
                 "max.in.flight.requests.per.connection", network.maxInFlight,
                 "must be at most 5 \(reason)")
         }
     }
 
-    private func refuse(_ key: String, _ value: Any, _ reason: String) -> ClientError {
+    private func reject(_ key: String, _ value: Any, _ reason: String) -> ClientError {
         .invalidSetting(key: key, value: "\(value)", reason: reason)
     }
 }

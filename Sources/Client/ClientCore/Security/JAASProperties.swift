@@ -7,13 +7,13 @@ extension JAASEntry {
     init?(_ given: ClientProperties) throws(ClientError) {
         guard let text = given[Self.key] else { return nil }
         guard let entry = JAASEntry(text) else {
-            throw Self.refuse("expected the form: LoginModule required name=\"value\" …;")
+            throw Self.reject("expected the form: LoginModule required name=\"value\" …;")
         }
         self = entry
     }
 
     private static let key = "sasl.jaas.config"
-    private static func refuse(_ reason: String) -> ClientError {
+    private static func reject(_ reason: String) -> ClientError {
         .invalidSetting(key: key, value: "(hidden)", reason: reason)
     }
 
@@ -21,11 +21,11 @@ extension JAASEntry {
         _ given: ClientProperties, for mechanism: SaslMechanism
     ) throws(ClientError) -> (String, Secret) {
         guard isFor(mechanism) else {
-            throw Self.refuse(
+            throw Self.reject(
                 "\(mechanism.rawValue) requires \(mechanism.loginModule), not \(module)")
         }
         guard let username = options["username"], let password = options["password"] else {
-            throw Self.refuse("the options username and password are required")
+            throw Self.reject("the options username and password are required")
         }
         return (username, Secret(password))
     }

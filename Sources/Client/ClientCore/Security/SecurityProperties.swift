@@ -11,7 +11,7 @@ extension NetworkSettings {
         let name = given["security.protocol"]?.uppercased()
         guard let name else { return }
         guard let kind = SecurityProtocol(rawValue: name) else {
-            throw given.refuse(
+            throw given.reject(
                 "security.protocol", "expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
         }
         tls = kind.isEncrypted ? try TLSSettings(given, base: tls ?? TLSSettings()) : nil
@@ -51,7 +51,7 @@ extension TLSSettings {
         case "https": verifiesHostName = true
         case "": verifiesHostName = false
         default:
-            throw given.refuse(
+            throw given.reject(
                 "ssl.endpoint.identification.algorithm",
                 "expected https, or an empty value to disable host name verification")
         }
@@ -66,7 +66,7 @@ extension TLSSettings {
             allowsTLS12 = names.contains("TLSv1.2")
             allowsTLS13 = names.contains("TLSv1.3")
             guard allowsTLS12 || allowsTLS13 else {
-                throw given.refuse("ssl.enabled.protocols", "expected TLSv1.2, TLSv1.3 or both")
+                throw given.reject("ssl.enabled.protocols", "expected TLSv1.2, TLSv1.3 or both")
             }
         }
         cipherSuites = list("ssl.cipher.suites") ?? cipherSuites
@@ -74,7 +74,7 @@ extension TLSSettings {
         let factory = "ssl.engine.factory.class"
         let builtIn = ["", "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory"]
         guard builtIn.contains(given[factory] ?? "") else {
-            throw given.refuse(
+            throw given.reject(
                 factory, "Java classes cannot be loaded: set ssl.truststore.* and ssl.keystore.*")
         }
     }
@@ -97,12 +97,12 @@ extension SaslSettings {
         guard let mechanism = SaslMechanism(rawValue: name.uppercased()) else {
             let isDefault = given["sasl.mechanism"] == nil
             let what = isDefault ? "GSSAPI (Kerberos), the default," : name
-            throw given.refuse(
+            throw given.reject(
                 "sasl.mechanism", "this client does not support \(what); it supports \(all)")
         }
         if mechanism == .oauthBearer {
             guard case .oauthBearer(let source) = known else {
-                throw given.refuse(
+                throw given.reject(
                     "sasl.mechanism",
                     "OAUTHBEARER needs a token provider: set network.sasl to .oauthBearer in "
                         + "code")
@@ -112,7 +112,7 @@ extension SaslSettings {
         }
         guard let login = try JAASEntry(given) else {
             guard let known, known.mechanism == mechanism else {
-                throw given.refuse(
+                throw given.reject(
                     "sasl.jaas.config",
                     "SASL requires a login module with a username and a password")
             }

@@ -5,9 +5,9 @@ public import KafkaWire
 /// The state of pushing a client's metrics to its cluster (KIP-714): the subscription, the push
 /// schedule, and the callers waiting for the client instance id.
 ///
-/// The states are `unsubscribed` → `asking` → `subscribed` → `pushing` → `subscribed` and so on. It
-/// returns to `unsubscribed` if the subscription has changed or is empty, and ends in `over` after
-/// the final push or if the cluster rejects telemetry.
+/// The states are `unsubscribed` → `requesting` → `subscribed` → `pushing` → `subscribed` and so
+/// on. It returns to `unsubscribed` if the subscription has changed or is empty, and ends in `over`
+/// after the final push or if the cluster rejects telemetry.
 public struct ClientTelemetry: Sendable {
     /// The interval between attempts if no broker has specified one.
     static let defaultInterval = Duration.seconds(300)
@@ -18,7 +18,7 @@ public struct ClientTelemetry: Sendable {
         /// The subscription is requested at `askAt` or, if that is `nil`, as soon as a broker is
         /// ready.
         case unsubscribed(askAt: ClientInstant?)
-        case asking
+        case requesting
         case subscribed(pushAt: ClientInstant)
         case pushing(isLast: Bool)
         case over
@@ -53,7 +53,7 @@ public struct ClientTelemetry: Sendable {
     var node: NodeKey?
     private var refused: Set<CompressionType> = []
     private var waits: [Wait] = []
-    private var answers: [(id: UInt64, result: Result<KafkaUUID, ClientError>)] = []
+    private var results: [(id: UInt64, result: Result<KafkaUUID, ClientError>)] = []
     /// The permanent error for which no instance id can be obtained.
     private var failure: ClientError?
 
@@ -68,9 +68,9 @@ public struct ClientTelemetry: Sendable {
     /// Registers a wait for the client instance id. `takeFinishedWaits` returns the result.
     public mutating func waitForInstanceID(_ id: UInt64, until deadline: ClientInstant) {
         if let instanceID {
-            answers.append((id, .success(instanceID)))
+            results.append((id, .success(instanceID)))
         } else if let failure {
-            answers.append((id, .failure(failure)))
+            results.append((id, .failure(failure)))
         } else {
             waits.append(Wait(id: id, deadline: deadline))
         }
@@ -80,8 +80,8 @@ public struct ClientTelemetry: Sendable {
     public mutating func takeFinishedWaits() -> [(
         id: UInt64, result: Result<KafkaUUID, ClientError>
     )] {
-        defer { answers = [] }
-        return answers
+        defer { results = [] }
+        return results
     }
 
     /// Starts shutdown by scheduling a final push, if there is a subscription. Returns whether
@@ -96,7 +96,7 @@ public struct ClientTelemetry: Sendable {
         case .pushing:
             isFinishing = true
             return true
-        case .unsubscribed, .asking, .over:
+        case .unsubscribed, .requesting, .over:
             state = .over
             return false
         }
@@ -112,14 +112,14 @@ public struct ClientTelemetry: Sendable {
         switch state {
         case .unsubscribed(let moment): moment.map { $0 <= now } ?? true ? .subscription : nil
         case .subscribed(let moment): moment <= now ? .push(isLast: isFinishing) : nil
-        case .asking, .pushing, .over: nil
+        case .requesting, .pushing, .over: nil
         }
     }
 
     mutating func endLateWaits(_ now: ClientInstant) {
         guard !waits.isEmpty else { return }
         for wait in waits where wait.deadline <= now {
-            answers.append((wait.id, .failure(.timedOut("waiting for the client instance ID"))))
+            results.append((wait.id, .failure(.timedOut("waiting for the client instance ID"))))
         }
         waits.removeAll { $0.deadline <= now }
     }
@@ -130,7 +130,7 @@ public struct ClientTelemetry: Sendable {
         switch state {
         case .unsubscribed(let moment?), .subscribed(let moment):
             if moment > now { wake = earlier(wake, moment) }
-        case .unsubscribed(nil), .asking, .pushing, .over: break
+        case .unsubscribed(nil), .requesting, .pushing, .over: break
         }
         return wake
     }
@@ -145,7 +145,7 @@ public struct ClientTelemetry: Sendable {
     mutating func begin(_ request: Request, to node: NodeKey) {
         self.node = node
         switch request {
-        case .subscription: state = .asking
+        case .subscription: state = .requesting
         case .push(let isLast): state = .pushing(isLast: isLast)
         }
     }
@@ -162,8 +162,8 @@ public struct ClientTelemetry: Sendable {
         _ response: GetTelemetrySubscriptionsResponse, pause: Duration, now: ClientInstant,
         using random: inout SplitMix64
     ) {
-        guard case .asking = state else { return }
-        guard response.errorCode == 0 else { return refuse(response.errorCode, pause, now) }
+        guard case .requesting = state else { return }
+        guard response.errorCode == 0 else { return reject(response.errorCode, pause, now) }
         guard response.clientInstanceID != .zero else {
             return end(
                 .malformedResponse(
@@ -172,10 +172,11 @@ public struct ClientTelemetry: Sendable {
         let accepted = response.acceptedCompressionTypes.compactMap {
             CompressionType(rawValue: $0)
         }
-        let told = Duration.milliseconds(Int64(response.pushIntervalMs))
+        let reported = Duration.milliseconds(Int64(response.pushIntervalMs))
         let fresh = Subscription(
             id: response.subscriptionID,
-            interval: told <= .zero ? Self.defaultInterval : max(told, Self.shortestInterval),
+            interval: reported <= .zero
+                ? Self.defaultInterval : max(reported, Self.shortestInterval),
             compression: accepted.first { !refused.contains($0) } ?? .none,
             maxBytes: response.telemetryMaxBytes > 0 ? Int(response.telemetryMaxBytes) : .max,
             isDelta: response.deltaTemporality,
@@ -185,7 +186,7 @@ public struct ClientTelemetry: Sendable {
         subscription = fresh
         ledger.keepsSamples = ledger.keepsSamples || !fresh.prefixes.isEmpty
         instanceID = response.clientInstanceID
-        for wait in waits { answers.append((wait.id, .success(response.clientInstanceID))) }
+        for wait in waits { results.append((wait.id, .success(response.clientInstanceID))) }
         waits = []
         let interval = fresh.interval.wholeNanoseconds
         if fresh.prefixes.isEmpty {
@@ -201,7 +202,7 @@ public struct ClientTelemetry: Sendable {
     mutating func take(_ response: PushTelemetryResponse, pause: Duration, now: ClientInstant) {
         guard case .pushing(let isLast) = state else { return }
         if isLast { return finished() }
-        guard response.errorCode == 0 else { return refuse(response.errorCode, pause, now) }
+        guard response.errorCode == 0 else { return reject(response.errorCode, pause, now) }
         ledger.pushed()
         state = .subscribed(pushAt: isFinishing ? now : now + interval)
     }
@@ -210,7 +211,7 @@ public struct ClientTelemetry: Sendable {
     mutating func failed(now: ClientInstant) {
         node = nil
         switch state {
-        case .asking: pauseOrEnd(interval, now)
+        case .requesting: pauseOrEnd(interval, now)
         case .pushing: state = .subscribed(pushAt: now + interval)
         case .unsubscribed, .subscribed, .over: break
         }
@@ -219,7 +220,7 @@ public struct ClientTelemetry: Sendable {
 
     private var interval: Duration { subscription?.interval ?? Self.defaultInterval }
 
-    private mutating func refuse(_ code: Int16, _ pause: Duration, _ now: ClientInstant) {
+    private mutating func reject(_ code: Int16, _ pause: Duration, _ now: ClientInstant) {
         switch KafkaError(code: code) {
         case .unsupportedCompressionType:
             if let used = subscription?.compression { refused.insert(used) }
@@ -249,7 +250,7 @@ public struct ClientTelemetry: Sendable {
     }
 
     private mutating func endWaits(_ error: ClientError) {
-        for wait in waits { answers.append((wait.id, .failure(error))) }
+        for wait in waits { results.append((wait.id, .failure(error))) }
         waits = []
     }
 }

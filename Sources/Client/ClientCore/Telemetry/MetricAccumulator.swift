@@ -8,12 +8,12 @@ struct MetricAccumulator: Sendable {
     struct Samples: Sendable, Equatable {
         private(set) var count = 0
         private(set) var sum = 0.0
-        private(set) var most = 0.0
+        private(set) var maximum = 0.0
 
         var average: Double { sum / Double(count) }
 
         mutating func add(_ sample: Double) {
-            most = count == 0 ? sample : max(most, sample)
+            maximum = count == 0 ? sample : max(maximum, sample)
             count += 1
             sum += sample
         }
@@ -56,7 +56,7 @@ struct MetricAccumulator: Sendable {
     /// Records measures: counters are added, and gauges are replaced.
     ///
     /// - Parameter timestamp: the wall-clock time, in ms since the epoch.
-    mutating func note(_ statistics: ClientStatistics, timestamp: Int64, _ now: ClientInstant) {
+    mutating func track(_ statistics: ClientStatistics, timestamp: Int64, _ now: ClientInstant) {
         epochOffset = timestamp.saturatingProduct(1_000_000) &- now.nanoseconds
         if !hasStarted { began = now }
         hasStarted = true
@@ -208,7 +208,7 @@ struct MetricAccumulator: Sendable {
         for (key, samples) in samples.sorted(by: { $0.key < $1.key }) {
             all.append(gauge("\(key.name).avg", samples.average, node: key.node))
             guard !Self.withoutMaximum.contains(key.name) else { continue }
-            all.append(gauge("\(key.name).max", samples.most, node: key.node))
+            all.append(gauge("\(key.name).max", samples.maximum, node: key.node))
         }
         return all
     }

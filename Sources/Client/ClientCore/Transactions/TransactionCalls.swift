@@ -40,8 +40,8 @@ extension ProducerCore {
         waiter: UInt64, now: ClientInstant
     ) {
         guard let transaction = sound(waiter) else { return }
-        if let refusal = transaction.refusal {
-            return outputs.append(.transaction(waiter, refusal))
+        if let rejection = transaction.rejection {
+            return outputs.append(.transaction(waiter, rejection))
         }
         guard !offsets.isEmpty else { return outputs.append(.transaction(waiter, nil)) }
         transaction.offsets.append(

@@ -90,7 +90,7 @@ final class TransactionState {
     }
 
     /// The error with which a new record is rejected; `nil` if the transaction is open.
-    var refusal: ClientError? {
+    var rejection: ClientError? {
         switch phase {
         case .open: nil
         case .abortable(let error): error

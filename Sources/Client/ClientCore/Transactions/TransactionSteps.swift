@@ -37,9 +37,9 @@ extension ProducerCore {
 
     private mutating func expireWaits(_ transaction: TransactionState, _ now: ClientInstant) {
         transaction.beginnings.removeAll { wait in
-            let refusal = network.refusal(after: wait.securityFailures)
-            guard refusal != nil || wait.deadline <= now else { return false }
-            let error = refusal ?? network.timedOut("initializing transactions")
+            let rejection = network.rejection(after: wait.securityFailures)
+            guard rejection != nil || wait.deadline <= now else { return false }
+            let error = rejection ?? network.timedOut("initializing transactions")
             outputs.append(.transaction(wait.waiter, error))
             return true
         }

@@ -112,26 +112,26 @@ extension StreamsGroupDescription.Member {
     }
 
     private static func offsets(
-        _ told: [StreamsGroupDescribeResponse.TaskOffset]
+        _ reported: [StreamsGroupDescribeResponse.TaskOffset]
     ) -> [StreamsGroupDescription.Task: Offset] {
         Dictionary(
-            told.map {
+            reported.map {
                 (.init(subtopology: $0.subtopologyID, partition: $0.partition), Offset($0.offset))
             }, uniquingKeysWith: { $1 })
     }
 }
 
 extension StreamsGroupDescription.Assignment {
-    fileprivate init(_ told: StreamsGroupDescribeResponse.Assignment) {
+    fileprivate init(_ reported: StreamsGroupDescribeResponse.Assignment) {
         self.init(
-            active: Self.tasks(told.activeTasks), standby: Self.tasks(told.standbyTasks),
-            warmup: Self.tasks(told.warmupTasks))
+            active: Self.tasks(reported.activeTasks), standby: Self.tasks(reported.standbyTasks),
+            warmup: Self.tasks(reported.warmupTasks))
     }
 
     private static func tasks(
-        _ told: [StreamsGroupDescribeResponse.TaskIDs]
+        _ reported: [StreamsGroupDescribeResponse.TaskIDs]
     ) -> [StreamsGroupDescription.Task] {
-        told.flatMap { ids in
+        reported.flatMap { ids in
             ids.partitions.map { .init(subtopology: ids.subtopologyID, partition: $0) }
         }.sorted()
     }

@@ -33,11 +33,11 @@ extension Admin {
     /// Sends a non-idempotent request to the active controller. Once that has responded, even with
     /// a timeout error, the request is not retried.
     private func once<R: KafkaRequest>(
-        _ request: R, _ told: @escaping @Sendable (R.Response) -> (code: Int16, text: String?)
+        _ request: R, _ reported: @escaping @Sendable (R.Response) -> (code: Int16, text: String?)
     ) async throws(ClientError) {
         let result: Result<Void, ClientError> = try await call(.controller, request) {
             response throws(ClientError) in
-            let (code, text) = told(response)
+            let (code, text) = reported(response)
             switch KafkaError(code: code) {
             case .notController, .notLeaderOrFollower: throw .broker(.notController, message: text)
             default: return outcome(code, text, ())

@@ -90,7 +90,7 @@ final class SwiftProduceWorkload {
 
     private func take(_ output: ProducerCore.Output) {
         switch output {
-        case .delivered(let deliveries): deliveries.tell()
+        case .delivered(let deliveries): deliveries.emit()
         case .failed(let error, _, _, let handlers):
             for handler in handlers { handler.end(.failure(error)) }
         case .resumed(_, let error):

@@ -39,12 +39,12 @@ struct QueryResponder: HTTPResponder {
         if let secret {
             let given = request.headers[.authorization] ?? ""
             guard given.isSame(as: "Bearer \(secret.text)") else {
-                return Self.refusal(
+                return Self.errorResponse(
                     .unauthorized, "the bearer token does not match this instance's secret")
             }
         }
         guard request.method == .post, let path = QueryPath(request.uri.path) else {
-            return Self.refusal(
+            return Self.errorResponse(
                 .notFound,
                 "unknown route; expected POST /states/NAME/TASK or POST /checkpoints/TASK")
         }
@@ -59,11 +59,11 @@ struct QueryResponder: HTTPResponder {
                 return try answer(StateQuery(body), in: name, of: id, behind: staleness)
             }
         } catch let error as FormatError {
-            return Self.refusal(.badRequest, error.description)
+            return Self.errorResponse(.badRequest, error.description)
         } catch let error as StateStorageError {
-            return Self.refusal(.notFound, error.description)
+            return Self.errorResponse(.notFound, error.description)
         } catch is NIOTooManyBytesError {
-            return Self.refusal(
+            return Self.errorResponse(
                 .contentTooLarge,
                 "the request body exceeds the limit of \(Self.maxQueryBytes) bytes"
             )
@@ -78,7 +78,7 @@ struct QueryResponder: HTTPResponder {
             let wanted =
                 staleness.map { "a replica of task \(id) that is at most \($0) s behind" }
                 ?? "task \(id)"
-            return Self.refusal(.misdirectedRequest, "this instance does not host \(wanted)")
+            return Self.errorResponse(.misdirectedRequest, "this instance does not host \(wanted)")
         }
         return Self.response(try task.ask { try $0.answer(query, in: state) }.bytes)
     }
@@ -87,7 +87,7 @@ struct QueryResponder: HTTPResponder {
         guard let task = registry.task(id),
             let page = try task.use({ try $0.checkpointPage(from: key) })
         else {
-            return Self.refusal(
+            return Self.errorResponse(
                 .misdirectedRequest, "this instance has no on-disk state for task \(id)")
         }
         return Self.response(task.incarnation + page)
@@ -99,7 +99,7 @@ struct QueryResponder: HTTPResponder {
             body: .init(byteBuffer: ByteBuffer(bytes: bytes)))
     }
 
-    private static func refusal(_ status: HTTPResponse.Status, _ reason: String) -> Response {
+    private static func errorResponse(_ status: HTTPResponse.Status, _ reason: String) -> Response {
         Response(status: status, body: .init(byteBuffer: ByteBuffer(string: reason)))
     }
 }

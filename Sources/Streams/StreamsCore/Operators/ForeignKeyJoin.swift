@@ -67,7 +67,7 @@ extension Table {
                 let old = try change.old.flatMap { try row(key, $0) }
                 let new = try change.new.flatMap { try row(key, $0) }
                 let hash = try change.new.map { try hashes.hash($0, new) }
-                func tell(
+                func notify(
                     _ foreign: ForeignKey?, _ instruction: Subscription<Key>.Instruction
                 ) throws {
                     let subscription = Subscription(
@@ -79,18 +79,18 @@ extension Table {
                 if let old, let new { hasMoved = !isSame(old, new) }
                 if isLeft {
                     guard change.old != nil || change.new != nil else { return }
-                    if hasMoved { try tell(old, .leave) }
-                    return try tell(new, .answer)
+                    if hasMoved { try notify(old, .leave) }
+                    return try notify(new, .answer)
                 }
                 guard let new else {
                     if change.new != nil { next.skip(.noKey) }
-                    if old != nil { try tell(old, .unsubscribeAndRespond) }
+                    if old != nil { try notify(old, .unsubscribeAndRespond) }
                     return
                 }
-                if hasMoved { try tell(old, .leave) }
+                if hasMoved { try notify(old, .leave) }
                 // The result for the previous foreign key must be deleted even if the new one has
                 // no match.
-                try tell(new, hasMoved ? .answer : .respondIfPresent)
+                try notify(new, hasMoved ? .answer : .respondIfPresent)
             }
         }
         return Stream(flow: flow, step: number, key: hashes.foreignKeys, value: .subscription(key))

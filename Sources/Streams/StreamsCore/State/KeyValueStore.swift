@@ -69,7 +69,7 @@
         keyspace.read(bytes) { timestamp, value in
             row.value = try values.read(value)
             row.timestamp = timestamp
-            rows.note(bytes.count, value.count)
+            rows.track(bytes.count, value.count)
         }
         return row
     }
@@ -111,7 +111,7 @@
             row.isChanged = false
             let (key, value) = (try keys.bytes(row.key), try values.bytes(of: row.value))
             try log(key, value, row.timestamp)
-            if keyspace != nil { rows.note(key.count, value?.count ?? 0) }
+            if keyspace != nil { rows.track(key.count, value?.count ?? 0) }
             if row.value == nil { deletions += 1 }
         }
         changed.shorten(to: 0) { $0 }

@@ -133,7 +133,7 @@
     }
 
     /// Records an entry's size for the average.
-    @inlinable mutating func note(_ key: Int, _ value: Int) {
+    @inlinable mutating func track(_ key: Int, _ value: Int) {
         bytes += key + value
         entries += 1
     }

@@ -84,14 +84,14 @@ extension TimeOrderedStore {
                 size = value.count
             }
         }
-        note(new, bytes.count, size)
+        track(new, bytes.count, size)
         return new
     }
 
     /// Records a series' approximate size, estimated from the sizes of its key and one value.
-    @inlinable func note(_ values: Series, _ key: Int, _ value: Int) {
+    @inlinable func track(_ values: Series, _ key: Int, _ value: Int) {
         let array = MemoryLayout<Entry>.stride * values.entries.many.count
-        series.note(key, value * values.entries.count + array)
+        series.track(key, value * values.entries.count + array)
     }
 
     /// Returns the entries that are not in memory.

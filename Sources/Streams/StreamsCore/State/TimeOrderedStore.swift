@@ -226,7 +226,7 @@ import KafkaWire
             let (key, value) = (try bytes(series.key, moment), try values.bytes(entry.value))
             try log(key, value, entry.timestamp)
             guard keyspace != nil else { continue }
-            note(series, key.count, value.count)
+            track(series, key.count, value.count)
         }
         changed.shorten(to: 0) { $0.series }
     }

@@ -158,7 +158,7 @@ import KafkaWire
             let key = try keys.bytes(versions.key)
             let value = try values.bytes(of: versions.all[count - 1].value)
             try log(key, value, time)
-            if keyspace != nil { note(key, value, versions) }
+            if keyspace != nil { track(key, value, versions) }
         }
         changed.removeAll(keepingCapacity: true)
         guard keyspace == nil, lastSweep == .min || streamTime - lastSweep > history / 4 else {

@@ -40,7 +40,7 @@ extension VersionedKeyValueStore {
             size += entry.value.count
         }
         new.all.removeFirst(outdated(new))
-        rows.note(bytes.count, size + new.all.count * MemoryLayout<Version>.stride)
+        rows.track(bytes.count, size + new.all.count * MemoryLayout<Version>.stride)
         return new
     }
 
@@ -54,9 +54,9 @@ extension VersionedKeyValueStore {
     }
 
     /// Records the approximate size of a key's versions, estimated from the one just written.
-    @inlinable func note(_ key: [UInt8], _ value: [UInt8]?, _ versions: Versions) {
+    @inlinable func track(_ key: [UInt8], _ value: [UInt8]?, _ versions: Versions) {
         let size = (value?.count ?? 0) + MemoryLayout<Version>.stride
-        rows.note(key.count, size * versions.all.count)
+        rows.track(key.count, size * versions.all.count)
     }
 
     /// Calls `body` with the latest value of each key that has one, in unspecified order.

@@ -6,7 +6,7 @@ import KafkaRecords
 package struct ResultLimits {
     private var ofProducer = Int.max
     private var ofTopics: [String: Int] = [:]
-    private var least = Int.max
+    private var smallestLimit = Int.max
 
     package init() {}
 
@@ -14,12 +14,12 @@ package struct ResultLimits {
     package init(_ producer: ProducerSettings, topics: [String: Int] = [:]) {
         ofProducer = producer.largestRecord
         ofTopics = topics.mapValues { $0 - RecordBatchHeader.byteCount }
-        least = ofTopics.values.reduce(ofProducer, min)
+        smallestLimit = ofTopics.values.reduce(ofProducer, min)
     }
 
     func check(_ result: borrowing ProducerRecord) throws(ResultTooLarge) {
         let bytes = result.estimatedSize
-        guard bytes > least else { return }
+        guard bytes > smallestLimit else { return }
         if bytes > ofProducer {
             throw ResultTooLarge(
                 topic: result.topic, bytes: bytes, key: "max.request.size", limit: ofProducer)
