@@ -95,6 +95,26 @@ import Testing
         }
     }
 
+    /// The member's vote in the last epoch of its log is unknown. No second vote is possible,
+    /// because a candidate of that epoch cannot have the member's records of it.
+    @Test func grantsNoVoteInLastLogEpochAfterStateFileIsLost() throws {
+        let epoch = epoch
+        let directory = try #require(follower.member?.directory)
+        quorum.crash(follower, losingPower: false)
+        try follower.disk.remove("\(directory)/quorum-state")
+        try quorum.start(follower)
+        #expect(follower.member?.state.leaderEpoch == epoch)
+        for lastEpoch in [epoch - 1, epoch] {
+            let (_, isGranted) = try vote(
+                {
+                    $0.topics[0].partitions[0].replicaEpoch = epoch
+                    $0.topics[0].partitions[0].replicaID = 9
+                    $0.topics[0].partitions[0].lastOffsetEpoch = lastEpoch
+                }, of: follower)
+            #expect(isGranted == false)
+        }
+    }
+
     @Test func thereIsOneVoteInAnEpoch() throws {
         #expect(try vote(of: follower).isGranted == true)
         let epoch = follower.member?.epoch.rawValue ?? 0
