@@ -141,13 +141,14 @@ let swiftTargets: [Target] = [
     shell(
         "Gateway/MartletConsole",
         [
-            "CConsolePage", "Hummingbird", "KafkaConfig", "KafkaText", "KafkaWire", "Logging",
-            "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "SharedFetching", "SimpleHTTP",
+            "CConsolePage", "Hummingbird", "KafkaConfig", "KafkaTLS", "KafkaText", "KafkaWire",
+            "Logging", "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "SharedFetching",
+            "SimpleHTTP",
         ]),
     shell(
         "Gateway/MartletGateway",
         [
-            "ClientCore", "HTTPServer", "Hummingbird", "KafkaProtocol", "KafkaSecurity",
+            "ClientCore", "HTTPServer", "Hummingbird", "KafkaProtocol", "KafkaSecurity", "KafkaTLS",
             "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletConsole", "NIOCore",
             "RESTCore", "RegistryService", "SchemaLanguages", "SchemaRegistry", "SharedFetching",
         ]),

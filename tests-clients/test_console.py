@@ -422,7 +422,7 @@ def test_no_answer_of_a_quick_worker_is_lost(server, tmp_path):
     worker.kill()
     with pytest.raises(urllib.error.HTTPError) as refusal:
         connectors()
-    assert refusal.value.code == 503 and f"127.0.0.1:{worker.port} does not answer" in refusal.value.read().decode()
+    assert refusal.value.code == 503 and f"127.0.0.1:{worker.port} is not responding" in refusal.value.read().decode()
     gateway.stop()
 
 
@@ -540,7 +540,7 @@ def test_what_goes_wrong_is_said_with_a_remedy(browser, gateway, new_topic):
     expect(page.get_by_role("alert")).to_contain_text("already exists")
     page.keyboard.press("Escape")
     page = user.open("topics/no-such-topic")
-    expect(page.get_by_role("alert")).to_contain_text("There is no topic 'no-such-topic' that you may see.")
+    expect(page.get_by_role("alert")).to_contain_text("Topic 'no-such-topic' does not exist, or you are not authorized to describe it.")
     # The browser notes each refusal, and nothing else.
     assert all("Failed to load resource" in error for error in user.errors)
     user.errors.clear()

@@ -149,7 +149,7 @@ public final class QuorumReplica {
     public func append(
         _ records: [MetadataRecord], now: QuorumTime, version: (MetadataRecord) -> Int16
     ) throws(QuorumError) -> Offset {
-        precondition(!records.isEmpty, "a metadata batch has records")
+        precondition(!records.isEmpty, "a metadata batch must not be empty")
         guard failure == nil, role.leader != nil else { throw .notLeader }
         self.now = now
         let bytes = try MetadataBatch.data(
@@ -274,14 +274,15 @@ extension QuorumReplica {
         guard highWatermark >= log.startOffset else {
             throw .corrupt(
                 directory,
-                "the log begins at \(log.startOffset), and no snapshot reaches that far")
+                "the log starts at offset \(log.startOffset), and no snapshot covers the records "
+                    + "before it")
         }
         var next = highWatermark
         while next < log.endOffset {
             let bytes = try log.read(from: next, maxBytes: MetadataLog.readLimit)
             let batches = try MetadataBatch.all(in: bytes, path: directory)
             guard let last = batches.last else {
-                throw .corrupt(directory, "nothing can be read at offset \(next)")
+                throw .corrupt(directory, "no record batch can be read at offset \(next)")
             }
             for batch in batches where batch.lastOffset >= highWatermark { take(batch) }
             next = last.lastOffset + 1
@@ -320,8 +321,8 @@ extension QuorumReplica {
         guard offset >= highWatermark else {
             throw .corrupt(
                 directory,
-                "the leader has other records from offset \(offset) on, but those below "
-                    + "\(highWatermark) are committed")
+                "the leader's log diverges at offset \(offset), below the high watermark "
+                    + "\(highWatermark); committed records cannot be truncated")
         }
         try log.truncate(to: offset)
         uncommitted.removeAll { $0.lastOffset >= log.endOffset }

@@ -1,3 +1,4 @@
+import KafkaTLS
 import KafkaText
 import MartletClient
 
@@ -19,7 +20,7 @@ struct ConsoleError: Error {
         switch error {
         case let error as ConsoleError: self = error
         case let error as ClientError: self.init(client: error)
-        default: self.init(500, "\(error)")
+        default: self.init(500, error.reason)
         }
     }
 
@@ -28,14 +29,14 @@ struct ConsoleError: Error {
         case .broker(let reason, let message): self.init(reason, message)
         case .timedOut, .disconnected:
             self.init(
-                503, "the cluster does not answer: \(error)",
-                remedy: "See whether its brokers run and can be reached from here.")
+                503, "the cluster is not responding: \(error)",
+                remedy: "Check that the brokers are running and that the gateway can reach them.")
         case .unsupportedRequest(let key, _):
             self.init(
-                501, "this cluster does not have \(key.name): its brokers are too old for it")
+                501, "the cluster's brokers are too old to support \(key.name)")
         case .security:
             self.init(
-                503, "\(error)", remedy: "Mend the settings with which the console was started.")
+                503, "\(error)", remedy: "Correct the gateway's security settings and restart it.")
         case .recordTooLarge, .invalidRecord, .invalidSetting, .invalidState, .offsetOutOfRange:
             self.init(400, "\(error)")
         default: self.init(500, "\(error)")
@@ -48,8 +49,8 @@ struct ConsoleError: Error {
         case .topicAuthorizationFailed, .groupAuthorizationFailed, .clusterAuthorizationFailed,
             .transactionalIDAuthorizationFailed, .delegationTokenAuthorizationFailed:
             self.init(
-                403, "the cluster does not allow it: \(text)",
-                remedy: "Have someone who may change ACLs allow it, on the page Access.")
+                403, "not authorized: \(text)",
+                remedy: "Ask an administrator to add an ACL on the Access page.")
         case .unknownTopicOrPartition, .unknownTopicID, .groupIDNotFound, .resourceNotFound:
             self.init(404, text)
         case .nonEmptyGroup, .unknownMemberID, .groupSubscribedToTopic:
@@ -59,7 +60,7 @@ struct ConsoleError: Error {
         case .securityDisabled:
             self.init(
                 501, text,
-                remedy: "Set authorizer.class.name on all nodes, and start them again.")
+                remedy: "Set authorizer.class.name on all nodes and restart them.")
         case .unsupportedVersion: self.init(501, text)
         default: self.init(reason.isRetriable ? 503 : 400, text)
         }

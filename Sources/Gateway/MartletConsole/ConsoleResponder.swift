@@ -98,7 +98,7 @@ package final class ConsoleResponder: HTTPResponder {
             let refusal = ConsoleError(error)
             if refusal.status >= 500 {
                 log.warning(
-                    "console request failed",
+                    "Console request failed",
                     metadata: [
                         "request": "\(request.method) \(request.uri.path)",
                         "error": "\(refusal.message)",
@@ -121,7 +121,7 @@ package final class ConsoleResponder: HTTPResponder {
         }
         guard path.hasPrefix("/console/api/") else {
             guard request.method == .get || request.method == .head else {
-                throw ConsoleError(405, "pages are read with GET")
+                throw ConsoleError(405, "console pages support only GET and HEAD")
             }
             return try pages.response(path)
         }

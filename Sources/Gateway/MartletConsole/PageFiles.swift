@@ -19,7 +19,7 @@ struct PageFiles: Sendable {
 
     init(token: String) {
         let parts = Self.text(of: "index.html")?.split(separator: "TOKEN", maxSplits: 1) ?? []
-        precondition(parts.count == 2, "index.html has no place for the token")
+        precondition(parts.count == 2, "index.html has no placeholder for the CSRF token")
         index = parts[0] + token + parts[1]
     }
 
@@ -34,7 +34,7 @@ struct PageFiles: Sendable {
         let name = String(path.dropFirst(prefix.count))
         guard let type = Self.types[name.drop { $0 != "." }.dropFirst()],
             let text = Self.text(of: name)
-        else { throw ConsoleError(404, "there is no file \(path)") }
+        else { throw ConsoleError(404, "console file \(path) not found") }
         return Self.response(text, type, "no-cache")
     }
 

@@ -44,8 +44,9 @@ struct RequestGuard: Sendable {
         let isAddress = name.allSatisfy { $0.isNumber || $0 == "." }
         guard isAddress || name == "localhost" || hosts.contains(name) else {
             throw ConsoleError(
-                403, "the console does not go by the name '\(name)'",
-                remedy: "Open it as localhost, or tell it the name when it is started.")
+                403, "the console does not accept the host name '\(name)'",
+                remedy:
+                    "Open it as localhost, or bind the gateway to an address other than loopback.")
         }
     }
 
@@ -54,7 +55,7 @@ struct RequestGuard: Sendable {
     func check(_ request: Request) throws(ConsoleError) {
         let site = request.headers[Self.siteHeader]
         guard site == nil || site == "same-origin" || site == "none" else {
-            throw ConsoleError(403, "the request comes from a page of another site")
+            throw ConsoleError(403, "cross-site requests to the console are not allowed")
         }
         guard request.method != .get, request.method != .head else { return }
         let origin = request.headers[Self.originHeader] ?? ""
@@ -62,18 +63,22 @@ struct RequestGuard: Sendable {
         guard let host, let authority = request.head.authority, host == authority else {
             throw ConsoleError(
                 403,
-                "changes need the header Origin of the console's own page; this one has "
+                "a request that changes data needs an Origin header that matches the console's "
+                    + "host; got "
                     + (origin.isEmpty ? "none" : "'\(origin)'"),
-                remedy: "Behind a proxy, have it pass on the header Host as it is.")
+                remedy: "If there is a proxy, configure it to forward the Host header unchanged.")
         }
         guard request.headers[Self.tokenHeader] == token else {
             throw ConsoleError(
-                403, "the page is of an earlier start of the console", remedy: "Reload the page.")
+                403, "the page's CSRF token is invalid, probably because the console was restarted",
+                remedy: "Reload the page.")
         }
     }
 
     private static func field(_ name: String) -> HeaderName {
-        guard let name = HeaderName(name) else { preconditionFailure("\(name) is no header") }
+        guard let name = HeaderName(name) else {
+            preconditionFailure("\(name) is not a valid HTTP header name")
+        }
         return name
     }
 }

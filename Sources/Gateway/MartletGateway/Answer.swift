@@ -64,7 +64,8 @@ extension Request {
         var parts: [String] = []
         for part in uri.path.split(separator: "/") {
             guard let text = part.percentDecoded else {
-                throw RESTError(400, "'\(part)' in the path is not UTF-8 in percent encoding")
+                throw RESTError(
+                    400, "The path segment '\(part)' is not valid percent-encoded UTF-8")
             }
             parts.append(text)
         }

@@ -1,6 +1,7 @@
 import KafkaText
 import ClientCore
 import HTTPServer
+import KafkaTLS
 public import Logging
 import NIOCore
 import RESTCore
@@ -37,7 +38,7 @@ public final class Gateway: Sendable {
         listener = try HTTPListener(
             socket: socket, threads: System.coreCount, tls: tls, responder, logger: log
         ) {
-            log.debug("\($0) ended: \($1)")
+            log.debug("Request \($0) failed: \($1.reason)")
         }
         var address = settings.address
         address.port = socket.port
@@ -52,7 +53,9 @@ public final class Gateway: Sendable {
     private static func access(_ settings: GatewaySettings, log: Logger) throws -> ClientAccess {
         guard settings.address.isEncrypted == (settings.tls != nil) else {
             throw GatewayFailure(
-                reason: "\(settings.address.url): https, and only that, needs a certificate.")
+                reason:
+                    "Invalid gateway listener \(settings.address.url): an https listener needs a "
+                    + "certificate, and an http listener must not have one.")
         }
         return try ClientAccess(settings.properties, log: log)
     }
@@ -70,8 +73,8 @@ public final class Gateway: Sendable {
         } catch {
             if fallsBack { return try bind(HTTPListenerAddress(host: address.host, port: 0)) }
             throw GatewayFailure(
-                reason: "The gateway cannot listen on \(address.url): \(error.reason). Set another "
-                    + "port.")
+                reason: "The gateway cannot listen on \(address.url): \(error.reason). Choose "
+                    + "another port.")
         }
     }
 
@@ -80,7 +83,9 @@ public final class Gateway: Sendable {
 
     /// Ends all requests and closes all clients.
     public func stop() async {
-        do { try listener.close() } catch { api.log.warning("the gateway's listener: \(error)") }
+        do { try listener.close() } catch {
+            api.log.warning("Cannot close the gateway's listener: \(error.reason)")
+        }
         await api.stop()
         for part in parts { await part.close() }
     }

@@ -117,7 +117,7 @@ final class GatewayPart: Sendable {
             }
             guard await registry.isReady(within: schemaPatience) else {
                 api.log.warning(
-                    "records are shown as bytes: the registry has not read its topic yet")
+                    "Showing raw records until the schema registry has loaded")
                 return nil
             }
             let session = DecodingSession()
@@ -132,7 +132,7 @@ final class GatewayPart: Sendable {
     /// Returns the responder of the registry part.
     func registryResponder(for login: Login?) throws -> RegistryResponder {
         guard let responder = try responder(for: login) as? RegistryResponder else {
-            preconditionFailure("the registry's part has another responder")
+            preconditionFailure("the registry part must have a registry responder")
         }
         return responder
     }

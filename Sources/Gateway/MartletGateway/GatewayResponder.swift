@@ -65,7 +65,7 @@ final class GatewayResponder: HTTPResponder {
                 for part in parts { part.closeResponder(for: login) }
             }
             if refusal.status >= 500 {
-                log.error("\(request.method) \(request.uri.path) failed: \(error)")
+                log.error("\(request.method) \(request.uri.path) failed: \(refusal.message)")
             }
             throw refusal
         }

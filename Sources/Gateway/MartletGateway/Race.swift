@@ -11,7 +11,7 @@ func race<Value: Sendable>(
         group.addTask { try await interruption() }
         defer { group.cancelAll() }
         guard let value = try await group.next() else {
-            preconditionFailure("a group with two tasks has a first result")
+            preconditionFailure("a task group with two tasks must yield a result")
         }
         return value
     }

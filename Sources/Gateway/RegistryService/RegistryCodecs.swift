@@ -108,7 +108,7 @@ extension RegistryResponder {
         let answer = try await decide(request).body ?? []
         let json = try? JSONValue(parsing: answer)
         guard let id = json?["id"]?.integer.flatMap({ Int32(exactly: $0) }) else {
-            throw RegistryError(50001, "The registry's answer has no id")
+            throw RegistryError(50001, "The schema registry's response has no schema ID")
         }
         return id
     }

@@ -63,7 +63,8 @@ final class RegistryLog: Sendable {
         // Copying the state is cheap (copy-on-write), and lets schemas be parsed outside the lock.
         let (state, clusterID) = contents.withLock { ($0.isReady ? $0.state : nil, $0.clusterID) }
         guard let state else {
-            throw RegistryError(50001, "The topic \(settings.topic) has not been read yet")
+            throw RegistryError(
+                50001, "The schema registry has not loaded the topic \(settings.topic) yet")
         }
         return try RegistryRoutes(clusterID: clusterID).decide(request, state)
     }
@@ -121,7 +122,7 @@ final class RegistryLog: Sendable {
                 try await follow()
             } catch {
                 guard !Task.isCancelled else { break }
-                log.warning("reading \(settings.topic) failed, beginning anew: \(error)")
+                log.warning("Cannot read \(settings.topic); reloading it from the start: \(error)")
                 resumeWaits()
                 // Back off: the failure is remote, so there is no event to wait for.
                 try? await Task.sleep(for: .seconds(1))
@@ -160,7 +161,7 @@ final class RegistryLog: Sendable {
             }
             resumeWaits()
         }
-        log.info("read \(settings.topic) up to offset \(fresh.position)")
+        log.info("Loaded \(settings.topic) up to offset \(fresh.position)")
         contents.withLock { contents in
             contents.state = fresh.state
             contents.position = fresh.position
@@ -179,7 +180,7 @@ final class RegistryLog: Sendable {
         for record in batch.records {
             let replayed = RegistryRecord(key: record.key ?? [], value: record.value)
             do throws(DataError) { try contents.state.replay(replayed) } catch {
-                log.error("\(settings.topic), offset \(record.offset), is ignored: \(error)")
+                log.error("Skipping offset \(record.offset) of \(settings.topic): \(error)")
             }
         }
         contents.position = batch.nextOffset.rawValue

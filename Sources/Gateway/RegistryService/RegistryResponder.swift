@@ -78,7 +78,7 @@ package final class RegistryResponder: HTTPResponder {
                 body = Array(try await request.body.collect(upTo: Self.bodyLimit).readableBytesView)
             } catch {
                 throw RegistryError(
-                    413, "The body has more than \(Self.bodyLimit) bytes, or ended too early")
+                    413, "The request body is incomplete or larger than \(Self.bodyLimit) bytes")
             }
         }
         let asked = RegistryRequest(
@@ -107,7 +107,8 @@ package final class RegistryResponder: HTTPResponder {
         guard await contents.isReady(within: settings.startTimeout) else {
             throw RegistryError(
                 50001,
-                "The topic \(settings.topic) could not be read within \(settings.startTimeout)")
+                "The schema registry could not load the topic \(settings.topic) within "
+                    + "\(settings.startTimeout)")
         }
     }
 

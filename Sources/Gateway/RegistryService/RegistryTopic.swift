@@ -37,7 +37,7 @@ struct RegistryTopic {
                 replicationFactor: Int16(
                     clamping: max(1, min(brokers, settings.replicationFactor))),
                 configs: ["cleanup.policy": "compact"])
-            log.info("created \(settings.topic)")
+            log.info("Created the schema registry's topic \(settings.topic)")
         } catch {
             // Another registry may have created it first.
             guard error.kafkaError == .topicAlreadyExists else { throw error }
@@ -55,7 +55,7 @@ struct RegistryTopic {
         let policy = configs.first { $0.name == "cleanup.policy" }?.value
         if policy != "compact" {
             log.error(
-                "\(topic) has cleanup.policy=\(policy ?? ""), which loses schemas; set it to compact"
+                "Topic \(topic) has cleanup.policy=\(policy ?? ""), which would delete schemas. Set it to compact"
             )
         }
     }

@@ -41,14 +41,17 @@ final class RegistryWriter: Sendable {
             case .dropped:
                 continuation.resume(
                     returning: .failure(
-                        RegistryError(50003, "Too many changes are waiting; try again later")))
+                        RegistryError(
+                            50003, "Too many schema registry changes are queued. Try again later")))
             default: continuation.resume(returning: .failure(Self.closed))
             }
         }
         return try result.get()
     }
 
-    private static var closed: RegistryError { RegistryError(50003, "The registry is stopping") }
+    private static var closed: RegistryError {
+        RegistryError(50003, "The schema registry is shutting down")
+    }
 
     /// Processes queued changes until the queue is closed or the task is cancelled.
     func run() async {
@@ -86,7 +89,7 @@ final class RegistryWriter: Sendable {
             guard Self.mayPass(failure), .now < deadline else {
                 return .failure(Self.refusal(failure))
             }
-            log.debug("writing to \(settings.topic) again: \(failure)")
+            log.debug("Retrying a write to \(settings.topic): \(failure)")
             // Jitter keeps registries from fencing each other in lockstep.
             let pause = Int.random(in: 0...(10 << min(attempt, 6)))
             try? await Task.sleep(for: .milliseconds(pause))
@@ -114,11 +117,14 @@ final class RegistryWriter: Sendable {
     private static func refusal(_ error: ClientError) -> RegistryError {
         switch error {
         case .recordTooLarge, .broker(.messageTooLarge, _), .broker(.recordListTooLarge, _):
-            RegistryError(42209, "The schema is too large for the topic: \(error)")
+            RegistryError(42209, "The schema is too large for the registry's topic: \(error)")
         case .broker(.topicAuthorizationFailed, _), .broker(.transactionalIDAuthorizationFailed, _):
             RegistryError(40301, "Not authorized to change schemas: \(error)")
-        case .timedOut: RegistryError(50002, "Writing timed out; it may yet come about: \(error)")
-        default: RegistryError(50001, "Writing failed: \(error)")
+        case .timedOut:
+            RegistryError(
+                50002, "The write to the registry's topic timed out and may still succeed: \(error)"
+            )
+        default: RegistryError(50001, "The write to the registry's topic failed: \(error)")
         }
     }
 
@@ -168,7 +174,7 @@ final class RegistryWriter: Sendable {
         }
         try await producer.commitTransaction()
         guard await contents.wait(for: last, timeout: settings.writeTimeout) else {
-            throw .timedOut("reading \(settings.topic) back")
+            throw .timedOut("reading the change back from \(settings.topic)")
         }
     }
 }

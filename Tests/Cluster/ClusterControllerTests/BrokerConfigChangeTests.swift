@@ -115,8 +115,8 @@ import Testing
         for (key, reason) in [
             (
                 "listeners",
-                "A node reads these configs at its start: set them in its configuration file and "
-                    + "restart it: [listeners]"
+                "These configs are read only at startup. Set them in the node's configuration file "
+                    + "and restart it: [listeners]"
             ),
             (
                 "metric.reporters",
@@ -208,7 +208,9 @@ import Testing
         #expect(rules.minISR(of: topic) == 2)
         #expect(rules.allowsUnclean(topic))
         let configs = cluster.controller.topicConfigs(of: "t")
-        #expect(configs.number("retention.ms") == 604_800_000, "what cannot be read is not set")
+        #expect(
+            configs.number("retention.ms") == 604_800_000, "an unparsable value is treated as unset"
+        )
     }
 
     @Test func entriesOfListsAreFoundWithTheirBlanks() throws {

@@ -174,11 +174,11 @@ private final class LoneMember {
         var damaged = try LoneMember.batch(at: 1)
         damaged[damaged.count - 1] ^= 1
         let wrong = [
-            (damaged, "records from the leader"),
-            (try LoneMember.batch(at: 5), "do not continue the log"),
-            (try LoneMember.batch(at: 0), "do not continue the log"),
-            (try LoneMember.batch(at: 1, epoch: LeaderEpoch(2)), "do not continue the log"),
-            (try LoneMember.batch(at: 1, epoch: LeaderEpoch(4)), "do not continue the log"),
+            (damaged, "fetched from the quorum leader"),
+            (try LoneMember.batch(at: 5), "local log end offset"),
+            (try LoneMember.batch(at: 0), "local log end offset"),
+            (try LoneMember.batch(at: 1, epoch: LeaderEpoch(2)), "local log end offset"),
+            (try LoneMember.batch(at: 1, epoch: LeaderEpoch(4)), "local log end offset"),
         ]
         for (records, report) in wrong {
             try member.answerFetch { $0.records = .bytes(records) }
@@ -201,11 +201,12 @@ private final class LoneMember {
             try member.answerFetch(change)
             #expect(member.member.endOffset == Offset(1) && member.failure == nil)
         }
-        #expect(member.reports == ["another member calls a request of this one invalid"])
+        #expect(
+            member.reports == ["Another controller rejected a quorum request with INVALID_REQUEST"])
         let request = try member.next(.fetch)
         let version = request.versions.upperBound
         member.answer(request, .answered(version: version, body: [1, 2, 3]))
-        #expect(member.reports.last?.hasPrefix("node 1 sent an answer that is none: ") == true)
+        #expect(member.reports.last?.hasPrefix("Cannot decode a response from node 1: ") == true)
         #expect(try member.parts.isEmpty)
         #expect(try takesTheNextBatch())
     }
@@ -213,7 +214,7 @@ private final class LoneMember {
     /// Only a leader of another cluster, or one elected without a majority, would request this.
     @Test func whatIsCommittedIsNeverCut() throws {
         try member.answerFetch { $0.divergingEpoch = .init(epoch: 2, endOffset: 0) }
-        #expect(member.failure?.contains("those below 1 are committed") == true)
+        #expect(member.failure?.contains("below the high watermark 1") == true)
         #expect(member.member.endOffset == Offset(1))
         #expect(member.member.nextDeadline == nil)
     }
@@ -273,7 +274,8 @@ private final class LoneMember {
             #expect(member.installed.isEmpty && member.member.endOffset == Offset(1))
         }
         #expect(
-            member.reports.last?.hasPrefix("the snapshot from the leader is damaged: ") == true)
+            member.reports.last?.hasPrefix(
+                "The snapshot fetched from the quorum leader is corrupt: ") == true)
         try begin()
         try member.answerSnapshot(id) {
             $0.size = Int64(bytes.count)

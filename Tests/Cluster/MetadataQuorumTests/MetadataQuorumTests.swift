@@ -164,7 +164,7 @@ import Testing
             $0.retentionBytes = 0
             $0.segmentBytes = 100
         }
-        #expect(ends == [9, 11], "the newest two stay")
+        #expect(ends == [9, 11], "the two newest snapshots are retained")
         #expect(quorum.log.startOffset == Offset(9))
         let logs = try disk.list(Self.logPath).filter { $0.hasSuffix(".log") }
         #expect(logs.count == quorum.log.log.segmentCount && logs.count < 4)
@@ -176,7 +176,7 @@ import Testing
 
     @Test func snapshotsThatAreTooOldGo() throws {
         let (quorum, ends) = try snapshots(5, on: try makeDisk()) { $0.retentionMs = 2500 }
-        #expect(ends == [7, 9, 11], "those of the last 2.5 s")
+        #expect(ends == [7, 9, 11], "snapshots of the last 2.5 s are retained")
         #expect(quorum.log.startOffset == Offset(7))
     }
 
@@ -269,7 +269,7 @@ import Testing
             Issue.record("\(String(describing: error))")
             return
         }
-        #expect(reason.hasSuffix("and no snapshot reaches that far"))
+        #expect(reason.hasSuffix("no snapshot covers the records before it"))
     }
 
     /// It is unknown whether the member voted in the log's last epoch.

@@ -30,7 +30,7 @@ struct QuorumChecks {
     mutating func committed(_ batch: MetadataBatch, on node: SimulatedQuorum.Node) {
         let who = "node \(node.id.rawValue)"
         if batch.baseOffset != node.appliedEnd {
-            violated("\(who) was given \(batch.baseOffset.rawValue) after \(node.appliedEnd)")
+            violated("\(who) received offset \(batch.baseOffset.rawValue) after \(node.appliedEnd)")
         }
         node.appliedEnd = batch.lastOffset + 1
         let names = batch.records.compactMap {
@@ -39,7 +39,7 @@ struct QuorumChecks {
         node.applied += names.map { (batch.baseOffset, $0) }
         if let known = history[batch.baseOffset] {
             if known != (batch.lastOffset, batch.epoch, names) {
-                violated("\(who) has another batch at \(batch.baseOffset.rawValue)")
+                violated("\(who) has a diverging batch at \(batch.baseOffset.rawValue)")
             }
         } else {
             history[batch.baseOffset] = (batch.lastOffset, batch.epoch, names)
@@ -54,7 +54,7 @@ struct QuorumChecks {
         if names != self.names(below: id.endOffset) {
             violated("node \(node.id.rawValue) got a snapshot that is not the prefix of the log")
         }
-        if id.endOffset > end { violated("a snapshot reaches beyond what is committed") }
+        if id.endOffset > end { violated("a snapshot includes uncommitted records") }
     }
 
     func names(below end: Offset) -> [String] {
@@ -69,7 +69,7 @@ struct QuorumChecks {
         node.lastState = state
         let onDisk = try? QuorumState(in: member.directory, node.disk)
         if onDisk != state, state != QuorumState() {
-            violated("node \(node.id.rawValue) has not kept its state")
+            violated("node \(node.id.rawValue) did not persist its quorum state")
         }
         if member.epoch < epochs[node.key] ?? .none {
             violated("node \(node.id.rawValue) went back to epoch \(member.epoch.rawValue)")
@@ -89,7 +89,7 @@ struct QuorumChecks {
     mutating func allCaughtUp(_ nodes: [SimulatedQuorum.Node]) {
         for node in nodes where node.appliedEnd < end {
             violated(
-                "node \(node.id.rawValue) has only up to \(node.appliedEnd.rawValue) of "
+                "node \(node.id.rawValue) has applied only up to offset \(node.appliedEnd.rawValue) of "
                     + "\(end.rawValue)")
         }
     }

@@ -46,7 +46,7 @@ import Testing
             if cuts.isComplete { complete += 1 }
             if isWhole { break }
         }
-        #expect(calls > 80, "the script does something")
+        #expect(calls > 80, "the script must call the file system")
         if Self.limit > 4 {
             print("\(script): \(calls) calls, every power cut at \(complete), \(cases) in all")
         }

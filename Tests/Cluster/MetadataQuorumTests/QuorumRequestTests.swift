@@ -339,7 +339,7 @@ import Testing
         try quorum.run(ms: 1_000)
         let answer = try #require(quorum.clientAnswers[ticket] as? AddRaftVoterResponse)
         #expect(KafkaError(rawValue: answer.errorCode) == .invalidRequest)
-        #expect(answer.errorMessage == "The new voter cannot do kraft.version 1.")
+        #expect(answer.errorMessage == "The new voter does not support kraft.version 1.")
         #expect(leader.member?.voters.count == 3)
     }
 

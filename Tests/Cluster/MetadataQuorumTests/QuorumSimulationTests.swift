@@ -149,9 +149,10 @@ import Testing
         try quorum.startAll()
         try quorum.run(ms: 10_000) { quorum.leader != nil }
         let leader = try #require(quorum.leader)
-        #expect(leader.member?.upgradeObstacle?.contains("has not told its directory") == true)
+        #expect(
+            leader.member?.upgradeObstacle?.contains("has not reported its directory ID") == true)
         let other = try #require(quorum.sorted.first { $0.id != leader.id })
-        #expect(other.member?.upgradeObstacle?.contains("does not lead") == true)
+        #expect(other.member?.upgradeObstacle?.contains("is not the leader") == true)
         try quorum.run(ms: 10_000) { leader.member?.upgradeObstacle == nil }
         #expect(leader.member?.upgradeObstacle == nil)
         func describe(versions: ClosedRange<Int16>) throws {
@@ -172,7 +173,8 @@ import Testing
         }
         try describe(versions: 0...0)
         #expect(
-            leader.member?.upgradeObstacle == "Voter \(other.id.rawValue) does not support it.")
+            leader.member?.upgradeObstacle
+                == "Voter \(other.id.rawValue) does not support kraft.version 1.")
         try describe(versions: 0...1)
         #expect(leader.member?.upgradeObstacle == nil)
         try quorum.raiseKRaftVersion(on: leader)
@@ -219,7 +221,7 @@ import Testing
                     "seed \(seed)")
             }
         }
-        #expect(raised > 12, "faults are to meet quorums at both versions")
+        #expect(raised > 12, "the seeds must cover both kraft.version levels")
     }
 
     /// Injects crashes, power failures, partitions, message loss, snapshots and resignations while

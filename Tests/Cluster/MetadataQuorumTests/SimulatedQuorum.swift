@@ -421,7 +421,7 @@ extension QuorumMessage {
             self = .removeRaftVoter(try RemoveRaftVoterRequest(decoding: body, version: version))
         case .updateRaftVoter:
             self = .updateRaftVoter(try UpdateRaftVoterRequest(decoding: body, version: version))
-        default: throw WireError.badValue("\(key) is no request of the quorum")
+        default: throw WireError.badValue("\(key) is not a quorum request")
         }
     }
 }

@@ -183,7 +183,7 @@ import Testing
         #expect(replica.log.flushedOffset == .zero)
         try replica.log.flush()
         #expect(try replica.prepareTruncation(to: Offset(2)))
-        #expect(replica.log.flushedOffset == .zero, "the batch goes as a whole")
+        #expect(replica.log.flushedOffset == .zero, "the whole batch is truncated")
     }
 
     @Test func anEpochWithoutRecordsGoesWithoutTruncation() throws {

@@ -60,7 +60,8 @@ import Testing
 
     @Test(arguments: [
         ("topics", 409, "already exists"), ("topics/none/partitions", 404, "UNKNOWN_TOPIC"),
-        ("configs/topics/birds", 400, "retention.ms"), ("configs/birds/birds", 404, "give topics"),
+        ("configs/topics/birds", 400, "retention.ms"),
+        ("configs/birds/birds", 404, "expected topics"),
     ])
     func whatIsWrongIsNamed(_ path: String, _ status: Int, _ part: String) async throws {
         try await ConsolePage.with { page in

@@ -45,12 +45,12 @@ private func text(_ bytes: [UInt8]?) -> String? {
         (#"{"records":[]}"#, 422, "records must not be empty"), ("{}", 422, "must not be empty"),
         (#"{"records":[{"vaule":1}]}"#, 422, "Unrecognized field records[0].vaule"),
         (#"{"record":[]}"#, 422, "Unrecognized field record"),
-        (#"{"records":[{"value":007}]}"#, 422, "records[0].value: a number begins with 0"),
-        (#"{"records":[{"value":1,"partition":"a"}]}"#, 400, "records[0].partition has to be"),
+        (#"{"records":[{"value":007}]}"#, 422, "records[0].value: a JSON number must not"),
+        (#"{"records":[{"value":1,"partition":"a"}]}"#, 400, "records[0].partition must be"),
         (#"{"records":[{"value":}]}"#, 422, "records[0].value"),
-        (#"{"records":[{"value":1}]"#, 400, "no JSON"), ("", 400, "no JSON"),
-        (#"{"records":[{"value":1}]} x"#, 400, "no JSON"),
-        (#"{"records":{"value":1}}"#, 400, "no JSON"),
+        (#"{"records":[{"value":1}]"#, 400, "not valid JSON"), ("", 400, "not valid JSON"),
+        (#"{"records":[{"value":1}]} x"#, 400, "not valid JSON"),
+        (#"{"records":{"value":1}}"#, 400, "not valid JSON"),
     ])
     func mistakesAreTold(_ body: String, _ status: Int, _ message: String) {
         let error = #expect(throws: RESTError.self) { try Self.records(body) }
@@ -131,11 +131,11 @@ private func text(_ bytes: [UInt8]?) -> String? {
     @Test(arguments: [
         (#"{"value":{"type":"BINARY","data":1}}"#, 400, "data=1 is not a base64 string"),
         (#"{"value":{"type":"STRING","data":1}}"#, 400, "data=1 is not a string"),
-        (#"{"value":{"type":"XML","data":1}}"#, 400, "value.type has to be"),
-        (#"{"value":{"type":"JSON","schema_id":1}}"#, 400, "have no schema"),
-        (#"{"value":{"subject_name_strategy":"X","data":1}}"#, 400, "has to be TOPIC_NAME"),
+        (#"{"value":{"type":"XML","data":1}}"#, 400, "value.type must be"),
+        (#"{"value":{"type":"JSON","schema_id":1}}"#, 400, "does not use a schema"),
+        (#"{"value":{"subject_name_strategy":"X","data":1}}"#, 400, "supports only TOPIC_NAME"),
         (#"{"values":1}"#, 422, "Unrecognized field values"),
-        (#"{"timestamp":"yesterday"}"#, 400, "timestamp has to be like"),
+        (#"{"timestamp":"yesterday"}"#, 400, "timestamp must be an ISO 8601 time"),
         (#"{"headers":[{"value":"AAE="}]}"#, 422, "headers[0].name is missing"),
     ])
     func mistakesAreTold(_ body: String, _ status: Int, _ message: String) {

@@ -46,7 +46,7 @@ import Testing
             try RESTRequest("GET", path, [("timeout", "soon")])
         }
         #expect(
-            error?.message == "timeout has to be a whole number from -1 to 600000, not \"soon\"")
+            error?.message == "timeout must be an integer between -1 and 600000, got \"soon\"")
     }
 
     @Test func headIsLikeGet() throws {
@@ -59,12 +59,13 @@ import Testing
     private static let create = ["v3", "clusters", "c", "topics"]
 
     @Test(arguments: [
-        (#"{"topic_name":"a","partitions_count":"x"}"#, 400, "partitions_count has to be a whole"),
-        (#"{"partitions_count":1}"#, 422, "topic_name is missing: give text"),
+        (#"{"topic_name":"a","partitions_count":"x"}"#, 400, "partitions_count must be an integer"),
+        (#"{"partitions_count":1}"#, 422, "topic_name is missing: expected a string"),
         (#"{"topic_name":"a","partition_count":1}"#, 422, "Unrecognized field partition_count"),
         (#"{"topic_name":"a","configs":[{"value":"b"}]}"#, 422, "configs[0].name is missing"),
-        (#"{"topic_name":["a"]}"#, 400, #"topic_name has to be text, not ["a"]"#),
-        ("[]", 400, "The body has to be an object, not []"), ("{", 400, "The body is no JSON"),
+        (#"{"topic_name":["a"]}"#, 400, #"topic_name must be a string, got ["a"]"#),
+        ("[]", 400, "The request body must be an object, got []"),
+        ("{", 400, "The request body is not valid JSON"),
         ("", 422, "Payload error. Request body is empty"),
     ])
     func bodiesThatDoNotFitAreRefused(_ body: String, _ status: Int, _ message: String) throws {

@@ -77,7 +77,7 @@ import Testing
         try registry.expect("GET /mode", #"{"mode":"READWRITE"}"#)
         try registry.call("PUT /mode", #"{"mode":"READONLY"}"#)
         try registry.expect(
-            "POST /subjects/t/versions", schema, "…is in mode READONLY", status: 422)
+            "POST /subjects/t/versions", schema, "…is in READONLY mode", status: 422)
         try registry.expect("DELETE /subjects/s", "…42205", status: 422)
         try registry.call("PUT /mode/t", #"{"mode":"READWRITE"}"#)
         try registry.expect("POST /subjects/t/versions", schema, #"…"id":2"#)
@@ -96,9 +96,9 @@ import Testing
         try registry.expect("POST /subjects/t/versions", schema, #"…"id":40,"version":7"#)
         try registry.expect(
             "POST /subjects/t/versions", schemaBody(#""long""#, #","id":40,"version":8"#),
-            "…that of another schema", status: 422)
+            "…already belongs to", status: 422)
         try registry.expect(
-            "POST /subjects/t/versions", schemaBody(#""long""#), "…with their \\\"id\\\"",
+            "POST /subjects/t/versions", schemaBody(#""long""#), "…requires an \\\"id\\\"",
             status: 422)
         try registry.expect("DELETE /mode/t", #"{"mode":"IMPORT"}"#)
         try registry.expect("POST /subjects/u/versions", schemaBody(#""long""#), #"…"id":41"#)

@@ -75,7 +75,8 @@ import Testing
     @Test mutating func rejectsNumbersThatWouldOverflow() throws {
         try store("s", version: .max, id: .max, #""int""#)
         try registry.expect(
-            "POST /subjects/s/versions", schemaBody(#""long""#), "…has reached version", status: 422
+            "POST /subjects/s/versions", schemaBody(#""long""#), "…has reached the maximum version",
+            status: 422
         )
         try registry.expect(
             "POST /subjects/t/versions", schemaBody(#""long""#), "…50001", status: 500)

@@ -77,16 +77,16 @@ import Testing
     @Test func badSchemasAreNamed() throws {
         var registry = TestRegistry()
         for (body, words) in [
-            ("{", "The body is no JSON"), (schemaBody(""), "the schema is empty"),
+            ("{", "The request body is not valid JSON"), (schemaBody(""), "the schema is empty"),
             (schemaBody("{"), "JSON, byte 1"), (schemaBody(#""x""#), "is no type"),
-            (schemaBody(#""int""#, #","schemaType":"XML""#), "there is no schema type XML"),
+            (schemaBody(#""int""#, #","schemaType":"XML""#), "unknown schema type XML"),
             (
                 schemaBody(#""int""#, #","references":[{"name":"a","subject":"b","version":1}]"#),
-                "no version 1 of subject b"
+                "version 1 of subject b, which does not exist"
             ),
-            (schemaBody(#""int""#, #","references":[{"name":"a"}]"#), "a reference has a"),
-            (schemaBody(#""int""#, #","id":7"#), "not in mode IMPORT"),
-            (schemaBody(#""int""#, #","version":7"#), "it would be 1"),
+            (schemaBody(#""int""#, #","references":[{"name":"a"}]"#), "each reference needs a"),
+            (schemaBody(#""int""#, #","id":7"#), "not in IMPORT mode"),
+            (schemaBody(#""int""#, #","version":7"#), "which is 1"),
         ] {
             let answer = try registry.call("POST /subjects/s/versions", body)
             #expect(answer.status == (body == "{" ? 400 : 422))
@@ -144,6 +144,6 @@ import Testing
         try registry.expect("GET /schemas/ids/2", #"…40403"#, status: 404)
         try registry.expect("GET /schemas/ids/2?subject=:.c:", #"…"subject":":.c:t""#)
         try registry.expect("GET /schemas/ids/2?subject=t", #"…"subject":":.c:t""#)
-        try registry.expect("DELETE /contexts/.c", "…still has the subject :.c:s", status: 422)
+        try registry.expect("DELETE /contexts/.c", "…still contains the subject :.c:s", status: 422)
     }
 }

@@ -135,8 +135,8 @@ extension Controller {
         let existing = image.configs[resource]
         let changed = configs.keys.filter { configs[$0] != existing[$0] }
         try refuse(
-            "A node reads these configs at its start: set them in its configuration file and "
-                + "restart it",
+            "These configs are read only at startup. Set them in the node's configuration file "
+                + "and restart it",
             changed.filter { BrokerConfigs.changeEffect($0) == .afterRestart })
         try refuse(
             "These configs have no effect in Martlet yet, and cannot be set",

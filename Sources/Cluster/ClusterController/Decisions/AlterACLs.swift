@@ -35,25 +35,29 @@ extension Controller {
     ) throws(DecisionFailure) -> ACL {
         func invalid(_ what: String) -> DecisionFailure { .init(.invalidRequest, what) }
         guard let resource = ACLResource(rawValue: asked.resourceType) else {
-            throw invalid("There is no resource type \(asked.resourceType) to make a rule for.")
+            throw invalid("Invalid resource type \(asked.resourceType) in ACL.")
         }
         guard let pattern = ACLPattern(rawValue: asked.resourcePatternType) else {
-            throw invalid("A rule is literal or prefixed, not \(asked.resourcePatternType).")
+            throw invalid(
+                "Invalid pattern type \(asked.resourcePatternType) in ACL; expected LITERAL or "
+                    + "PREFIXED.")
         }
         guard let operation = ACLOperation(rawValue: asked.operation) else {
-            throw invalid("There is no operation \(asked.operation) to make a rule for.")
+            throw invalid("Invalid operation \(asked.operation) in ACL.")
         }
         guard let permission = ACLPermission(rawValue: asked.permissionType) else {
-            throw invalid("A rule allows or denies, and \(asked.permissionType) is neither.")
+            throw invalid(
+                "Invalid permission type \(asked.permissionType) in ACL; expected ALLOW or DENY.")
         }
-        if asked.resourceName.isEmpty { throw invalid("The name of the resource is empty.") }
+        if asked.resourceName.isEmpty {
+            throw invalid("The resource name of an ACL must not be empty.")
+        }
         if resource == .cluster, asked.resourceName != ACLResource.clusterName {
-            throw invalid("The only name of the cluster in rules is \(ACLResource.clusterName).")
+            throw invalid("The resource name of a cluster ACL must be \(ACLResource.clusterName).")
         }
         guard Principal(asked.principal) != nil else {
             throw invalid(
-                "The principal '\(asked.principal)' has no colon between its type and its name, as "
-                    + "User:alice has.")
+                "Invalid principal '\(asked.principal)'; expected TYPE:NAME, such as User:alice.")
         }
         try checkHost(asked.host)
         return ACL(
@@ -62,17 +66,21 @@ extension Controller {
     }
 
     private func checkHost(_ host: String) throws(DecisionFailure) {
-        if host.isEmpty { throw .init(.invalidRequest, "The host is empty; * means all.") }
+        if host.isEmpty {
+            throw .init(
+                .invalidRequest, "The host of an ACL must not be empty. Use * for all hosts.")
+        }
         guard host.unicodeScalars.contains("/") else { return }
         guard image.metadataVersion.supportsHostRanges else {
             throw .init(
                 .unsupportedVersion,
-                "Ranges of hosts in rules need metadata.version 4.4-IV1 or later; this cluster is "
+                "CIDR ranges in ACLs require metadata.version 4.4-IV1 or later; this cluster is "
                     + "at \(image.metadataVersion).")
         }
         if NetworkRange(host) == nil {
             throw .init(
-                .invalidRequest, "'\(host)' is no range of addresses as 10.1.0.0/16 is one.")
+                .invalidRequest,
+                "ACL host '\(host)' is not a valid CIDR range, such as 10.1.0.0/16.")
         }
     }
 
@@ -106,7 +114,9 @@ extension Controller {
             decision.response.filterResults.append(result)
         }
         guard decision.records.count <= Self.maxRecordsPerRequest else {
-            let message = "One request removes at most \(Self.maxRecordsPerRequest) rules."
+            let message =
+                "One request can delete at most \(Self.maxRecordsPerRequest) ACLs. Use a "
+                + "narrower filter."
             return Decision(
                 DeleteAclsResponse(
                     filterResults: request.filters.map { _ in
@@ -180,7 +190,7 @@ extension ACLFilter {
         ) throws(DecisionFailure) -> T? where T.RawValue == Int8 {
             if number == 1 { return nil }
             guard let value = T(rawValue: number) else {
-                throw .init(.invalidRequest, "The filter has an unknown \(what), \(number).")
+                throw .init(.invalidRequest, "Unknown \(what) \(number) in ACL filter.")
             }
             return value
         }

@@ -226,7 +226,8 @@ extension Controller {
         case .brokerLogger:
             throw .init(
                 .invalidRequest,
-                "Log levels are those of each broker: IncrementalAlterConfigs sets them there.")
+                "The controller cannot change log levels. Send IncrementalAlterConfigs to the "
+                    + "broker itself.")
         default:
             throw .init(
                 .invalidRequest, "Unknown resource type \(resource.type.rawValue)")

@@ -73,7 +73,8 @@ extension Controller {
         do throws(ReplayError) {
             try changed.apply(record)
         } catch {
-            preconditionFailure("a change that the controller made does not apply: \(error)")
+            preconditionFailure(
+                "cannot apply a partition change that the controller generated: \(error)")
         }
         return (changed, record)
     }

@@ -47,8 +47,10 @@ public struct PartitionImage: Equatable, Sendable {
     ///
     /// - Precondition: `isr` is not empty, and there are as many directories as replicas.
     init(id: Int32, replicas: [Int32], directories: [KafkaUUID], isr: [Int32]) {
-        precondition(!isr.isEmpty, "a new partition needs an in-sync replica to lead it")
-        precondition(directories.count == replicas.count, "every replica has one directory")
+        precondition(!isr.isEmpty, "a new partition needs an in-sync replica as its leader")
+        precondition(
+            directories.count == replicas.count,
+            "a partition must have one directory for each replica")
         self.id = id
         self.replicas = replicas
         self.directories = directories
@@ -90,7 +92,8 @@ extension PartitionImage {
         if given.isEmpty { return Array(repeating: DirectoryID.migrating, count: replicas) }
         guard given.count == replicas else {
             throw .inconsistent(
-                "topic \(topicID): \(given.count) directories for \(replicas) replicas")
+                "a partition of topic \(topicID) has \(given.count) directories for \(replicas) "
+                    + "replicas")
         }
         return given
     }

@@ -52,7 +52,8 @@ extension MetadataImage {
     private mutating func replay(_ record: ProducerIDsRecord) throws(ReplayError) {
         guard record.nextProducerID >= nextProducerID else {
             throw .inconsistent(
-                "next producer id \(record.nextProducerID) is behind \(nextProducerID)")
+                "the next producer ID decreases from \(nextProducerID) to "
+                    + "\(record.nextProducerID)")
         }
         nextProducerID = record.nextProducerID
     }
@@ -81,7 +82,7 @@ extension MetadataImage {
             for (topicID, partitions) in cleared {
                 delta.changedPartitions[topicID, default: []].formUnion(partitions)
             }
-        default: preconditionFailure("not a record of topics")
+        default: preconditionFailure("expected a topic or partition record")
         }
     }
 
@@ -112,7 +113,7 @@ extension MetadataImage {
             }
             controllers[record.controllerID] = nil
             delta.controllers.insert(record.controllerID)
-        default: preconditionFailure("not a record of nodes")
+        default: preconditionFailure("expected a broker or controller record")
         }
     }
 
@@ -120,7 +121,8 @@ extension MetadataImage {
         _ record: BrokerRegistrationChangeRecord, noting delta: inout MetadataDelta
     ) throws(ReplayError) {
         guard -1...1 ~= record.fenced, 0...1 ~= record.inControlledShutdown else {
-            throw .inconsistent("registration change of broker \(record.brokerID) is malformed")
+            throw .inconsistent(
+                "the registration change record of broker \(record.brokerID) is malformed")
         }
         try change(record.brokerID, epoch: record.brokerEpoch, noting: &delta) { broker in
             // 1 fences, -1 unfences, and 0 means no change.
@@ -138,7 +140,9 @@ extension MetadataImage {
             throw .inconsistent("broker \(id) is not registered")
         }
         guard broker.epoch == epoch else {
-            throw .inconsistent("broker \(id) is at epoch \(broker.epoch), not \(epoch)")
+            throw .inconsistent(
+                "a record names epoch \(epoch) of broker \(id), whose current epoch is "
+                    + "\(broker.epoch)")
         }
         return broker
     }
@@ -175,7 +179,7 @@ extension MetadataImage {
         case .removeDelegationTokenRecord(let record):
             security.apply(record)
             delta.delegationTokens = true
-        default: preconditionFailure("not a record of security")
+        default: preconditionFailure("expected an ACL, SCRAM or delegation token record")
         }
     }
 
@@ -185,17 +189,21 @@ extension MetadataImage {
         switch record {
         case .beginTransactionRecord(let record):
             guard transaction == nil else {
-                throw .misplacedTransaction("begins while another one is open")
+                throw .misplacedTransaction("BeginTransactionRecord inside an open transaction")
             }
             transaction = MetadataTransaction(name: record.name, image: self, delta: delta)
         case .endTransactionRecord:
-            guard transaction != nil else { throw .misplacedTransaction("ends, never begun") }
+            guard transaction != nil else {
+                throw .misplacedTransaction("EndTransactionRecord without an open transaction")
+            }
             transaction = nil
         case .abortTransactionRecord:
-            guard let transaction else { throw .misplacedTransaction("aborts, never begun") }
+            guard let transaction else {
+                throw .misplacedTransaction("AbortTransactionRecord without an open transaction")
+            }
             self = transaction.image
             delta = transaction.delta
-        default: preconditionFailure("not a record of transactions")
+        default: preconditionFailure("expected a metadata transaction record")
         }
     }
 }

@@ -15,10 +15,10 @@ extension ReplayError: CustomStringConvertible {
         case .inconsistent(let what):
             "metadata log is inconsistent: \(what)"
         case .unknownMetadataVersion(let level):
-            "metadata.version \(level) is not supported, only "
-                + "\(MetadataVersion.minimum.rawValue) to \(MetadataVersion.latest.rawValue) are"
+            "metadata.version \(level) is not supported; the supported levels are "
+                + "\(MetadataVersion.minimum.rawValue) to \(MetadataVersion.latest.rawValue)"
         case .misplacedTransaction(let what):
-            "metadata transaction out of place: \(what)"
+            "invalid metadata transaction: \(what)"
         }
     }
 }

@@ -62,7 +62,9 @@ public struct SecurityImage: Equatable, Sendable {
     mutating func apply(_ record: AccessControlEntryRecord) { acls[record.id] = record }
 
     mutating func apply(_ record: RemoveAccessControlEntryRecord) throws(ReplayError) {
-        guard acls[record.id] != nil else { throw .inconsistent("no ACL with id \(record.id)") }
+        guard acls[record.id] != nil else {
+            throw .inconsistent("cannot remove ACL \(record.id), which does not exist")
+        }
         acls[record.id] = nil
     }
 
@@ -77,7 +79,8 @@ public struct SecurityImage: Equatable, Sendable {
             return
         }
         guard record.name.mayHaveEquivalentSpelling else {
-            throw .inconsistent("no SCRAM credential of user \(record.name)")
+            throw .inconsistent(
+                "cannot remove a SCRAM credential of user \(record.name) that does not exist")
         }
         // Martlet 0.1.0 removed a credential under any canonically equivalent name, which `==`
         // matches. There may be none left: its snapshots hold only one of the spellings.

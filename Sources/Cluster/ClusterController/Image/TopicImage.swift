@@ -42,7 +42,9 @@ public struct TopicImage: Equatable, Sendable {
 
     mutating func apply(_ change: PartitionChangeRecord) throws(ReplayError) {
         guard let index = index(of: change.partitionID) else {
-            throw .inconsistent("no partition \(change.partitionID) of topic \(name)")
+            throw .inconsistent(
+                "cannot change partition \(change.partitionID) of topic \(name), which does not "
+                    + "exist")
         }
         try partitions[index].apply(change)
     }

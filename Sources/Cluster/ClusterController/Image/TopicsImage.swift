@@ -41,10 +41,10 @@ public struct TopicsImage: Equatable, Sendable {
 extension TopicsImage {
     mutating func add(_ record: TopicRecord) throws(ReplayError) {
         if let existing = ids[UTF8Key(record.name)] {
-            throw .inconsistent("topic \(record.name) exists with id \(existing)")
+            throw .inconsistent("topic \(record.name) already exists with ID \(existing)")
         }
         guard byID[record.topicID] == nil else {
-            throw .inconsistent("topic id \(record.topicID) exists")
+            throw .inconsistent("topic ID \(record.topicID) is already in use")
         }
         ids[UTF8Key(record.name)] = record.topicID
         byID[record.topicID] = TopicImage(name: record.name, id: record.topicID)
@@ -54,7 +54,9 @@ extension TopicsImage {
     }
 
     mutating func remove(_ id: KafkaUUID) throws(ReplayError) -> TopicImage {
-        guard let topic = byID[id] else { throw .inconsistent("no topic with id \(id)") }
+        guard let topic = byID[id] else {
+            throw .inconsistent("a record refers to the unknown topic ID \(id)")
+        }
         byID[id] = nil
         ids[UTF8Key(topic.name)] = nil
         partitionCount -= topic.partitions.count
@@ -72,7 +74,9 @@ extension TopicsImage {
             topic.put(partition)
             return topic.partitions.count - before
         }
-        guard let grown else { throw .inconsistent("no topic with id \(record.topicID)") }
+        guard let grown else {
+            throw .inconsistent("a record refers to the unknown topic ID \(record.topicID)")
+        }
         partitionCount += grown
     }
 
@@ -80,7 +84,9 @@ extension TopicsImage {
         let found: Void? = try byID.update(record.topicID) { (topic) throws(ReplayError) in
             try topic.apply(record)
         }
-        guard found != nil else { throw .inconsistent("no topic with id \(record.topicID)") }
+        guard found != nil else {
+            throw .inconsistent("a record refers to the unknown topic ID \(record.topicID)")
+        }
     }
 
     /// Clears the ELR of one topic, or of all topics if `name` is empty.
@@ -95,7 +101,8 @@ extension TopicsImage {
         } else if let id = ids[UTF8Key(name)] {
             targets = [id]
         } else {
-            throw .inconsistent("no topic \(name) to clear eligible leaders of")
+            throw .inconsistent(
+                "cannot clear the eligible leader replicas of the unknown topic \(name)")
         }
         var cleared: [KafkaUUID: [Int32]] = [:]
         for id in targets {

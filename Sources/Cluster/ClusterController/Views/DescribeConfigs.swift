@@ -77,7 +77,8 @@ extension Controller {
         case .brokerLogger:
             throw .init(
                 .invalidRequest,
-                "Log levels are those of each broker: ask it.")
+                "Log levels are specific to each broker. Send DescribeConfigs to the broker "
+                    + "itself.")
         default:
             throw .init(
                 .invalidRequest, "Unsupported resource type: \(resource.type.rawValue)")

@@ -43,7 +43,7 @@ extension CoordinatorMarker {
             return try marker.batch(
                 producerID: producerID, producerEpoch: producerEpoch, timestamp: now)
         } catch {
-            preconditionFailure("a marker, which is never compressed, was: \(error)")
+            preconditionFailure("cannot build a transaction marker batch: \(error)")
         }
     }
 }

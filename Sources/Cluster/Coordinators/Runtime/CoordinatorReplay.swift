@@ -18,8 +18,8 @@ public struct CoordinatorReplay {
     /// The machine then holds outdated state for that key, and must not serve or overwrite it.
     public var undecodableRecord: String? {
         undecodable.values.min { $0.offset < $1.offset }.map {
-            "the record at offset \($0.offset) is damaged or was written by a newer version of "
-                + "Kafka (\($0.error)); move the partition's leadership to such a broker"
+            "the record at offset \($0.offset) is corrupt or was written by a newer version of "
+                + "Kafka (\($0.error)); move the partition's leadership to a broker of that version"
         }
     }
 
@@ -64,7 +64,7 @@ public struct CoordinatorReplay {
     private mutating func replay<Machine: CoordinatorMachine>(
         _ record: Record, _ header: RecordBatchHeader, into machine: Machine
     ) {
-        guard let key = record.key else { return note("a record without a key", record) }
+        guard let key = record.key else { return note("the record has no key", record) }
         let writer: RecordWriter =
             header.isTransactional
             ? .producer(header.producerID, epoch: header.producerEpoch) : .coordinator
@@ -78,7 +78,7 @@ public struct CoordinatorReplay {
             } else {
                 decoded = try Machine.Record.decode(key: keySpan, value: nil)
             }
-            guard let decoded else { return note("a record of an unknown type", record) }
+            guard let decoded else { return note("the record has an unknown type", record) }
             machine.replay(decoded, at: record.offset, by: writer)
             if !undecodable.isEmpty { undecodable[Array(key)] = nil }
         } catch {

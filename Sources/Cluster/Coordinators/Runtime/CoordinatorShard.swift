@@ -104,7 +104,9 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
     public func run(
         _ log: inout some CoordinatorLog, now: Moment, _ operation: (Machine) -> Void
     ) -> Output {
-        guard let machine, isActive else { preconditionFailure("the shard is not active") }
+        guard let machine, isActive else {
+            preconditionFailure("the coordinator shard must be active")
+        }
         machine.outbox.nextOffset = log.endOffset
         operation(machine)
         var output = Output()
@@ -170,7 +172,7 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
             }
             return nil
         } catch {
-            preconditionFailure("a coordinator wrote a record that has no encoding: \(error)")
+            preconditionFailure("cannot encode a coordinator record: \(error)")
         }
     }
 

@@ -33,7 +33,7 @@ public struct TransactionRecord: CoordinatorRecord, Equatable {
         let version = try valueReader.readInt16()
         let decoded = try TransactionLogValue(from: &valueReader, version: version)
         guard TransactionState(rawValue: decoded.transactionStatus)?.isLogged == true else {
-            throw .badValue("a transaction's status is \(decoded.transactionStatus)")
+            throw .badValue("invalid transaction status \(decoded.transactionStatus)")
         }
         return TransactionRecord(key, decoded, valueVersion: version)
     }
@@ -82,7 +82,7 @@ extension Transaction {
             id: ProducerID(value.producerID), timeoutMs: value.transactionTimeoutMs,
             now: value.transactionLastUpdateTimestampMs)
         guard let state = TransactionState(rawValue: value.transactionStatus) else {
-            preconditionFailure("a transaction's status is \(value.transactionStatus)")
+            preconditionFailure("invalid transaction status \(value.transactionStatus)")
         }
         self.state = state
         producer.epoch = value.producerEpoch

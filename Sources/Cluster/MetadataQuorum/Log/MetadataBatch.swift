@@ -49,7 +49,7 @@ public struct MetadataBatch: Sendable {
     static func all(in bytes: [UInt8], path: String) throws(QuorumError) -> [MetadataBatch] {
         let (batches, size) = try whole(in: bytes, path: path)
         guard size == bytes.count else {
-            throw .corrupt(path, "\(bytes.count - size) bytes after the last batch")
+            throw .corrupt(path, "\(bytes.count - size) unexpected bytes follow the last batch")
         }
         return batches
     }
@@ -67,7 +67,7 @@ public struct MetadataBatch: Sendable {
                 guard let next = try batches.next() else { break }
                 decoded.append(try MetadataBatch(span.extracting(next.range), next.header))
             } catch {
-                throw .corrupt(path, "byte \(batches.position): \(error)")
+                throw .corrupt(path, "invalid batch at byte \(batches.position): \(error)")
             }
         }
         return (decoded, batches.position)

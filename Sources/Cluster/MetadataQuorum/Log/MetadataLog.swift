@@ -167,7 +167,7 @@ final class MetadataLog {
         let bytes = try onDisk { () throws(FileError) in
             try fileSystem.readFile(path(of: id), limit: Self.snapshotLimit)
         }
-        guard let bytes else { throw .corrupt(path(of: id), "the snapshot has gone") }
+        guard let bytes else { throw .corrupt(path(of: id), "the snapshot file is missing") }
         return try SnapshotContents(decoding: bytes, path: path(of: id))
     }
 

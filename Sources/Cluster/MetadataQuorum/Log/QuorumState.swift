@@ -56,7 +56,7 @@ public struct QuorumState: Equatable, Sendable {
         }
         let text = String(fileBytes: bytes)
         guard let state = QuorumState(text: text) else {
-            throw .corrupt(path, "not a quorum state: \(text.prefix(80))")
+            throw .corrupt(path, "cannot parse the quorum state: \(text.prefix(80))")
         }
         self = state
     }

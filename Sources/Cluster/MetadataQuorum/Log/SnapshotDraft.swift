@@ -51,7 +51,7 @@ extension QuorumReplica {
     /// Begins a snapshot of the committed records below `end`. Returns `nil` if one already covers
     /// them.
     public func draftSnapshot(upTo end: Offset, now: QuorumTime) -> SnapshotDraft? {
-        precondition(end <= highWatermark, "a snapshot holds committed records")
+        precondition(end <= highWatermark, "a snapshot must not include uncommitted records")
         guard end > latestSnapshot?.endOffset ?? .zero else { return nil }
         return SnapshotDraft(self, upTo: end, now: now)
     }

@@ -9,15 +9,17 @@ extension QuorumReplica {
     /// UpdateRaftVoter.
     public var upgradeObstacle: String? {
         guard let role = role.leader, isActiveLeader else {
-            return "This node does not lead the metadata quorum."
+            return "This node is not the leader of the metadata quorum."
         }
         guard !controls.isReconfigurable else { return nil }
         for voter in votersToWrite(role).voters {
             let id = voter.key.id.rawValue
             if voter.key.directoryID == .zero {
-                return "Voter \(id) has not told its directory yet."
+                return "Voter \(id) has not reported its directory ID yet."
             }
-            if !voter.kraftVersions.contains(1) { return "Voter \(id) does not support it." }
+            if !voter.kraftVersions.contains(1) {
+                return "Voter \(id) does not support kraft.version 1."
+            }
         }
         return nil
     }
@@ -28,7 +30,8 @@ extension QuorumReplica {
     public func raiseKRaftVersion(now: QuorumTime) throws(QuorumError) {
         guard failure == nil, let role = role.leader else { throw .notLeader }
         guard !controls.isReconfigurable else { return }
-        precondition(upgradeObstacle == nil, "the voters cannot be written")
+        precondition(
+            upgradeObstacle == nil, "cannot upgrade kraft.version while a voter is not ready")
         self.now = now
         try appendControls([
             .kraftVersion(KRaftVersionRecord(kRaftVersion: 1)),

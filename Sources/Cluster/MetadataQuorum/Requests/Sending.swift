@@ -57,7 +57,7 @@ extension QuorumReplica {
                 return try Response(decoding: body, version: version)
             } catch {
                 let sender = "node \(ended.node.rawValue)"
-                emit(.report(.refuses("\(sender) sent an answer that is none: \(error)")))
+                emit(.report(.refuses("Cannot decode a response from \(sender): \(error)")))
                 return nil
             }
         }
@@ -120,7 +120,9 @@ extension QuorumReplica {
         switch error {
         case .brokerNotAvailable, .invalidVoterKey: return false
         case .invalidRequest:
-            emit(.report(.refuses("another member calls a request of this one invalid")))
+            emit(
+                .report(
+                    .refuses("Another controller rejected a quorum request with INVALID_REQUEST")))
             return false
         default: return nil
         }

@@ -21,7 +21,7 @@ extension QuorumReplica {
     func addVoter(_ request: AddRaftVoterRequest, _ ticket: QuorumTicket) -> AddRaftVoterResponse? {
         guard let role = role.leader else { return added(.notLeaderOrFollower) }
         guard request.voterID >= 0, request.voterDirectoryID != .zero else {
-            return added(.invalidRequest, "The request does not name a voter and its directory.")
+            return added(.invalidRequest, "The request must specify a voter ID and a directory ID.")
         }
         let voter = Voter(
             key: MemberKey(BrokerID(request.voterID), request.voterDirectoryID),
@@ -31,15 +31,16 @@ extension QuorumReplica {
         guard let listener = voter.listeners.first(where: { $0.name == settings.listenerName })
         else {
             return added(
-                .invalidRequest, "The voter has no listener \(settings.listenerName).")
+                .invalidRequest, "The new voter has no listener named \(settings.listenerName).")
         }
         if let (error, reason) = obstacle(to: role) { return added(error, reason) }
         guard voters[voter.key.id] == nil else {
-            return added(.duplicateVoter, "Node \(request.voterID) is a voter already.")
+            return added(.duplicateVoter, "Node \(request.voterID) is already a voter.")
         }
         // First query the new voter's supported versions.
         guard askVersions(of: voter, at: listener.endpoint) else {
-            return added(.requestTimedOut, "The new voter cannot be reached at the moment.")
+            return added(
+                .requestTimedOut, "The new voter is currently unreachable. Try again later.")
         }
         sometimes(.voterAdditionBegun)
         role.change = VoterChange(
@@ -53,14 +54,16 @@ extension QuorumReplica {
     ) throws(QuorumError) -> RemoveRaftVoterResponse? {
         guard let role = role.leader else { return removed(.notLeaderOrFollower) }
         guard request.voterID >= 0, request.voterDirectoryID != .zero else {
-            return removed(.invalidRequest, "The request does not name a voter and its directory.")
+            return removed(
+                .invalidRequest, "The request must specify a voter ID and a directory ID.")
         }
         if let (error, reason) = obstacle(to: role) { return removed(error, reason) }
         let key = MemberKey(BrokerID(request.voterID), request.voterDirectoryID)
         guard let next = voters.removing(key) else {
             return removed(
                 .voterNotFound,
-                "Node \(request.voterID) with that directory is not a voter, or the only one.")
+                "Cannot remove node \(request.voterID): it is not a voter with that directory "
+                    + "ID, or it is the only voter.")
         }
         sometimes(.voterRemovalBegun)
         sometimes(.leaderRemoved, when: key == self.key)
@@ -75,19 +78,25 @@ extension QuorumReplica {
     func obstacle(to role: LeaderRole) -> (KafkaError, String)? {
         if role.change != nil {
             sometimes(.voterChangeUnderWay)
-            return (.requestTimedOut, "Another change of the voters is under way.")
+            return (.requestTimedOut, "Another voter change is in progress. Try again later.")
         }
         guard let highWatermark = role.highWatermark else {
-            return (.requestTimedOut, "The leader is new, and has committed nothing yet.")
+            return (
+                .requestTimedOut,
+                "The new leader has not committed a record of its epoch yet. Try again later."
+            )
         }
         guard controls.isReconfigurable else {
             return (
                 .unsupportedVersion,
-                "The voters are fixed, for kraft.version is \(controls.kraftVersion)."
+                "Voters cannot be changed at kraft.version \(controls.kraftVersion). Upgrade to "
+                    + "kraft.version 1 first."
             )
         }
         guard let offset = controls.votersOffset, offset < highWatermark else {
-            return (.requestTimedOut, "The change of the voters before is not committed yet.")
+            return (
+                .requestTimedOut, "The previous voter change is not committed yet. Try again later."
+            )
         }
         return nil
     }
@@ -120,7 +129,8 @@ extension QuorumReplica {
         let range = response.supportedFeatures.first { $0.name == "kraft.version" }
         guard let range, range.minVersion <= kraftVersion, range.maxVersion >= kraftVersion else {
             endVoterChange(
-                role, .invalidRequest, "The new voter cannot do kraft.version \(kraftVersion).")
+                role, .invalidRequest,
+                "The new voter does not support kraft.version \(kraftVersion).")
             return true
         }
         let since = now.monotonic - LeaderRole.joinWindowMs
@@ -129,7 +139,8 @@ extension QuorumReplica {
         else {
             sometimes(.newVoterLags)
             endVoterChange(
-                role, .requestTimedOut, "The new voter does not have the whole log yet.")
+                role, .requestTimedOut,
+                "The new voter has not caught up with the metadata log yet. Try again later.")
             return true
         }
         voter.kraftVersions = range.minVersion...range.maxVersion
@@ -148,7 +159,7 @@ extension QuorumReplica {
         guard let role = role.leader, role.change?.voter?.key == key, role.change?.offset == nil
         else { return }
         sometimes(.newVoterSilent)
-        endVoterChange(role, .requestTimedOut, "The new voter does not answer.")
+        endVoterChange(role, .requestTimedOut, "The new voter did not respond to ApiVersions.")
     }
 
     // MARK: Change completion
@@ -163,7 +174,7 @@ extension QuorumReplica {
         guard let change = role.change, now.monotonic >= change.deadline else { return }
         sometimes(.voterChangeExpired)
         endVoterChange(
-            role, .requestTimedOut, "The voters have not committed the change in time.")
+            role, .requestTimedOut, "The voter change was not committed before the timeout.")
     }
 
     func endVoterChange(_ role: LeaderRole, _ error: KafkaError, _ reason: String?) {

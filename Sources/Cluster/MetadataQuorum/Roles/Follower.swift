@@ -28,7 +28,7 @@ extension QuorumReplica {
     func becomeFollower(
         of leader: BrokerID, at endpoint: QuorumEndpoint, in epoch: LeaderEpoch
     ) throws(QuorumError) {
-        precondition(leader != nodeID, "nobody follows itself")
+        precondition(leader != nodeID, "a node must not follow itself")
         var next = QuorumState(leaderID: leader.rawValue, leaderEpoch: epoch.rawValue)
         if epoch == self.epoch {
             next.votedID = state.votedID
@@ -194,13 +194,18 @@ extension QuorumReplica {
         let batches: [MetadataBatch]
         let size: Int
         do throws(QuorumError) {
-            (batches, size) = try MetadataBatch.whole(in: bytes, path: "records from the leader")
+            (batches, size) = try MetadataBatch.whole(
+                in: bytes, path: "records fetched from the quorum leader")
         } catch {
             emit(.report(.refuses("\(error)")))
             return false
         }
         guard continues(batches) else {
-            emit(.report(.refuses("the leader sent records that do not continue the log")))
+            emit(
+                .report(
+                    .refuses(
+                        "The quorum leader sent records that do not start at the local log end offset"
+                    )))
             return false
         }
         if !batches.isEmpty { try append(Array(bytes.prefix(size)), batches) }

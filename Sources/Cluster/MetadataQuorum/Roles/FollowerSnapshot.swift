@@ -73,7 +73,9 @@ extension QuorumReplica {
             contents = try partial.finish(in: log)
         } catch {
             guard case .corrupt(_, let reason) = error else { throw error }
-            emit(.report(.refuses("the snapshot from the leader is damaged: \(reason)")))
+            emit(
+                .report(
+                    .refuses("The snapshot fetched from the quorum leader is corrupt: \(reason)")))
             return false
         }
         sometimes(.snapshotInstalled)

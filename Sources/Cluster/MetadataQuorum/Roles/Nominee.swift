@@ -15,7 +15,7 @@ extension QuorumReplica {
     }
 
     func becomeCandidate() throws(QuorumError) {
-        precondition(mayStand, "only a voter asks for votes")
+        precondition(mayStand, "only a voter may become a candidate")
         try persist(
             QuorumState(
                 leaderEpoch: try nextEpoch().rawValue, votedID: nodeID.rawValue,

@@ -70,12 +70,12 @@ extension ConsoleAPI {
         let user = try body.text("name")
         let password = try body.text("password")
         guard !user.isEmpty, !password.isEmpty else {
-            throw ConsoleError(400, "a user needs a name and a password")
+            throw ConsoleError(400, "the user name and password must not be empty")
         }
         let mechanism = try ScramMechanism(named: try body.text("mechanism"))
         let iterations = try body.optionalNumber("iterations", as: Int32.self) ?? 4096
         guard 4096...16384 ~= iterations else {
-            throw ConsoleError(400, "iterations=\(iterations): give a number from 4096 to 16384")
+            throw ConsoleError(400, "iterations must be between 4096 and 16384, got \(iterations)")
         }
         let credential = ScramCredential(
             mechanism, password: Secret(password), iterations: iterations)
@@ -93,7 +93,8 @@ extension ScramMechanism {
         case "SCRAM-SHA-256": self = .sha256
         case "SCRAM-SHA-512": self = .sha512
         default:
-            throw ConsoleError(400, "mechanism=\(name): give SCRAM-SHA-256 or SCRAM-SHA-512")
+            throw ConsoleError(
+                400, "mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512, got '\(name)'")
         }
     }
 }
@@ -128,7 +129,8 @@ extension AccessRule {
             permission: try Self.read(body, "permission", Self.permissions))
         guard principal?.contains(":") ?? false else {
             throw ConsoleError(
-                400, "principal=\(principal ?? ""): has no type", remedy: "Write User:alice.")
+                400, "the principal '\(principal ?? "")' has no type",
+                remedy: "Use the form User:alice.")
         }
     }
 
@@ -138,7 +140,9 @@ extension AccessRule {
         let text = try body.text(field)
         guard let found = words.first(where: { $0.0.lowercased() == text.lowercased() }) else {
             throw ConsoleError(
-                400, "\(field)=\(text): give one of \(words.map(\.0).joined(separator: ", "))")
+                400,
+                "\(field) must be one of \(words.map(\.0).joined(separator: ", ")), got "
+                    + "'\(text)'")
         }
         return found.1
     }

@@ -22,7 +22,9 @@ extension ConsoleAPI {
         case "groups": return .group(name)
         default:
             throw ConsoleError(
-                404, "configs of '\(call.name("kind"))': give topics, brokers or groups")
+                404,
+                "unknown config resource type '\(call.name("kind"))'; expected topics, "
+                    + "brokers or groups")
         }
     }
 
@@ -120,7 +122,7 @@ extension ConsoleAPI {
         for (name, value) in try call.body.properties("set") { changes[name] = .set(value) }
         for name in try call.body.texts("reset") { changes[name] = .delete }
         guard !changes.isEmpty else {
-            throw ConsoleError(400, "no change: give 'set' or 'reset'")
+            throw ConsoleError(400, "the request changes no config; specify 'set' or 'reset'")
         }
         let wanted = changes
         return try await changed {

@@ -26,8 +26,8 @@ extension ConsoleAPI {
     private func worker() throws(ConsoleError) -> ConnectClient {
         guard let connect else {
             throw ConsoleError(
-                501, "the console knows no Connect worker",
-                remedy: "Name one when the console is started.")
+                501, "no Connect worker is configured for the console",
+                remedy: "Start `martlet gateway` with `--connect URL`.")
         }
         return connect
     }
@@ -64,7 +64,8 @@ extension ConsoleAPI {
         case "restart":
             _ = try await worker().call("POST", path + "/restart?includeTasks=true")
         case let other:
-            throw ConsoleError(404, "'\(other)': give pause, resume, stop or restart")
+            throw ConsoleError(
+                404, "unknown connector action '\(other)'; expected pause, resume, stop or restart")
         }
         return .object(["done": .boolean(true)])
     }

@@ -63,7 +63,7 @@ extension Dictionary {
     func result<Found>(_ key: Key) throws(ClientError) -> Found
     where Value == Result<Found, ClientError> {
         guard let result = self[key] else {
-            throw .malformedResponse("the answer says nothing of \(key)")
+            throw .malformedResponse("the response has no result for \(key)")
         }
         return try result.get()
     }

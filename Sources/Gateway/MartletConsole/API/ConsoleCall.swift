@@ -30,16 +30,17 @@ struct ConsoleCall: Sendable {
     private static func body(_ request: Request) async throws -> BodyFields {
         let bytes: ByteBuffer
         do { bytes = try await request.body.collect(upTo: bodyLimit) } catch {
-            throw ConsoleError(413, "the body has more than \(bodyLimit) bytes, or ended too early")
+            throw ConsoleError(
+                413, "the request body is incomplete or larger than \(bodyLimit) bytes")
         }
         let value: JSONValue
         do throws(DataError) {
             value = try JSONValue(parsingBody: Array(bytes.readableBytesView))
         } catch {
-            throw ConsoleError(400, "the body is no JSON: \(error)")
+            throw ConsoleError(400, "the request body is not valid JSON: \(error)")
         }
         guard let fields = value.object ?? (value == .null ? [:] : nil) else {
-            throw ConsoleError(400, "the body has to be a JSON object")
+            throw ConsoleError(400, "the request body must be a JSON object")
         }
         return BodyFields(fields)
     }
@@ -53,13 +54,13 @@ struct BodyFields: Sendable {
 
     /// Returns a required string, which may be empty.
     func text(_ name: String) throws(ConsoleError) -> String {
-        guard let text = try optionalText(name) else { throw missing(name, "a text") }
+        guard let text = try optionalText(name) else { throw missing(name, "a string") }
         return text
     }
 
     func optionalText(_ name: String) throws(ConsoleError) -> String? {
         guard let value = object[name], value != .null else { return nil }
-        guard let text = value.string else { throw missing(name, "a text") }
+        guard let text = value.string else { throw missing(name, "a string") }
         return text
     }
 
@@ -68,7 +69,7 @@ struct BodyFields: Sendable {
     ) throws(ConsoleError) -> Number? {
         guard let value = object[name], value != .null else { return nil }
         guard let number = value.int64.flatMap(Number.init(exactly:)) else {
-            throw missing(name, "a whole number from \(Number.min) to \(Number.max)")
+            throw missing(name, "an integer between \(Number.min) and \(Number.max)")
         }
         return number
     }
@@ -77,7 +78,7 @@ struct BodyFields: Sendable {
         _ name: String, as type: Number.Type = Number.self
     ) throws(ConsoleError) -> Number {
         guard let number = try optionalNumber(name, as: type) else {
-            throw missing(name, "a whole number")
+            throw missing(name, "an integer")
         }
         return number
     }
@@ -97,17 +98,17 @@ struct BodyFields: Sendable {
 
     /// Returns an array of objects; empty if the field is absent.
     func rows(_ name: String) throws(ConsoleError) -> [BodyFields] {
-        try list(name, "a list of objects") { $0.object.map(BodyFields.init) }
+        try list(name, "an array of objects") { $0.object.map(BodyFields.init) }
     }
 
     /// Returns an array of strings; empty if the field is absent.
     func texts(_ name: String) throws(ConsoleError) -> [String] {
-        try list(name, "a list of texts") { $0.string }
+        try list(name, "an array of strings") { $0.string }
     }
 
     /// Returns an array of integers; empty if the field is absent.
     func numbers(_ name: String) throws(ConsoleError) -> [Int32] {
-        try list(name, "a list of whole numbers") { $0.int64.flatMap(Int32.init(exactly:)) }
+        try list(name, "an array of integers") { $0.int64.flatMap(Int32.init(exactly:)) }
     }
 
     private func list<Element>(
@@ -125,13 +126,13 @@ struct BodyFields: Sendable {
         var properties: [String: String] = [:]
         for member in value.object?.members ?? [] { properties[member.name] = member.value.string }
         guard let count = value.object?.members.count, count == properties.count else {
-            throw missing(name, "an object whose values are texts")
+            throw missing(name, "an object with string values")
         }
         return properties
     }
 
     private func missing(_ name: String, _ kind: String) -> ConsoleError {
-        ConsoleError(400, "the body's field '\(name)' has to be \(kind)")
+        ConsoleError(400, "the field '\(name)' in the request body must be \(kind)")
     }
 }
 

@@ -27,8 +27,8 @@ extension ConsoleAPI {
         let groups = try await admin.listGroups()
         guard let group = groups.first(where: { $0.id.hasSameBytes(as: id) }) else {
             throw ConsoleError(
-                404, "there is no group '\(id)' that you may see",
-                remedy: "Groups without members are gone once their offsets have expired.")
+                404, "group '\(id)' does not exist, or you are not authorized to describe it",
+                remedy: "A group without members is deleted once its offsets have expired.")
         }
         return group
     }
@@ -46,8 +46,10 @@ extension ConsoleAPI {
         if ["lag", "members"].contains(page.sort) {
             guard found.count <= Self.mostSummaries else {
                 throw ConsoleError(
-                    400, "\(found.count) groups are too many to sort by \(page.sort)",
-                    remedy: "Search for some of them first.")
+                    400,
+                    "cannot sort \(found.count) groups by \(page.sort); the limit is "
+                        + "\(Self.mostSummaries)",
+                    remedy: "Narrow the list with a search first.")
             }
             summaries = await lag.summaries(found)
         }
@@ -148,7 +150,9 @@ extension ConsoleAPI {
                 topic: try row.text("topic"), partition: try row.number("partition"))
             offsets[id] = Offset(try row.number("offset"))
         }
-        guard !offsets.isEmpty else { throw ConsoleError(400, "'offsets' names no partition") }
+        guard !offsets.isEmpty else {
+            throw ConsoleError(400, "'offsets' must contain at least one partition")
+        }
         let wanted = offsets
         return try await changed {
             let results =

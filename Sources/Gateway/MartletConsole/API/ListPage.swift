@@ -40,7 +40,9 @@ struct ListPage: Sendable {
     ) throws(ConsoleError) -> ArraySlice<Row> {
         guard let isBefore = orders[sort] else {
             throw ConsoleError(
-                400, "sort=\(sort): give one of \(orders.keys.sorted().joined(separator: ", "))")
+                400,
+                "sort must be one of \(orders.keys.sorted().joined(separator: ", ")), got "
+                    + "'\(sort)'")
         }
         let sorted = rows.sorted { isDescending ? isBefore($1, $0) : isBefore($0, $1) }
         return sorted.dropFirst(from).prefix(count)
@@ -63,8 +65,8 @@ extension [String: String] {
         guard let number = Number(text), range.contains(number) else {
             throw ConsoleError(
                 400,
-                "\(name)=\(text): give a whole number from \(range.lowerBound) to "
-                    + "\(range.upperBound)")
+                "\(name) must be an integer between \(range.lowerBound) and \(range.upperBound), "
+                    + "got '\(text)'")
         }
         return number
     }

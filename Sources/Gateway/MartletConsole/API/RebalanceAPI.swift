@@ -21,7 +21,8 @@ extension ConsoleAPI {
         }
         guard try await admin.listPartitionReassignments().isEmpty else {
             throw ConsoleError(
-                409, "partitions are being moved", remedy: "Wait for that to end, or cancel it.")
+                409, "partition reassignments are in progress",
+                remedy: "Wait for them to complete, or cancel them.")
         }
         let layout = try await layout()
         if let flaw = layout.flaw(of: goals) { throw ConsoleError(400, flaw) }
@@ -74,7 +75,9 @@ extension ConsoleAPI {
                 try move.numbers("replicas").map { BrokerID($0) }
             )
         }
-        guard !moves.isEmpty else { throw ConsoleError(400, "the plan has no moves") }
+        guard !moves.isEmpty else {
+            throw ConsoleError(400, "the rebalance plan has no reassignments")
+        }
         return try await changed { try await rebalance.start(moves) }
     }
 

@@ -28,7 +28,7 @@ extension ConsoleAPI {
         let filter = try RecordFilter(try call.body.optionalText("filter") ?? "")
         let limit = try call.body.optionalNumber("limit", as: Int.self) ?? 50
         guard 1...ListPage.most ~= limit else {
-            throw ConsoleError(400, "limit=\(limit): give a number from 1 to \(ListPage.most)")
+            throw ConsoleError(400, "limit must be between 1 and \(ListPage.most), got \(limit)")
         }
         let start = try SearchStart(call.body)
         let rest = try call.body.rows("rest")
@@ -36,7 +36,8 @@ extension ConsoleAPI {
         for part in rest {
             let from: Int64 = try part.number("from")
             guard from >= 0 else {
-                throw ConsoleError(400, "from=\(from) in 'rest': give an offset of 0 or more")
+                throw ConsoleError(
+                    400, "'from' in 'rest' must be a non-negative offset, got \(from)")
             }
             ranges[try part.number("partition")] = from..<max(from, try part.number("to"))
         }
@@ -88,7 +89,7 @@ extension ConsoleAPI {
             guard end > starts[id] ?? 0 else { return [:] }
             throw ConsoleError(
                 400, "offset \(offset) is beyond the end of \(topic), partition \(id.partition)",
-                remedy: "Its last record is at \(end - 1).")
+                remedy: "The last record is at offset \(end - 1).")
         }
         return ranges
     }
@@ -105,7 +106,8 @@ extension ConsoleAPI {
             throw ConsoleError(
                 404,
                 "topic \(topic) has no partition \(chosen.map { "\($0) " } ?? "")with a leader",
-                remedy: "It has \(found.partitions.count) partitions: see the page Partitions.")
+                remedy:
+                    "The topic has \(found.partitions.count) partitions; see its Partitions tab.")
         }
         return partitions.map { TopicPartition(topic: topic, partition: $0.partition) }
     }
@@ -126,7 +128,7 @@ extension ConsoleAPI {
     private func record(_ call: ConsoleCall) async throws -> JSONValue {
         let topic = call.name("topic")
         guard let partition = Int32(call.name("partition")), let offset = Int64(call.name("offset"))
-        else { throw ConsoleError(400, "partition and offset have to be whole numbers") }
+        else { throw ConsoleError(400, "the partition and offset must be integers") }
         let schemas = try await schemaReader()
         let consumer = try clients.consumer(bufferBytes: Self.readerBytes)
         var found: ShownRecord?
@@ -213,7 +215,7 @@ private struct SearchStart {
         case "offset": place = .offset(try body.number("at"))
         case "time": place = .time(try body.number("at"))
         case let other:
-            throw ConsoleError(400, "from=\(other): give newest, oldest, offset or time")
+            throw ConsoleError(400, "from must be newest, oldest, offset or time, got '\(other)'")
         }
     }
 }

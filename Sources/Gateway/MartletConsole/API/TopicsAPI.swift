@@ -67,8 +67,8 @@ extension ConsoleAPI {
         await looks.forget()
         guard let topic = try await looks.current().topic(name) else {
             throw ConsoleError(
-                404, "there is no topic '\(name)' that you may see",
-                remedy: "Search for it on the page Topics.")
+                404, "topic '\(name)' does not exist, or you are not authorized to describe it",
+                remedy: "Search for it on the Topics page.")
         }
         return topic
     }
@@ -131,7 +131,7 @@ extension ConsoleAPI {
                 offset.map { Offset($0) })
         }
         guard !before.isEmpty else {
-            throw ConsoleError(404, "'\(topic.name)' has no partition \(chosen ?? 0)")
+            throw ConsoleError(404, "topic '\(topic.name)' has no partition \(chosen ?? 0)")
         }
         return try await changed {
             for result in try await admin.deleteRecords(before: before).values {

@@ -69,7 +69,9 @@ final class ClusterClients: Sendable {
     func close() async {
         let producer = producer.withLock { $0 }
         do { try await producer?.close() } catch {
-            log.warning("records of the console failed", metadata: ["error": "\(error)"])
+            log.warning(
+                "The console's producer failed to deliver records before it closed",
+                metadata: ["error": "\(error)"])
         }
         await admin.close()
     }

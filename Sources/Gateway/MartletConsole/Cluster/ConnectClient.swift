@@ -21,7 +21,7 @@ struct ConnectClient: Sendable {
         let rest = url.dropFirst(scheme.count)
         let address = rest.hasSuffix("/") ? rest.dropLast() : rest
         guard url.hasPrefix(scheme), !address.contains("/"), !address.contains(",") else {
-            throw .invalidSetting(key: "connect", value: url, reason: "give http://host:port")
+            throw .invalidSetting(key: "connect", value: url, reason: "expected http://host:port")
         }
         worker = try BrokerAddress.list(String(address), of: "connect")[0]
     }
@@ -42,23 +42,26 @@ struct ConnectClient: Sendable {
             reply = try await call.send()
         } catch {
             throw ConsoleError(
-                503, "the Connect worker at \(worker) does not answer: \(error)",
-                remedy: "See whether it runs, and whether its listener can be reached from here.")
+                503, "the Connect worker at \(worker) is not responding: \(error)",
+                remedy: "Check that it is running and that the gateway can reach its listener.")
         }
         let status = reply.status
         // Avoid 401, which the page would treat as a rejection of its own user's credentials.
         guard status != 401 else {
             throw ConsoleError(
                 503, "the Connect worker at \(worker) requires a user and password",
-                remedy: "The console sends none. Call the worker's REST API directly: curl -u USER."
+                remedy:
+                    "The console sends no credentials. Call the worker's REST API directly: curl "
+                    + "-u USER."
             )
         }
         // A proxy may respond with a body that is not JSON.
         let answer = (try? JSONValue(parsing: reply.body)) ?? .null
         guard (200..<300).contains(status) else {
-            let reason = answer["message"]?.string ?? "it answered \(status)"
+            let reason = answer["message"]?.string ?? "HTTP status \(status)"
             throw ConsoleError(
-                status == 404 ? 404 : status < 500 ? 400 : 503, "the Connect worker says: \(reason)"
+                status == 404 ? 404 : status < 500 ? 400 : 503,
+                "the Connect worker returned an error: \(reason)"
             )
         }
         return answer

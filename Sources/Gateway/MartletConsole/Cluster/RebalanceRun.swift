@@ -34,7 +34,9 @@ actor RebalanceRun {
     ///   moves.
     func start(_ moves: [(TopicPartition, [BrokerID])]) async throws {
         guard progress?.isRunning != true else {
-            throw ConsoleError(409, "a rebalance is under way", remedy: "Wait for it, or stop it.")
+            throw ConsoleError(
+                409, "a rebalance is already in progress",
+                remedy: "Wait for it to complete, or stop it.")
         }
         progress = Progress(total: moves.count)
         do { try await begin(moves.prefix(Self.concurrency)) } catch {
@@ -44,7 +46,7 @@ actor RebalanceRun {
         work = Task {
             do { try await follow(moves) } catch {
                 progress?.failure =
-                    Task.isCancelled ? "it was stopped" : ConsoleError(error).message
+                    Task.isCancelled ? "the rebalance was stopped" : ConsoleError(error).message
             }
             progress?.isRunning = false
         }
@@ -72,7 +74,7 @@ actor RebalanceRun {
             try await Task.sleep(for: Self.interval)
             guard await isAuthenticated() else {
                 throw ConsoleError(
-                    401, "the password of the user who started it is no longer valid")
+                    401, "the password of the user who started the rebalance is no longer valid")
             }
             do {
                 let ongoing = try await admin.listPartitionReassignments()

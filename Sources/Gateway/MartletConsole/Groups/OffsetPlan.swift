@@ -39,7 +39,7 @@ struct OffsetPlan: Sendable {
         case "shift": target = .shift(try body.number("at"))
         case let other:
             throw ConsoleError(
-                400, "to=\(other): give earliest, latest, time, offset or shift")
+                400, "to must be earliest, latest, time, offset or shift, got '\(other)'")
         }
     }
 
@@ -54,12 +54,15 @@ struct OffsetPlan: Sendable {
         }
         guard ids.count <= Self.most else {
             throw ConsoleError(
-                400, "the group has \(ids.count) partitions, and a plan at most \(Self.most)",
+                400,
+                "cannot reset the offsets of \(ids.count) partitions at once; the limit is "
+                    + "\(Self.most)",
                 remedy: "Choose one topic.")
         }
         guard !ids.isEmpty else {
             throw ConsoleError(
-                404, "the group has no offsets to change", remedy: "Choose a topic to begin with.")
+                404, "the group has no offsets to reset",
+                remedy: "Choose a topic to set its initial offsets.")
         }
         async let firsts = api.offsets(ids, .earliest)
         let ends = try await api.offsets(ids, .latest)

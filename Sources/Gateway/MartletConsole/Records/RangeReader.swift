@@ -18,7 +18,7 @@ struct RangeReader {
         for (id, range) in open { try consumer.seek(id, to: Offset(range.lowerBound)) }
         while !open.isEmpty {
             guard ContinuousClock.now < deadline else {
-                throw .timedOut("\(open.count) partitions were not read to the end")
+                throw .timedOut("reading records from \(open.count) partitions")
             }
             let before = open.count
             if let batch = try await consumer.poll(timeout: .milliseconds(100)),

@@ -48,7 +48,7 @@ struct RecordFilter: Sendable {
         guard text.utf8.count <= Self.maxBytes else {
             throw ConsoleError(
                 400, "the filter has \(text.utf8.count) bytes; the limit is \(Self.maxBytes)",
-                remedy: "Search for a part of the text.")
+                remedy: "Use a shorter filter.")
         }
         let words = Self.words(text)
         guard words.count <= Self.mostTerms else {
@@ -98,8 +98,8 @@ struct RecordFilter: Sendable {
         let text = String(word.text[word.text.index(after: sign)...])
         guard isWhole || !text.isEmpty else {
             throw ConsoleError(
-                400, "the filter's term '\(word.text)' says nothing",
-                remedy: "Write what to look for after the colon.")
+                400, "the filter term '\(word.text)' has no search text",
+                remedy: "Add the text to search for after the colon.")
         }
         return Term(part: part, text: isWhole ? Array(text.utf8) : lowered(text), isWhole: isWhole)
     }

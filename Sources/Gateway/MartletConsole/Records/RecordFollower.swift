@@ -27,7 +27,8 @@ struct RecordFollower: Sendable {
         guard Self.count.add(1, ordering: .relaxed).newValue <= Self.most else {
             Self.count.subtract(1, ordering: .relaxed)
             throw ConsoleError(
-                503, "\(Self.most) browsers follow topics already", remedy: "Try again later.")
+                503, "the limit of \(Self.most) live record streams has been reached",
+                remedy: "Try again later.")
         }
         defer { Self.count.subtract(1, ordering: .relaxed) }
         let consumer = SharingConsumer(

@@ -85,7 +85,8 @@ extension BodyFields {
         guard let fields = try self.fields(name) else { return nil }
         if let text = try fields.optionalText("text") { return Array(text.utf8) }
         guard let data = Base64.decode(try fields.text("base64")) else {
-            throw ConsoleError(400, "the body's field '\(name).base64' is no base64")
+            throw ConsoleError(
+                400, "the field '\(name).base64' in the request body is not valid Base64")
         }
         return data
     }

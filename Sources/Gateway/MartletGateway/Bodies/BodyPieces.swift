@@ -22,7 +22,8 @@ final class BodyPieces: @unchecked Sendable {
     /// - Throws: 408 after the timeout; the connection's error.
     func next(holding memory: MemoryBudget.Reservation) async throws -> ByteBuffer? {
         guard memory.bytes > MemoryBudget.smallRequestBytes else { return try await pieces.next() }
-        let error = RESTError(408, "The client stopped sending the body. Send the request again")
+        let error = RESTError(
+            408, "Timed out waiting for the rest of the request body. Send the request again")
         return try await withTimeout(timeout, throwing: error) { try await self.pieces.next() }
     }
 }

@@ -39,7 +39,7 @@ extension Request {
         if let limit = limits.maxValues {
             let count = JSONValueCount.count(in: bytes)
             guard count <= limit else {
-                throw .tooManyValues("The body", count: count, limit: limit)
+                throw .tooManyValues("The request body", count: count, limit: limit)
             }
             cost += count * MemoryCost.perValue
         } else {
@@ -55,7 +55,7 @@ extension Request {
         upTo limit: Int, _ memory: MemoryBudget.Reservation
     ) async throws(RESTError) -> [UInt8] {
         var tooLarge: RESTError {
-            RESTError(413, "The body has more than \(limit) bytes, or ended too early")
+            RESTError(413, "The request body is incomplete or larger than \(limit) bytes")
         }
         if let length = headers[.contentLength].flatMap({ Int($0) }), length > limit {
             throw tooLarge

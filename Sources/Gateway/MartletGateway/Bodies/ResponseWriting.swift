@@ -42,7 +42,7 @@ private struct SlicingWriter: ResponseBodyWriter {
 
     private func inTime(_ write: @escaping @Sendable (LentWriter) async throws -> Void) async throws
     {
-        let error = RESTError(408, "The client did not read the response")
+        let error = RESTError(408, "Timed out waiting for the client to read the response")
         try await withTimeout(Self.writeTimeout, throwing: error) { [output] in
             try await write(output)
         }

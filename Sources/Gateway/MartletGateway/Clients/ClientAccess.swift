@@ -33,7 +33,7 @@ struct ClientAccess: Sendable {
             else {
                 throw .invalidSetting(
                     key: "sasl.mechanism", value: name,
-                    reason: "the gateway logs in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512")
+                    reason: "the gateway supports only PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512")
             }
             mechanism = known
         } else {
@@ -61,14 +61,16 @@ struct ClientAccess: Sendable {
     func check(_ login: Login?) throws(RESTError) {
         if login == nil, mechanism != nil, !hasOwnLogin {
             throw RESTError(
-                401, 40101, "Authentication failed: send the user and password of your Kafka login")
+                401, 40101,
+                "Authentication failed: send your Kafka user name and password with HTTP "
+                    + "Basic authentication")
         }
         if login != nil, mechanism == nil {
             throw RESTError(
                 401, 40101,
-                "Authentication failed: the gateway reaches this cluster without logins. Send no "
-                    + "credentials, or set security.protocol of the gateway's clients to SASL_SSL "
-                    + "or SASL_PLAINTEXT")
+                "Authentication failed: the gateway connects to this cluster without SASL. Send "
+                    + "no credentials, or set security.protocol of the gateway's clients to "
+                    + "SASL_SSL or SASL_PLAINTEXT")
         }
     }
 

@@ -27,7 +27,7 @@ final class CredentialCheck: Sendable {
         } catch { throw RESTError(error) }
         let known = knownBrokers.withLock { $0 }
         let addresses = known + settings.network.bootstrap.filter { !known.contains($0) }
-        var failure = RESTError(500, "The gateway has no bootstrap.servers")
+        var failure = RESTError(500, "bootstrap.servers is not configured for the gateway")
         for address in addresses {
             settings.network.bootstrap = [address]
             do throws(ClientError) {

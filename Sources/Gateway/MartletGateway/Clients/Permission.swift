@@ -49,7 +49,8 @@ extension UserClients {
             ? answer.topicAuthorizedOperations.allow(.read)
             : answer.errorCode != KafkaError.topicAuthorizationFailed.rawValue
         guard isAllowed else {
-            throw .broker(.topicAuthorizationFailed, message: "Not authorized to read \(topic)")
+            throw .broker(
+                .topicAuthorizationFailed, message: "Not authorized to read topic \(topic)")
         }
     }
 
@@ -59,7 +60,7 @@ extension UserClients {
         guard answer.errorCode == 0, answer.clusterAuthorizedOperations.allow(.alter) else {
             throw .broker(
                 .clusterAuthorizationFailed,
-                message: "Connectors are for users who may alter the cluster")
+                message: "Managing connectors requires the ALTER permission on the cluster")
         }
     }
 }

@@ -61,7 +61,7 @@ final class UserClients: Sendable {
         }
         await admin?.close()
         do throws(ClientError) { try await producer?.close() } catch {
-            access.log.debug("records of an idle user failed: \(error)")
+            access.log.debug("An idle user's producer failed to deliver records: \(error)")
         }
     }
 }

@@ -81,7 +81,7 @@ actor ConsumerInstance {
     // MARK: Subscription and assignment
 
     private func made() throws(ClientError) -> SharingConsumer {
-        guard !isClosed else { throw .invalidState("the consumer instance was deleted") }
+        guard !isClosed else { throw .invalidState("the consumer instance has been deleted") }
         if let reader { return reader }
         let new = SharingConsumer(try Consumer(settings, logger: log), fetch)
         reader = new
@@ -95,8 +95,8 @@ actor ConsumerInstance {
         guard let reader else {
             throw RESTError(
                 409, 40903,
-                "Illegal state: the consumer instance reads nothing yet: subscribe to topics, or assign "
-                    + "partitions")
+                "Illegal state: the consumer instance has no subscription or assignment. "
+                    + "Subscribe to topics or assign partitions first")
         }
         return reader
     }
@@ -133,7 +133,7 @@ actor ConsumerInstance {
 
     private func rebalance(_ event: RebalanceEvent) async {
         do { try reader?.move() } catch {
-            log.warning("a consumer instance of \(group.id) cannot go on: \(error)")
+            log.warning("A consumer instance of \(group.id) cannot resume fetching: \(error)")
         }
         switch event {
         case .assigned: return
@@ -242,7 +242,7 @@ actor ConsumerInstance {
         }
         do { try await commit(offsets) } catch {
             // Another member will receive the records again.
-            log.info("a consumer instance of \(group.id) did not commit: \(error)")
+            log.info("A consumer instance of \(group.id) failed to commit offsets: \(error)")
         }
     }
 
@@ -259,7 +259,9 @@ actor ConsumerInstance {
         let reader = try reading()
         guard !isReading else {
             throw RESTError(
-                409, 40903, "Illegal state: another request reads from this consumer instance: wait"
+                409, 40903,
+                "Illegal state: another request is reading from this consumer instance. Wait "
+                    + "for it to complete"
             )
         }
         isReading = true

@@ -82,7 +82,9 @@ actor JointCommits {
                 }
             } catch { failure = error }
         }
-        if let failure { log.info("consumer instances of \(group.id) did not commit: \(failure)") }
+        if let failure {
+            log.info("Consumer instances of \(group.id) failed to commit offsets: \(failure)")
+        }
         return done
     }
 }

@@ -1,3 +1,4 @@
+import KafkaTLS
 import KafkaText
 import ClientCore
 import Hummingbird
@@ -93,7 +94,7 @@ final class RESTService: Sendable {
     static func refusal(_ error: any Error) -> RESTError {
         if let error = error as? RESTError { return error }
         if let error = error as? ClientError { return RESTError(error) }
-        return RESTError(500, "\(error)")
+        return RESTError(500, "Internal error: \(error.reason)")
     }
 
     /// Authenticates the request before any of its body is read.
@@ -141,7 +142,8 @@ final class RESTService: Sendable {
         case .records(let operation): try await records(operation, call)
         case .proxy(let operation): try await proxy(operation, call)
         case .consumer(let operation): try await consumer(operation, call)
-        case .page: preconditionFailure("the page is answered without clients")
+        case .page:
+            preconditionFailure("the OpenAPI document is served earlier, without Kafka clients")
         }
     }
 
@@ -156,7 +158,8 @@ final class RESTService: Sendable {
         guard !call.request.has("cluster_id") || call.request.name("cluster_id") == id else {
             throw RESTError(
                 404,
-                "Cluster \(call.request.name("cluster_id")) cannot be found: this gateway has \(id)"
+                "Cluster \(call.request.name("cluster_id")) cannot be found. This gateway serves "
+                    + "cluster \(id)"
             )
         }
         return Resources(base: call.base, cluster: id)

@@ -32,7 +32,8 @@ struct SchemaRecords: Sendable {
             guard language == nil || codec.language == language else {
                 throw RegistryError(
                     42203,
-                    "The schema \(codec.id) is \(codec.language.rawValue), the data say "
+                    "Schema \(codec.id) has type \(codec.language.rawValue), but the request "
+                        + "specifies "
                         + (language?.rawValue ?? ""))
             }
             return codec
@@ -58,7 +59,7 @@ struct SchemaRecords: Sendable {
             guard let choice else {
                 throw RESTError(
                     422, name == "key" ? 42201 : 42202,
-                    "The records have \(name)s without a schema: give \(name)_schema or "
+                    "The records have \(name)s but no \(name) schema. Specify \(name)_schema or "
                         + "\(name)_schema_id")
             }
             let codec = try await codec(choice, format.language, "\(topic)-\(name)")
@@ -133,7 +134,7 @@ struct SchemaRecords: Sendable {
     func decode(_ data: [UInt8]?) async throws(RESTError) -> [UInt8]? {
         guard let data else { return nil }
         guard let id = SchemaCodec.id(of: data) else {
-            throw .unfit("data", "it was not written with a schema")
+            throw .unfit("data", "the data is not in the schema registry's wire format")
         }
         let codec: SchemaCodec
         do throws(RegistryError) { codec = try await registry.codec(id) } catch {

@@ -8,7 +8,7 @@ extension Route {
 
     static let clusters: [Route] = [
         Route(
-            "GET", "/v3/clusters", .cluster(.list), "List the cluster",
+            "GET", "/v3/clusters", .cluster(.list), "List clusters",
             Reply(200, data.clusters(controller: 1))),
         Route(
             "GET", root, .cluster(.describe), "Describe the cluster",
@@ -21,7 +21,7 @@ extension Route {
             Reply(200, Example.broker)),
         Route(
             "GET", "\(root)/brokers/{broker_id}/partition-replicas", .cluster(.replicasOfBroker),
-            "List the replicas that a broker has",
+            "List the replicas on a broker",
             Reply(
                 200,
                 data.list(
@@ -51,13 +51,13 @@ extension Route {
         _ path: String, _ scope: ConfigScope, _ whose: String, of owner: String?
     ) -> [Route] {
         let value = Shape.Member(
-            "value", .nullable(.text), isRequired: true, "Null for the default")
+            "value", .nullable(.text), isRequired: true, "The new value, or null for the default")
         return [
             Route(
                 "GET", path, .config(.list, scope), "List configs of \(whose)",
                 reply(scope, of: owner)),
             Route(
-                "POST", "\(path):alter", .config(.alter, scope), "Change configs of \(whose)",
+                "POST", "\(path):alter", .config(.alter, scope), "Alter configs of \(whose)",
                 body: Body(
                     changes,
                     .object([
@@ -74,7 +74,7 @@ extension Route {
                 body: Body(.object([value]), .object(["value": "86400000"])), .none),
             Route(
                 "DELETE", "\(path)/{name}", .config(.reset, scope),
-                "Set a config of \(whose) back to its default", .none),
+                "Reset a config of \(whose) to its default", .none),
         ]
     }
 
@@ -86,9 +86,9 @@ extension Route {
                     .init("name", .text, isRequired: true), .init("value", .nullable(.text)),
                     .init(
                         "operation", .nullable(.choice(["SET", "DELETE", "APPEND", "SUBTRACT"])),
-                        "SET, unless it says otherwise"),
-                ])), isRequired: true, "The configs to change; others stay"),
-        .init("validate_only", .flag, "Only check whether it could be done"),
+                        "The operation. Default: SET"),
+                ])), isRequired: true, "The configs to alter. Other configs are unchanged"),
+        .init("validate_only", .flag, "Validate the request without applying it"),
     ])
 
     // MARK: ACLs
@@ -98,21 +98,22 @@ extension Route {
         .init("resource_name", .text, isRequired: true),
         .init("pattern_type", .choice(ACLFields.patterns), isRequired: true),
         .init("principal", .text, isRequired: true, "User:NAME"),
-        .init("host", .text, isRequired: true, "An address, or *"),
+        .init("host", .text, isRequired: true, "An IP address, or * for all hosts"),
         .init("operation", .choice(ACLFields.operations), isRequired: true),
         .init("permission", .choice(ACLFields.permissions), isRequired: true),
     ])
     private static let filter = [
         Parameter(
-            "resource_type", .choice(ACLFields.resources + ["ANY"]), "What the rules are about"),
-        Parameter("resource_name", .text, "Its name"),
+            "resource_type", .choice(ACLFields.resources + ["ANY"]), "The resource type"),
+        Parameter("resource_name", .text, "The resource name"),
         Parameter(
             "pattern_type", .choice(ACLFields.patterns + ["ANY", "MATCH"]),
-            "How the name is compared; MATCH finds all rules that apply to it"),
+            "The pattern type. MATCH selects all ACLs that apply to the resource name"),
         Parameter("principal", .text, "User:NAME"),
-        Parameter("host", .text, "An address, or *"),
+        Parameter("host", .text, "An IP address, or * for all hosts"),
         Parameter(
-            "operation", .choice(ACLFields.operations + ["ANY"]), "What is allowed or denied"),
+            "operation", .choice(ACLFields.operations + ["ANY"]),
+            "The operation that is allowed or denied"),
         Parameter("permission", .choice(ACLFields.permissions + ["ANY"]), "ALLOW or DENY"),
     ]
     private static let ruleExample: JSONValue = .object([
@@ -122,20 +123,20 @@ extension Route {
 
     static let acls: [Route] = [
         Route(
-            "GET", "\(root)/acls", .acl(.find), "Find access rules", query: filter,
+            "GET", "\(root)/acls", .acl(.find), "Search ACLs", query: filter,
             Reply(200, data.list("KafkaAcl", ["acls"], [data.acl(Example.rule)]))),
         Route(
-            "POST", "\(root)/acls", .acl(.create), "Create an access rule",
+            "POST", "\(root)/acls", .acl(.create), "Create an ACL",
             body: Body(rule, ruleExample), Reply(201, nil)),
         Route(
-            "POST", "\(root)/acls:batch", .acl(.createBatch), "Create access rules",
+            "POST", "\(root)/acls:batch", .acl(.createBatch), "Create several ACLs",
             body: Body(
                 .object([.init("data", .list(rule), isRequired: true)]),
                 .object(["data": .array([ruleExample])])), Reply(201, nil)),
         Route(
             "DELETE", "\(root)/acls", .acl(.delete),
-            "Delete the access rules that match; resource_type, pattern_type, operation and "
-                + "permission are needed", query: filter,
+            "Delete the matching ACLs. resource_type, pattern_type, operation and permission are "
+                + "required", query: filter,
             Reply(200, .object(["data": .array([data.acl(Example.rule)])]))),
     ]
 }

@@ -33,15 +33,20 @@ extension Route {
             ]))
 
     private static let newInstance = Shape.object([
-        .init("name", .text, "Made up without"),
-        .init("id", .text, "The same, as older clients say it"),
+        .init("name", .text, "The instance name. Generated if omitted"),
+        .init("id", .text, "A deprecated alias for name"),
         .init(
             "format", .choice(EmbeddedFormat.allCases.map(\.rawValue)),
-            "How records are written; binary without"),
+            "The format of keys and values. Default: binary"),
         .init("auto.offset.reset", .choice(["earliest", "latest", "none"])),
-        .init("auto.commit.enable", .flag, "Whether the next read commits what the last one gave"),
-        .init("fetch.min.bytes", .integer(-1...10_000_000), "Bytes to wait for"),
-        .init("consumer.request.timeout.ms", .integer(0...600_000), "The longest wait for records"),
+        .init(
+            "auto.commit.enable", .flag,
+            "Whether each read commits the records returned by the previous one"),
+        .init(
+            "fetch.min.bytes", .integer(-1...10_000_000), "The minimum number of bytes to wait for"),
+        .init(
+            "consumer.request.timeout.ms", .integer(0...600_000),
+            "The maximum time to wait for records, in milliseconds"),
     ])
 
     static let consumers: [Route] = [
@@ -64,7 +69,7 @@ extension Route {
         Route("DELETE", instance, .consumer(.delete), "Delete a consumer instance", .none),
         Route(
             "POST", "\(instance)/subscription", .consumer(.subscribe),
-            "Subscribe to topics, or to those that match a pattern",
+            "Subscribe to a list of topics or a topic pattern",
             body: v2Body(
                 .object([.init("topics", .list(.text)), .init("topic_pattern", .text)]),
                 .object(["topics": .array(["birds"])])), .none),
@@ -73,15 +78,15 @@ extension Route {
             Reply(200, .object(["topics": .array(["birds"])]), v2)),
         Route(
             "DELETE", "\(instance)/subscription", .consumer(.unsubscribe),
-            "Subscribe to nothing any more", .none),
+            "Unsubscribe from all topics", .none),
         Route(
-            "POST", "\(instance)/assignments", .consumer(.assign), "Read these partitions",
+            "POST", "\(instance)/assignments", .consumer(.assign), "Assign partitions manually",
             body: somePartitions, .none),
         Route(
             "GET", "\(instance)/assignments", .consumer(.assignment), "List assigned partitions",
             Reply(200, somePartitions.example, v2)),
         Route(
-            "POST", "\(instance)/positions", .consumer(.seek), "Read on at these offsets or times",
+            "POST", "\(instance)/positions", .consumer(.seek), "Seek to offsets or timestamps",
             body: v2Body(
                 .object([
                     .init("offsets", offset),
@@ -91,17 +96,19 @@ extension Route {
                 ]), offsetExample), .none),
         Route(
             "POST", "\(instance)/positions/beginning", .consumer(.seekToBeginning),
-            "Read on at the first records", body: somePartitions, .none),
+            "Seek to the beginning of partitions", body: somePartitions, .none),
         Route(
             "POST", "\(instance)/positions/end", .consumer(.seekToEnd),
-            "Read on after the last records", body: somePartitions, .none),
+            "Seek to the end of partitions", body: somePartitions, .none),
         Route(
-            "GET", "\(instance)/records", .consumer(.records), "Read records",
+            "GET", "\(instance)/records", .consumer(.records), "Consume records",
             query: [
                 Parameter(
                     "timeout", .integer(-1...600_000),
-                    "Milliseconds to wait for records; as the instance was created without"),
-                Parameter("max_bytes", .integer(-1...Int64.max), "Most bytes of records"),
+                    "The maximum wait in milliseconds. Default: consumer.request.timeout.ms"),
+                Parameter(
+                    "max_bytes", .integer(-1...Int64.max),
+                    "The maximum size of the returned records in bytes"),
             ],
             Reply(
                 200,
@@ -113,7 +120,8 @@ extension Route {
                 ]), EmbeddedFormat.json.contentType)),
         Route(
             "POST", "\(instance)/offsets", .consumer(.commit),
-            "Commit that the records at these offsets were handled; all that were read without a body",
+            "Commit the offsets of the last processed records. Without a body, commits all "
+                + "consumed records",
             body: {
                 var body = v2Body(.object([.init("offsets", offset)]), offsetExample)
                 body.isRequired = false
@@ -121,7 +129,8 @@ extension Route {
             }(), Reply(200, .array([]), v2)),
         Route(
             "GET", "\(instance)/offsets", .consumer(.committed),
-            "List committed offsets, of the partitions in the body or, without one, of the assigned",
+            "List the committed offsets of the partitions in the body. Without a body, lists "
+                + "those of the assigned partitions",
             body: {
                 var body = somePartitions
                 body.isRequired = false

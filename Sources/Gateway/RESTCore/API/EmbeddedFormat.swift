@@ -39,7 +39,7 @@ public enum EmbeddedFormat: String, Sendable, CaseIterable {
         guard let format = header.flatMap({ EmbeddedFormat(header: $0) }) else {
             throw RESTError(
                 415,
-                "HTTP 415 Unsupported Media Type: say how keys and values are written, with "
+                "HTTP 415 Unsupported Media Type: specify the format of keys and values with "
                     + "Content-Type: \(json.contentType) or \(binary.contentType)")
         }
         return format

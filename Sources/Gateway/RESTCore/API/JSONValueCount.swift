@@ -31,6 +31,8 @@ extension RESTError {
     /// 413: `subject` has more JSON values than `limit`.
     package static func tooManyValues(_ subject: String, count: Int, limit: Int) -> RESTError {
         RESTError(
-            413, "\(subject) has \(count) JSON values; the limit is \(limit). Send less at a time")
+            413,
+            "\(subject) has \(count) JSON values; the limit is \(limit). Send a smaller "
+                + "request")
     }
 }

@@ -46,7 +46,7 @@ public enum OpenAPI {
                 "content": .object(content(body.contentTypes, media)),
             ])
         }
-        var reply: JSONObject = ["description": "It is done"]
+        var reply: JSONObject = ["description": "Success"]
         if let example = route.reply.example {
             reply["content"] = .object(
                 content([route.reply.contentType], .object(["example": example])))
@@ -56,7 +56,7 @@ public enum OpenAPI {
         operation["responses"] = .object([
             "\(route.reply.status)": .object(reply),
             "default": .object([
-                "description": "Why it is not, and what to mend",
+                "description": "An error, with its cause and remedy in the message",
                 "content": .object(content(types, error)),
             ]),
         ])
@@ -87,7 +87,7 @@ public enum OpenAPI {
         switch route.operation {
         case .cluster, .page: "Cluster"
         case .config: "Configs"
-        case .acl: "Access rules"
+        case .acl: "ACLs"
         case .topic: "Topics"
         case .group: "Consumer groups"
         case .records: "Records"

@@ -29,18 +29,19 @@ public struct RESTError: Error, Sendable, Equatable {
 extension RESTError {
     /// 404: there is no such path.
     public static let noRoute = RESTError(
-        404, "HTTP 404 Not Found: GET /openapi.json lists what there is")
+        404, "HTTP 404 Not Found: GET /openapi.json lists all routes")
 
     /// 404, 40401
     public static func noTopic(_ name: String) -> RESTError {
-        RESTError(404, 40401, "Topic \(name) not found. GET /topics lists those that there are")
+        RESTError(404, 40401, "Topic \(name) not found. GET /topics lists all topics")
     }
 
     /// 404, 40402
     public static func noPartition(_ number: Int32, of topic: String) -> RESTError {
         RESTError(
             404, 40402,
-            "Partition \(number) not found. GET /topics/\(topic)/partitions lists those of the topic"
+            "Partition \(number) not found. GET /topics/\(topic)/partitions lists the topic's "
+                + "partitions"
         )
     }
 
@@ -48,8 +49,8 @@ extension RESTError {
     public static func noConsumer(_ instance: String, in group: String) -> RESTError {
         RESTError(
             404, 40403,
-            "Consumer instance \(instance) not found in group \(group): it was deleted, or not used "
-                + "for too long. Create one with POST /consumers/\(group)")
+            "Consumer instance \(instance) not found in group \(group): it was deleted or has "
+                + "expired. Create one with POST /consumers/\(group)")
     }
 
     /// 409, 40902

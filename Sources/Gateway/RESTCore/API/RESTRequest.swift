@@ -49,7 +49,7 @@ public struct RESTRequest: Sendable {
         guard let body = route.body else { return }
         let value: JSONValue
         do throws(DataError) { value = try JSONValue(parsingBody: bytes) } catch {
-            throw RESTError(400, "The body is no JSON: \(error)")
+            throw RESTError(400, "The request body is not valid JSON: \(error)")
         }
         if value == .null {
             guard body.isRequired else { return }

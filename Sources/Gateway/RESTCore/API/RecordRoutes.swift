@@ -3,17 +3,22 @@ import KafkaText
 /// The v3 routes for records, and the v2 routes for topics and records.
 extension Route {
     private static let header = Shape.object([
-        .init("name", .text, isRequired: true), .init("value", .nullable(.text), "In base64"),
+        .init("name", .text, isRequired: true),
+        .init("value", .nullable(.text), "The header value, Base64-encoded"),
     ])
     private static let recordData = Shape.object([
         .init("type", .choice(DataFormat.allCases.map(\.rawValue)), isRequired: true),
-        .init("data", .anything, "JSON of any kind, a string, or bytes in base64"),
+        .init(
+            "data", .anything,
+            "Any JSON value, a string, or Base64-encoded bytes, depending on type"),
     ])
     private static let recordMembers: [Shape.Member] = [
-        .init("partition_id", .nullable(.id), "Chosen by the key without"),
+        .init("partition_id", .nullable(.id), "The partition. If omitted, it is chosen by the key"),
         .init("headers", .nullable(.list(header))), .init("key", .nullable(recordData)),
         .init("value", .nullable(recordData)),
-        .init("timestamp", .nullable(.text), "2021-02-05T19:14:42Z; now without"),
+        .init(
+            "timestamp", .nullable(.text),
+            "The timestamp, such as 2021-02-05T19:14:42Z. Default: the current time"),
     ]
     private static let record: JSONObject = [
         "key": .object(["type": "STRING", "data": "robin"]),
@@ -42,11 +47,11 @@ extension Route {
         return [
             Route(
                 "POST", "\(root)/records", .records(.stream),
-                "Write records: JSON documents one after the other, for as long as the connection "
-                    + "is open, with an answer for each once it is written",
+                "Produce a stream of records, one JSON document each, for as long as the "
+                    + "connection is open. Each record gets a response once it is acknowledged",
                 body: stream, Reply(200, with("error_code", .integer(200), place))),
             Route(
-                "POST", "\(root)/records:batch", .records(.batch), "Write a list of records",
+                "POST", "\(root)/records:batch", .records(.batch), "Produce a batch of records",
                 body: batch,
                 Reply(
                     207,
@@ -54,12 +59,13 @@ extension Route {
                 )),
             Route(
                 "GET", "/topics/{topic}/events", .records(.follow),
-                "Follow a topic as server-sent events, for browsers",
+                "Stream a topic as server-sent events",
                 query: [
                     Parameter(
                         "from", .text,
-                        "earliest, latest, an offset of the partition, or a time: 2021-02-05T19:14:42Z"
-                    ), Parameter("partition", .id, "Only this one"),
+                        "The start: earliest, latest, an offset (requires partition), or a "
+                            + "timestamp such as 2021-02-05T19:14:42Z"
+                    ), Parameter("partition", .id, "Stream only this partition"),
                 ],
                 Reply(
                     200,
@@ -114,14 +120,15 @@ extension Route {
         ])
         let path = "/topics/{topic}"
         return [
-            Route("GET", "/", .proxy(.root), "Check that the gateway answers", ok(.object([:]))),
             Route(
-                "GET", "/brokers", .proxy(.brokers), "List ids of brokers",
+                "GET", "/", .proxy(.root), "Check that the gateway is responding", ok(.object([:]))),
+            Route(
+                "GET", "/brokers", .proxy(.brokers), "List broker IDs",
                 ok(.object(["brokers": .array([.integer(1)])]))),
-            Route("GET", "/topics", .proxy(.topics), "List names of topics", ok(.array(["birds"]))),
+            Route("GET", "/topics", .proxy(.topics), "List topic names", ok(.array(["birds"]))),
             Route("GET", path, .proxy(.topic), "Describe a topic", ok(topic)),
             Route(
-                "POST", path, .records(.produce), "Write records to a topic", body: produced(),
+                "POST", path, .records(.produce), "Produce records to a topic", body: produced(),
                 ok(offsets)),
             Route(
                 "GET", "\(path)/partitions", .proxy(.partitions), "List partitions of a topic",
@@ -131,10 +138,10 @@ extension Route {
                 ok(partition)),
             Route(
                 "POST", "\(path)/partitions/{partition}", .records(.produce),
-                "Write records to a partition", body: produced(), ok(offsets)),
+                "Produce records to a partition", body: produced(), ok(offsets)),
             Route(
                 "GET", "\(path)/partitions/{partition}/offsets", .proxy(.offsets),
-                "Tell the first offset of a partition and the one after its last",
+                "Get the start and end offsets of a partition",
                 ok(.object(["beginning_offset": .integer(0), "end_offset": .integer(42)]))),
         ]
     }()

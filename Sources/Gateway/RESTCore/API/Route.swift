@@ -90,7 +90,7 @@ public struct Route: Sendable {
         + consumers
 
     private static let page = Route(
-        "GET", "/openapi.json", .page, "Describe all routes",
+        "GET", "/openapi.json", .page, "Get this OpenAPI document",
         Reply(200, .object(["openapi": "3.0.3"])))
 
     // MARK: Matching
@@ -110,7 +110,9 @@ public struct Route: Sendable {
         let methods = methods(of: path)
         guard !methods.isEmpty else { throw .noRoute }
         throw RESTError(
-            405, "HTTP 405 Method Not Allowed: there is \(methods.joined(separator: ", "))")
+            405,
+            "HTTP 405 Method Not Allowed: this path supports "
+                + "\(methods.joined(separator: ", "))")
     }
 
     /// Returns the methods that a path supports; empty for an unknown path.
@@ -129,13 +131,13 @@ public struct Route: Sendable {
 
     static func parameter(_ name: String) -> Parameter {
         switch name {
-        case "cluster_id": Parameter(name, .text, "The cluster's id: GET /v3/clusters tells it")
-        case "broker_id": Parameter(name, .id, "The broker's number")
-        case "topic_name", "topic": Parameter(name, .text, "The topic's name")
-        case "partition_id", "partition": Parameter(name, .id, "The partition's number")
-        case "name": Parameter(name, .text, "The config's name")
-        case "consumer_group_id", "group": Parameter(name, .text, "The group's id")
-        case "consumer_id": Parameter(name, .text, "The member's id")
+        case "cluster_id": Parameter(name, .text, "The cluster ID, from GET /v3/clusters")
+        case "broker_id": Parameter(name, .id, "The broker ID")
+        case "topic_name", "topic": Parameter(name, .text, "The topic name")
+        case "partition_id", "partition": Parameter(name, .id, "The partition number")
+        case "name": Parameter(name, .text, "The config name")
+        case "consumer_group_id", "group": Parameter(name, .text, "The consumer group ID")
+        case "consumer_id": Parameter(name, .text, "The member ID")
         default: Parameter(name, .text, "The name of the consumer instance")
         }
     }

@@ -83,7 +83,7 @@ extension Shape {
             guard let member = members.first(where: { $0.name == name }) else {
                 let known = members.map(\.name).joined(separator: ", ")
                 throw RESTError(
-                    422, "Unrecognized field \(Self.join(place, name)): there are \(known)")
+                    422, "Unrecognized field \(Self.join(place, name)): expected one of \(known)")
             }
             // For an optional member, null is equivalent to absent.
             if entry.value == .null, !member.isRequired { continue }
@@ -91,7 +91,7 @@ extension Shape {
         }
         for member in members where member.isRequired && object[member.name] == nil {
             throw RESTError(
-                422, "\(Self.join(place, member.name)) is missing: give \(member.shape)")
+                422, "\(Self.join(place, member.name)) is missing: expected \(member.shape)")
         }
     }
 
@@ -108,8 +108,8 @@ extension Shape {
     }
 
     private func mismatch(_ value: JSONValue, _ place: String) -> RESTError {
-        let what = place.isEmpty ? "The body" : place
-        return RESTError(400, "\(what) has to be \(self), not \(value.excerpt)")
+        let what = place.isEmpty ? "The request body" : place
+        return RESTError(400, "\(what) must be \(self), got \(value.excerpt)")
     }
 }
 
@@ -117,16 +117,16 @@ extension Shape: CustomStringConvertible {
     /// A phrase for error messages, such as `a whole number`.
     public var description: String {
         switch self {
-        case .text: "text"
+        case .text: "a string"
         case .choice(let words): "one of \(words.joined(separator: ", "))"
         case .integer(let range):
             range.upperBound < Int64(Int32.max)
-                ? "a whole number from \(range.lowerBound) to \(range.upperBound)"
-                : "a whole number from \(range.lowerBound) on"
+                ? "an integer between \(range.lowerBound) and \(range.upperBound)"
+                : "an integer of at least \(range.lowerBound)"
         case .flag: "true or false"
         case .anything: "a value"
         case .nullable(let shape): "\(shape) or null"
-        case .list: "a list"
+        case .list: "an array"
         case .object, .dictionary: "an object"
         }
     }

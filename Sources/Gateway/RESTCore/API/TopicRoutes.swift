@@ -7,18 +7,22 @@ extension Route {
 
     private static let newTopic = Shape.object([
         .init("topic_name", .text, isRequired: true),
-        .init("partitions_count", .integer(1...Int64(Int32.max)), "The cluster's default without"),
         .init(
-            "replication_factor", .integer(1...Int64(Int16.max)), "The cluster's default without"),
+            "partitions_count", .integer(1...Int64(Int32.max)),
+            "If omitted, the cluster's default applies"),
+        .init(
+            "replication_factor", .integer(1...Int64(Int16.max)),
+            "If omitted, the cluster's default applies"),
         .init(
             "replicas_assignments", .dictionary(.list(.id)),
-            "Brokers of each partition, the leader first, in the place of the two numbers"),
+            "The broker IDs of each partition, preferred leader first. Replaces partitions_count "
+                + "and replication_factor"),
         .init(
             "configs",
             .list(
                 .object([.init("name", .text, isRequired: true), .init("value", .nullable(.text))]))
         ),
-        .init("validate_only", .flag, "Only check whether it could be done"),
+        .init("validate_only", .flag, "Validate the request without applying it"),
     ])
 
     static let topics: [Route] = [
@@ -37,15 +41,16 @@ extension Route {
             "GET", "\(root)/{topic_name}", .topic(.describe), "Describe a topic",
             Reply(200, Example.topic)),
         Route(
-            "PATCH", "\(root)/{topic_name}", .topic(.update), "Give a topic more partitions",
+            "PATCH", "\(root)/{topic_name}", .topic(.update),
+            "Increase the partition count of a topic",
             body: Body(
                 .object([
                     .init(
                         "partitions_count", .integer(1...Int64(Int32.max)), isRequired: true,
-                        "How many there are to be in all")
+                        "The new total number of partitions")
                 ]), .object(["partitions_count": .integer(6)])), Reply(200, Example.topic)),
         Route(
-            "DELETE", "\(root)/{topic_name}", .topic(.delete), "Delete a topic with its records",
+            "DELETE", "\(root)/{topic_name}", .topic(.delete), "Delete a topic and its records",
             .none),
     ]
 
@@ -55,7 +60,7 @@ extension Route {
         return [
             Route(
                 "GET", "\(root)/-/partitions/-/reassignment", .topic(.reassignments),
-                "List partitions that are on their way to other brokers",
+                "List all partition reassignments in progress",
                 Reply(
                     200,
                     data.list(
@@ -63,7 +68,7 @@ extension Route {
                         [Example.reassignment]))),
             Route(
                 "GET", "\(path)/-/reassignment", .topic(.reassignments),
-                "List a topic's partitions that are on their way to other brokers",
+                "List a topic's partition reassignments in progress",
                 Reply(
                     200,
                     data.list(
@@ -81,11 +86,11 @@ extension Route {
                 Reply(200, Example.partition)),
             Route(
                 "GET", "\(path)/{partition_id}/offset", .topic(.offset),
-                "Tell the first offset of a partition and the one after its last",
+                "Get the start and end offsets of a partition",
                 Reply(200, data.offsets(of: 0, "birds", beginning: 0, end: 42))),
             Route(
                 "GET", "\(path)/{partition_id}/reassignment", .topic(.reassignment),
-                "Tell on its way to which brokers a partition is", Reply(200, Example.reassignment)),
+                "Describe a partition's reassignment", Reply(200, Example.reassignment)),
             Route(
                 "GET", "\(path)/{partition_id}/replicas", .topic(.replicas),
                 "List replicas of a partition",
@@ -118,22 +123,22 @@ extension Route {
                 Reply(200, consumer)),
             Route(
                 "GET", "\(path)/consumers/{consumer_id}/assignments", .group(.assignments),
-                "List partitions that a member reads",
+                "List the partitions assigned to a member",
                 Reply(200, data.list("KafkaConsumerAssignment", place, [assignment]))),
             Route(
                 "GET",
                 "\(path)/consumers/{consumer_id}/assignments/{topic_name}/partitions/{partition_id}",
-                .group(.assignment), "Describe a partition that a member reads",
+                .group(.assignment), "Describe a partition assigned to a member",
                 Reply(200, assignment)),
             Route(
                 "GET", "\(path)/lag-summary", .group(.lagSummary),
-                "Tell the greatest lag of a group, and the sum", Reply(200, lags)),
+                "Get the maximum and total lag of a group", Reply(200, lags)),
             Route(
                 "GET", "\(path)/lags", .group(.lags), "List the lag of each partition",
                 Reply(200, data.list("KafkaConsumerLag", group + ["lags"], [lag]))),
             Route(
                 "GET", "\(path)/lags/{topic_name}/partitions/{partition_id}", .group(.lag),
-                "Tell the lag of a partition", Reply(200, lag)),
+                "Get the lag of a partition", Reply(200, lag)),
         ]
     }()
 }

@@ -20,7 +20,8 @@ public struct Login: Sendable, Hashable {
         else {
             throw RESTError(
                 401, 40101,
-                "Authentication failed: Authorization has to be Basic, with user:password in base64"
+                "Authentication failed: the Authorization header must be Basic, followed by "
+                    + "user:password in Base64"
             )
         }
         self.user = user

@@ -27,7 +27,7 @@ public struct OriginRules: Sendable {
         {
             throw RESTError(
                 403,
-                "This gateway listens for its own machine only, where nobody is called \(host): use "
+                "This gateway listens on loopback and does not accept the host name \(host). Use "
                     + "localhost, or set martlet.gateway.allowed.origins to http://\(host)")
         }
         guard let origin, !["GET", "HEAD", "OPTIONS"].contains(method), !allows(origin),
@@ -35,8 +35,8 @@ public struct OriginRules: Sendable {
         else { return }
         throw RESTError(
             403,
-            "A page of \(origin) may change nothing here: set martlet.gateway.allowed.origins to "
-                + "allow it")
+            "Cross-origin requests from \(origin) may not change data. Add the origin to "
+                + "martlet.gateway.allowed.origins to allow them")
     }
 
     /// Returns an origin's authority: `a.example:8443` for `https://a.example:8443`.

@@ -30,8 +30,8 @@ public struct ConsumedRecords: Sendable {
             bytes.removeSubrange(start...)
             throw RESTError(
                 422, 42203,
-                "The record at offset \(offset) of \(topic)-\(partition) is no JSON: read the topic "
-                    + "with a consumer instance of the format binary")
+                "The record at offset \(offset) of \(topic)-\(partition) is not valid JSON. Use "
+                    + "a consumer instance with the format binary")
         }
         bytes += ",\"partition\":".utf8
         bytes.append(number: Int64(partition))
@@ -47,7 +47,7 @@ public struct ConsumedRecords: Sendable {
             Base64.encode(data, into: &bytes)
             return bytes.append(UInt8(ascii: "\""))
         }
-        guard let json = EmbeddedJSON.valid(data) else { throw .unfit("data", "no JSON") }
+        guard let json = EmbeddedJSON.valid(data) else { throw .unfit("data", "invalid JSON") }
         bytes += json
     }
 

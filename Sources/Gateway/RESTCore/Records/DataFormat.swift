@@ -45,7 +45,9 @@ enum EmbeddedJSON {
         let start = reader.position
         try reader.skip()
         let text = reader.bytes.extracting(start..<reader.position)
-        do { _ = try UTF8Span(validating: text) } catch { throw DataError("it is not UTF-8") }
+        do { _ = try UTF8Span(validating: text) } catch {
+            throw DataError("the JSON is not valid UTF-8")
+        }
         return try compact(text)
     }
 
@@ -87,7 +89,8 @@ enum EmbeddedJSON {
             if isDigit, !isInNumber, byte == UInt8(ascii: "0"), index + 1 < text.count,
                 text[index + 1] &- UInt8(ascii: "0") < 10
             {
-                throw DataError("a number begins with 0: write it without, or as a string")
+                throw DataError(
+                    "a JSON number must not have a leading zero; remove it, or send a string")
             }
             isInNumber = isDigit || (isInNumber && ".eE+-".utf8.contains(byte))
             isInString = byte == UInt8(ascii: "\"")

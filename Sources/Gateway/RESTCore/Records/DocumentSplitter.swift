@@ -27,7 +27,7 @@ public struct DocumentSplitter: Sendable {
             document.append(byte)
             guard document.count <= limit else {
                 throw RESTError(
-                    413, "A record has more than \(limit) bytes, the most that the gateway takes")
+                    413, "A record exceeds the gateway's limit of \(limit) bytes")
             }
             step(byte)
             guard depth == 0 else { continue }
@@ -59,7 +59,9 @@ public struct DocumentSplitter: Sendable {
     private func notAnObject(_ byte: UInt8) -> RESTError {
         let found = Unicode.Scalar(byte).escaped(asASCII: true)
         return RESTError(
-            400, "The body has '\(found)' where a record begins: send {\"value\":{…}} one by one")
+            400,
+            "Expected a record in the request body, found '\(found)'. Send a sequence of "
+                + "{\"value\":{…}} objects")
     }
 
     /// Checks that the last document is complete.
@@ -67,7 +69,10 @@ public struct DocumentSplitter: Sendable {
     /// - Throws: 400.
     public func end() throws(RESTError) {
         guard depth == 0 else {
-            throw RESTError(400, "The body ends in the middle of a record: close its brackets")
+            throw RESTError(
+                400,
+                "The request body ends in the middle of a record. Check for a missing closing "
+                    + "bracket")
         }
     }
 }

@@ -29,8 +29,8 @@ public struct ProduceBody: Sendable {
                     guard found.count < Self.maxRecords else {
                         throw RESTError(
                             413,
-                            "The body has more than \(Self.maxRecords) records. Split them into "
-                                + "several requests")
+                            "The request body has more than \(Self.maxRecords) records. Split "
+                                + "them into several requests")
                     }
                     found.append(
                         try Self.record(
@@ -41,12 +41,13 @@ public struct ProduceBody: Sendable {
             case "key_schema", "key_schema_id": try SchemaChoice.read(&reader, name, into: &key)
             case "value_schema", "value_schema_id":
                 try SchemaChoice.read(&reader, name, into: &value)
-            default: throw RESTError(422, "Unrecognized field \(name): give records")
+            default: throw RESTError(422, "Unrecognized field \(name): expected records")
             }
         }
         try reader.finish()
         guard !found.isEmpty else {
-            throw RESTError(422, "records must not be empty: {\"records\":[{\"value\":\"…\"}]}")
+            throw RESTError(
+                422, "records must not be empty. Example: {\"records\":[{\"value\":\"…\"}]}")
         }
         (records, keySchema, valueSchema) = (found, key, value)
     }
@@ -63,7 +64,7 @@ public struct ProduceBody: Sendable {
                 record.partition = try reader.id("\(place).partition")
             default:
                 throw RESTError(
-                    422, "Unrecognized field \(place).\(name): give key, value, partition")
+                    422, "Unrecognized field \(place).\(name): expected key, value or partition")
             }
         }
         return record
@@ -171,6 +172,6 @@ extension JSONReader {
     }
 
     private static func noJSON(_ error: DataError) -> RESTError {
-        RESTError(400, "The body is no JSON: \(error)")
+        RESTError(400, "The request body is not valid JSON: \(error)")
     }
 }

@@ -34,7 +34,7 @@ public struct RecordDocument: Sendable, Equatable {
         var count = 0
         try reader.members { reader, name throws(RESTError) in
             guard name == "entries" else {
-                throw RESTError(422, "Unrecognized field \(name): give entries")
+                throw RESTError(422, "Unrecognized field \(name): expected entries")
             }
             try reader.elements { reader, index throws(RESTError) in
                 count += 1
@@ -45,11 +45,11 @@ public struct RecordDocument: Sendable, Equatable {
         try reader.finish()
         let problem: String? =
             if entries.isEmpty {
-                "Empty batch: give entries"
+                "Empty batch: entries must contain at least one record"
             } else if count > batchLimit {
-                "Too many entries in batch: \(count) where \(batchLimit) are allowed"
+                "Too many entries in batch: \(count); the limit is \(batchLimit)"
             } else if UTF8Set(entries.map(\.id)).count < entries.count {
-                "Batch entry IDs are not distinct: give each entry an id of its own"
+                "Batch entry IDs are not distinct: each entry needs a unique id"
             } else {
                 nil
             }
@@ -79,7 +79,8 @@ public struct RecordDocument: Sendable, Equatable {
         guard !id.isEmpty, id.utf8.count <= 80 else {
             throw RESTError(
                 422, 42208,
-                "\(place): Batch entry identifier is not a valid string: give an id of 1 to 80 bytes"
+                "\(place): Batch entry identifier is not a valid string: id must have 1 to 80 "
+                    + "bytes"
             )
         }
         reader.position = start
@@ -111,7 +112,8 @@ public struct RecordDocument: Sendable, Equatable {
             default:
                 throw RESTError(
                     422,
-                    "Unrecognized field \(place): give partition_id, headers, key, value, timestamp"
+                    "Unrecognized field \(place): expected partition_id, headers, key, value or "
+                        + "timestamp"
                 )
             }
         }
@@ -141,7 +143,7 @@ public struct RecordDocument: Sendable, Equatable {
             case "schema", "schema_id", "schema_version", "subject", "subject_name_strategy":
                 try SchemaChoice.read(&reader, name, into: &schema)
             default:
-                throw RESTError(422, "Unrecognized field \(place).\(name): give type and data")
+                throw RESTError(422, "Unrecognized field \(place).\(name): expected type or data")
             }
         }
         if format?.hasSchema ?? true {
@@ -149,7 +151,8 @@ public struct RecordDocument: Sendable, Equatable {
         } else if schema != nil {
             throw RESTError(
                 400,
-                "\(place): data of type \(format?.rawValue ?? "") have no schema: leave one out")
+                "\(place): type \(format?.rawValue ?? "") does not use a schema. Remove the type "
+                    + "or the schema fields")
         }
         guard let data else { return (format, schema, nil) }
         let end = reader.position
@@ -192,10 +195,13 @@ public struct RecordDocument: Sendable, Equatable {
                     isNamed = true
                 case "value": header.value = try DataFormat.binary.read(&reader, "\(place).value")
                 default:
-                    throw RESTError(422, "Unrecognized field \(place).\(name): give name and value")
+                    throw RESTError(
+                        422, "Unrecognized field \(place).\(name): expected name or value")
                 }
             }
-            guard isNamed else { throw RESTError(422, "\(place).name is missing: give text") }
+            guard isNamed else {
+                throw RESTError(422, "\(place).name is missing: expected a string")
+            }
             headers.append(header)
         }
         return headers
@@ -209,7 +215,8 @@ public struct RecordDocument: Sendable, Equatable {
         if let number = Int64(text), number >= 0 { return number }
         guard let time = ISOInstant(text, .utc)?.milliseconds else {
             let found = JSONValue.string(text).excerpt
-            throw RESTError(400, "\(place) has to be like 2021-02-05T19:14:42Z, not \(found)")
+            throw RESTError(
+                400, "\(place) must be an ISO 8601 time such as 2021-02-05T19:14:42Z, got \(found)")
         }
         return time
     }

@@ -27,7 +27,9 @@ public enum FollowStart: Sendable, Equatable {
             if let offset = Int64(text), offset >= 0 {
                 guard hasPartition else {
                     throw RESTError(
-                        400, "from=\(text) is an offset of one partition: add partition=NUMBER")
+                        400,
+                        "from=\(text) is an offset, which requires the parameter "
+                            + "partition=NUMBER")
                 }
                 self = .offset(offset)
             } else if let time = ISOInstant(text, .utc)?.milliseconds {
@@ -35,8 +37,8 @@ public enum FollowStart: Sendable, Equatable {
             } else {
                 throw RESTError(
                     400,
-                    "from has to be earliest, latest, an offset, or a time like "
-                        + "2021-02-05T19:14:42Z, not \(JSONValue.string(text).excerpt)")
+                    "from must be earliest, latest, an offset, or a time such as "
+                        + "2021-02-05T19:14:42Z, got \(JSONValue.string(text).excerpt)")
             }
         }
     }

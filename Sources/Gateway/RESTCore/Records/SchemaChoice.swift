@@ -25,7 +25,9 @@ public struct SchemaChoice: Sendable, Equatable {
             case "subject_name_strategy":
                 guard text.uppercased() == "TOPIC_NAME" else {
                     throw RESTError(
-                        400, "\(name) has to be TOPIC_NAME, not \(text): give a subject")
+                        400,
+                        "\(name) supports only TOPIC_NAME, got \(text). Specify subject "
+                            + "instead")
                 }
             default: new.text = text
             }

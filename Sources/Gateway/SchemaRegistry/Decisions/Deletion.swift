@@ -90,10 +90,10 @@ extension RegistryState {
     func delete(context: String) throws(RegistryError) -> RegistryDecision {
         if let subject = subjects.keys.filter({ $0.context.hasSameBytes(as: context) }).min() {
             throw RegistryError(
-                42211, "The context \(context) still has the subject \(subject); delete it first")
+                42211, "Context \(context) still contains the subject \(subject); delete it first")
         }
         guard contexts.contains(context) else {
-            throw RegistryError(404, "There is no context \(context)")
+            throw RegistryError(404, "Context \(context) not found")
         }
         return RegistryDecision(records(.context(context), nil), status: 204)
     }

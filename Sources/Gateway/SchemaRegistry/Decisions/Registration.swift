@@ -29,12 +29,12 @@ extension RegistryState {
         let last = versions.last?.version ?? 0
         guard last < Int32.max || isImport && request.version != nil else {
             throw .notPermitted(
-                "Subject \(subject) has reached version \(last); use another subject")
+                "Subject \(subject) has reached the maximum version \(last); use another subject")
         }
         let next = min(last, Int(Int32.max)) + 1
         if let version = request.version, version != next, !isImport {
             throw .invalidSchema(
-                "version \(version) of subject \(subject) is not one more than the last; it would be "
+                "version \(version) of subject \(subject) is not the next version, which is "
                     + "\(next)")
         }
         var id = request.id ?? known
@@ -52,25 +52,25 @@ extension RegistryState {
         if mode.isReadOnly { throw Self.readOnly(subject, mode) }
         if mode == .import, request.id == nil {
             throw .notPermitted(
-                "Subject \(subject) is in mode IMPORT, which takes schemas with their \"id\" only; "
-                    + "set the mode to READWRITE")
+                "Subject \(subject) is in IMPORT mode, which requires an \"id\" for each schema; "
+                    + "specify one, or set the mode to READWRITE")
         }
         if mode != .import, request.id != nil {
             throw .notPermitted(
-                "Subject \(subject) is not in mode IMPORT, so its schemas get their ids here; leave "
-                    + "\"id\" out, or set the mode")
+                "Subject \(subject) is not in IMPORT mode, so the registry assigns schema IDs; "
+                    + "omit \"id\", or set the mode to IMPORT")
         }
     }
 
     static func readOnly(_ subject: SubjectName, _ mode: RegistryMode) -> RegistryError {
-        .notPermitted("Subject \(subject) is in mode \(mode.rawValue); set it to READWRITE first")
+        .notPermitted("Subject \(subject) is in \(mode.rawValue) mode; set it to READWRITE first")
     }
 
     private func freeID(in context: String) throws(RegistryError) -> Int {
         // Clients store the ID in four bytes.
         let highest = highestID(in: context)
         guard highest < Int32.max else {
-            throw RegistryError(50001, "All ids of context \(context) have been given away")
+            throw RegistryError(50001, "Context \(context) has run out of schema IDs")
         }
         return highest + 1
     }
@@ -80,7 +80,7 @@ extension RegistryState {
         let id = ContextID(context: new.subject.context, id: new.id)
         guard let other = schema(id), !has(new.content, as: id) else { return }
         throw .notPermitted(
-            "The id \(new.id) is that of another schema, \(other.subject) version \(other.version)")
+            "Schema ID \(new.id) already belongs to \(other.subject) version \(other.version)")
     }
 
     private func records(adding new: RegisteredSchema) -> [RegistryRecord] {

@@ -14,7 +14,7 @@ struct SchemaRequest: Sendable {
         let type = json["schemaType"]?.string ?? SchemaLanguage.avro.rawValue
         guard let language = SchemaLanguage(rawValue: type) else {
             let types = SchemaLanguage.allCases.map(\.rawValue).joined(separator: ", ")
-            throw .invalidSchema("there is no schema type \(type); there are \(types)")
+            throw .invalidSchema("unknown schema type \(type); supported types: \(types)")
         }
         content = SchemaContent(
             language: language, text: json["schema"]?.string ?? "",
@@ -23,7 +23,7 @@ struct SchemaRequest: Sendable {
         if let references = json["references"]?.array,
             references.count != content.references.count
         {
-            throw .invalidSchema("a reference has a \"name\", a \"subject\" and a \"version\"")
+            throw .invalidSchema("each reference needs a \"name\", a \"subject\" and a \"version\"")
         }
         id = json["id"]?.integer.flatMap { $0 < 0 ? nil : $0 }
         version = json["version"]?.integer.flatMap { $0 <= 0 ? nil : $0 }
@@ -93,7 +93,8 @@ extension RegistryState {
         if normalizes, checks == .all {
             do throws(RegistryError) { _ = try parse(content, of: subject) } catch {
                 throw .invalidSchema(
-                    "its normalized form cannot be read (\(error.message)); register it without normalize"
+                    "the normalized form of the schema cannot be parsed (\(error.message)); "
+                        + "register it without normalize"
                 )
             }
         }
@@ -121,8 +122,8 @@ private struct ReferenceResolver {
 
     static func missing(_ reference: SchemaReference) -> RegistryError {
         .invalidSchema(
-            "there is no version \(reference.version) of subject \(reference.subject), to "
-                + "which the reference \(reference.name) leads; register it first")
+            "the reference \(reference.name) points to version \(reference.version) of subject "
+                + "\(reference.subject), which does not exist; register it first")
     }
 
     mutating func add(

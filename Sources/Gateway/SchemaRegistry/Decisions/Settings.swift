@@ -12,7 +12,9 @@ extension RegistryState {
         try checkWritable(name(subject))
         guard let request = request.object else {
             throw RegistryError(
-                400, "The settings are an object, such as {\"compatibility\": \"FULL\"}")
+                400,
+                "The request body must be a JSON object, such as {\"compatibility\": "
+                    + "\"FULL\"}")
         }
         var settings = configs[subject?.key] ?? JSONObject()
         for member in request.members {

@@ -85,16 +85,16 @@ enum RecordKey: Sendable, Hashable {
         switch json["keytype"]?.string {
         case "SCHEMA":
             guard let subject, let version = json["version"]?.integer else {
-                throw DataError("a SCHEMA key without subject or version")
+                throw DataError("the SCHEMA key has no subject or version")
             }
             guard let magic = json["magic"]?.integer, (0...1).contains(magic) else {
-                throw DataError("a SCHEMA key of a version that is not known")
+                throw DataError("the SCHEMA key has an unsupported format version")
             }
             self = .schema(SchemaPlace(subject: SubjectName(subject), version: version))
         case "CONFIG": self = .config(subject)
         case "MODE": self = .mode(subject)
         case "DELETE_SUBJECT":
-            guard let subject else { throw DataError("a DELETE_SUBJECT key without subject") }
+            guard let subject else { throw DataError("the DELETE_SUBJECT key has no subject") }
             self = .deleteSubject(subject)
         case "CLEAR_SUBJECT": self = .clearSubject(subject)
         case "CONTEXT": self = .context(json["context"]?.string ?? SubjectName.defaultContext)
@@ -123,11 +123,11 @@ extension RegisteredSchema {
     /// - Throws: `DataError` for a malformed value.
     init(_ place: SchemaPlace, _ json: JSONValue) throws(DataError) {
         guard let id = json["id"]?.integer, let text = json["schema"]?.string else {
-            throw DataError("a schema without id or text")
+            throw DataError("the schema record has no ID or schema text")
         }
         let type = json["schemaType"]?.string ?? SchemaLanguage.avro.rawValue
         guard let language = SchemaLanguage(rawValue: type) else {
-            throw DataError("a schema of the unknown type \(type)")
+            throw DataError("the schema record has the unknown schema type \(type)")
         }
         self.init(
             subject: place.subject, version: place.version, id: id,

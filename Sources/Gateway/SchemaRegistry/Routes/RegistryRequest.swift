@@ -33,7 +33,7 @@ package struct RegistryRequest: Sendable {
 
     func json() throws(RegistryError) -> JSONValue {
         do throws(DataError) { return try JSONValue(parsing: body) } catch {
-            throw RegistryError(400, "The body is no JSON: \(error)")
+            throw RegistryError(400, "The request body is not valid JSON: \(error)")
         }
     }
 

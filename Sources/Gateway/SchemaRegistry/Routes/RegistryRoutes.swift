@@ -147,8 +147,8 @@ package struct RegistryRoutes: Sendable {
     static func invalid(_ subject: SubjectName) -> RegistryError {
         RegistryError(
             42208,
-            "The specified subject '\(subject)' is not valid: it must have no control characters, and "
-                + "not be one of the registry's own names")
+            "The specified subject '\(subject)' is not valid: it must not contain control "
+                + "characters or be a reserved name")
     }
 }
 

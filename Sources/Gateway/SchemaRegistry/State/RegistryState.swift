@@ -110,8 +110,8 @@ package struct RegistryState: Sendable {
         // Compare as `String`, not bytes: earlier releases gave Unicode-equivalent schemas one ID.
         if let other = self.schema(id), other.content.text != schema.content.text {
             throw DataError(
-                "\(schema.subject) version \(schema.version) has the id \(schema.id) of another "
-                    + "schema, \(other.subject) version \(other.version)")
+                "\(schema.subject) version \(schema.version) has schema ID \(schema.id), which "
+                    + "already belongs to \(other.subject) version \(other.version)")
         }
         remove(schema.place)
         var versions = subjects[schema.subject] ?? []

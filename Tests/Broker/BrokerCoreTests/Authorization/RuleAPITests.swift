@@ -43,11 +43,13 @@ import Testing
         let flaws: [(part: String, change: (inout Creation) -> Void)] = [
             ("resource type 1", { $0.resourceType = 1 }),
             ("resource type 99", { $0.resourceType = 99 }),
-            ("not 2", { $0.resourcePatternType = 2 }), ("operation 1", { $0.operation = 1 }),
-            ("1 is neither", { $0.permissionType = 1 }),
-            ("name of the resource is empty", { $0.resourceName = "" }),
-            ("'alice' has no colon", { $0.principal = "alice" }),
-            ("host is empty", { $0.host = "" }), ("kafka-cluster", { $0.resourceType = 4 }),
+            ("pattern type 2", { $0.resourcePatternType = 2 }),
+            ("operation 1", { $0.operation = 1 }),
+            ("permission type 1", { $0.permissionType = 1 }),
+            ("resource name of an ACL must not be empty", { $0.resourceName = "" }),
+            ("Invalid principal 'alice'", { $0.principal = "alice" }),
+            ("host of an ACL must not be empty", { $0.host = "" }),
+            ("kafka-cluster", { $0.resourceType = 4 }),
         ]
         for (part, change) in flaws {
             let (code, message) = try create(change)

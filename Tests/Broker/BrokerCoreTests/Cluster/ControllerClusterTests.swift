@@ -227,7 +227,7 @@ import Testing
         // Voters report their directory ids some time after an election.
         let early = try raise(validateOnly: false)
         #expect(early.errorCode == KafkaError.invalidUpdateVersion.rawValue)
-        #expect(early.errorMessage?.contains("has not told its directory") == true)
+        #expect(early.errorMessage?.contains("has not reported its directory ID") == true)
         try cluster.run { cluster[active].controller.quorum.upgradeObstacle == nil }
         #expect(try raise(validateOnly: true).errorCode == 0)
         #expect(cluster[active].controller.quorum.kraftVersion == 0)

@@ -112,7 +112,7 @@ import Testing
         var readers: [TopicPartition: String] = [:]
         for member in history.members {
             for partition in member.owned {
-                #expect(readers[partition] == nil, "\(partition): two readers")
+                #expect(readers[partition] == nil, "\(partition) has two owners")
                 readers[partition] = member.id
             }
         }

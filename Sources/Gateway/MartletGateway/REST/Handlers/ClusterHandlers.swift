@@ -56,8 +56,8 @@ extension RESTService {
             guard missing.isEmpty else {
                 throw RESTError(
                     400,
-                    "\(missing.joined(separator: ", ")) cannot be unspecified, so that no rule is "
-                        + "deleted by mistake")
+                    "\(missing.joined(separator: ", ")) cannot be unspecified when deleting "
+                        + "ACLs. Use ANY to match all values")
             }
             var deleted: [JSONValue] = []
             for result in try await admin.deleteACLs([AccessRule(filter: filter)]) {
@@ -83,7 +83,7 @@ extension ClusterDescription {
         let id = call.request.id("broker_id")
         guard let node = nodes.first(where: { $0.id.rawValue == id }) else {
             let known = nodes.map { "\($0.id)" }.joined(separator: ", ")
-            throw RESTError(404, "Broker \(id) cannot be found: there is \(known)")
+            throw RESTError(404, "Broker \(id) cannot be found. Known brokers: \(known)")
         }
         return node
     }

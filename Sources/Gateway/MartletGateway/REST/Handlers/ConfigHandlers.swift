@@ -37,7 +37,7 @@ extension RESTService {
             }
             let validates = call.request.body.flag("validate_only") ?? false
             try await alter(owner, changes, validateOnly: validates, admin)
-        case .listAll: preconditionFailure("it is answered above")
+        case .listAll: preconditionFailure("listing all configs is handled earlier")
         }
         return .done
     }
@@ -82,7 +82,7 @@ extension RESTService {
         let entries = try await entries([owner], names: [name], admin)
         guard let entry = entries.first(where: { $0.name == name }) else {
             throw RESTError(
-                404, "Config \(name) cannot be found: list configs to see what there is")
+                404, "Config \(name) cannot be found. List the configs to see their names")
         }
         return entry
     }
@@ -107,7 +107,8 @@ extension Fields {
             guard let value = text("value") else {
                 throw RESTError(
                     422,
-                    "\(text("name") ?? ""): \(operation) needs a value; DELETE sets the default")
+                    "Config \(text("name") ?? ""): \(operation) needs a value. Use DELETE to "
+                        + "restore the default")
             }
             switch operation {
             case "APPEND": return .append(value)

@@ -43,8 +43,8 @@ extension RESTService {
         guard name.utf8.count <= Self.maxNameBytes else {
             throw RESTError(
                 422,
-                "name has \(name.utf8.count) bytes; the limit is \(Self.maxNameBytes). Choose a "
-                    + "shorter one")
+                "The consumer instance name has \(name.utf8.count) bytes; the limit is "
+                    + "\(Self.maxNameBytes). Choose a shorter one")
         }
         var options = ConsumerInstance.Options()
         if let format = body.text("format")?.lowercased() {
@@ -74,8 +74,8 @@ extension RESTService {
         guard instances.count < Self.instanceLimit else {
             throw RESTError(
                 503,
-                "There are \(Self.instanceLimit) consumer instances, the most that the gateway "
-                    + "keeps: delete those that are not needed")
+                "The gateway has reached its limit of \(Self.instanceLimit) consumer instances. "
+                    + "Delete unused instances")
         }
         let instance = ConsumerInstance(settings, options, call.clients, commits, log: log)
         let key = ConsumerName(group: group, instance: name)
@@ -102,13 +102,13 @@ extension RESTService {
         case .subscribe:
             if let pattern = body.text("topic_pattern") {
                 guard !body.has("topics") else {
-                    throw RESTError(422, "Give either topics or topic_pattern")
+                    throw RESTError(422, "Specify either topics or topic_pattern, not both")
                 }
                 try await instance.subscribe(pattern: pattern)
             } else {
                 guard let topics = body.texts("topics"), !topics.isEmpty else {
                     throw RESTError(
-                        422, "topics is missing: give a list of names, or topic_pattern")
+                        422, "The subscription is missing. Specify topics or topic_pattern")
                 }
                 try await instance.subscribe(to: topics)
             }
@@ -140,7 +140,9 @@ extension RESTService {
         for entry in body.objects("timestamps") {
             let text = entry.text("timestamp") ?? ""
             guard let time = ISOInstant(text, .utc)?.milliseconds ?? Int64(text) else {
-                throw RESTError(400, "timestamp has to be like 2021-02-05T19:14:42Z, not \(text)")
+                throw RESTError(
+                    400,
+                    "timestamp must be an ISO 8601 time such as 2021-02-05T19:14:42Z, got \(text)")
             }
             times[entry.partition] = time
         }
@@ -178,7 +180,9 @@ extension RESTService {
             // The REST Proxy API takes the offset of the last processed record; Kafka takes the
             // next one.
             let next = (entry.integer("offset") ?? 0).addingReportingOverflow(1)
-            guard !next.overflow else { throw RESTError(400, "offset is larger than any can be") }
+            guard !next.overflow else {
+                throw RESTError(400, "offset must be less than \(Int64.max)")
+            }
             offsets[entry.partition] = CommittedOffset(
                 Offset(next.partialValue), metadata: entry.text("metadata") ?? "")
         }

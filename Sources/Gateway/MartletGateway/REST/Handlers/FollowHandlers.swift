@@ -17,7 +17,7 @@ extension RESTService {
     func follow(_ call: Call) async throws -> Answer {
         let only = try call.request.option("partition").map { text throws(RESTError) in
             guard let number = Int32(text) else {
-                throw RESTError(400, "partition has to be a number")
+                throw RESTError(400, "partition must be an integer")
             }
             return number
         }

@@ -23,10 +23,10 @@ extension RESTService {
         guard let group = try await admin.describeGroups([id])[id]?.get(),
             group.state.lowercased() != "dead"
         else {
-            throw RESTError(404, 40405, "Consumer group \(id) not found: list those that there are")
+            throw RESTError(404, 40405, "Consumer group \(id) not found")
         }
         switch operation {
-        case .list: preconditionFailure("it is answered above")
+        case .list: preconditionFailure("listing groups is handled earlier")
         case .describe: return Answer(group.reply(resources))
         case .consumers:
             return Answer(
@@ -58,7 +58,7 @@ extension RESTService {
         }
         let id = call.partition
         guard member.assignment.contains(id) else {
-            throw RESTError(404, "\(id) is not assigned to \(member.id): list its assignments")
+            throw RESTError(404, "Partition \(id) is not assigned to consumer \(member.id)")
         }
         return Answer(reply(id))
     }
@@ -82,7 +82,7 @@ extension RESTService {
         case .lagSummary:
             guard let summary = resources.lagSummary(lags, of: group.id) else {
                 throw RESTError(
-                    404, "Group \(group.id) has committed no offset that lag could be told by")
+                    404, "Group \(group.id) has no committed offsets, so its lag is unknown")
             }
             return Answer(summary)
         case .lag:
@@ -91,7 +91,7 @@ extension RESTService {
                 let lag = lags.first(where: { $0.topic == id.topic && $0.partition == id.partition }
                 )
             else {
-                throw RESTError(404, "Group \(group.id) has committed no offset of \(id)")
+                throw RESTError(404, "Group \(group.id) has no committed offset for \(id)")
             }
             return Answer(resources.lag(lag, in: group.id))
         default:
@@ -129,7 +129,7 @@ extension GroupDescription {
     fileprivate func member(_ call: RESTService.Call) throws(RESTError) -> Member {
         let name = call.request.name("consumer_id")
         guard let member = members.first(where: { $0.id.hasSameBytes(as: name) }) else {
-            throw RESTError(404, "Consumer \(name) not found in group \(id): list its consumers")
+            throw RESTError(404, "Consumer \(name) not found in group \(id)")
         }
         return member
     }

@@ -66,7 +66,7 @@ extension RESTService {
             guard let number = Int32(partition), number >= 0 else {
                 throw RESTError(
                     400,
-                    "replicas_assignments.\(partition): a partition's number has to stand there")
+                    "The keys of replicas_assignments must be partition numbers, got \(partition)")
             }
             topic.assignments[number] = (brokers.array ?? []).compactMap { $0.int64 }.map {
                 BrokerID(Int32(truncatingIfNeeded: $0))
@@ -79,7 +79,9 @@ extension RESTService {
         let validates = body.flag("validate_only") ?? false
         guard
             let created = try await admin.createTopics([topic], validateOnly: validates)[topic.name]
-        else { throw RESTError(500, 50002, "Kafka error: the answer says nothing of the topic") }
+        else {
+            throw RESTError(500, 50002, "Kafka error: the response has no result for the topic")
+        }
         let made = try created.get()
         let given = topic.assignments
         return Answer(
@@ -113,7 +115,9 @@ extension RESTService {
             let broker = BrokerID(call.request.id("broker_id"))
             guard partition.replicas.contains(broker) else {
                 let known = partition.replicas.map { "\($0)" }.joined(separator: ", ")
-                throw RESTError(404, "Replica \(broker) cannot be found: there is \(known)")
+                throw RESTError(
+                    404, "Replica \(broker) cannot be found. The partition's replicas are: \(known)"
+                )
             }
             return Answer(partition.reply(resources, name, broker))
         default:
@@ -160,7 +164,7 @@ extension RESTService {
         let number = call.request.id("partition_id")
         guard let move = moves.first(where: { $0.key.partition == number }) else {
             throw RESTError(
-                404, "Partition \(number) of \(name) is not on its way to other brokers")
+                404, "Partition \(number) of topic \(name) is not being reassigned")
         }
         return Answer(reply(move.key, move.value))
     }
@@ -177,7 +181,9 @@ extension TopicDescription {
     fileprivate func partition(_ number: Int32) throws(RESTError) -> Partition {
         guard let partition = partitions.first(where: { $0.partition == number }) else {
             throw RESTError(
-                404, 40403, "\(name) has no partition \(number), but 0 to \(partitions.count - 1)")
+                404, 40403,
+                "Topic \(name) has no partition \(number); its partitions are 0 to "
+                    + "\(partitions.count - 1)")
         }
         return partition
     }

@@ -26,7 +26,7 @@ package enum ClassicProtocolCoding {
         do throws(WireError) {
             try assignment.encode(to: &writer, version: version)
         } catch {
-            preconditionFailure("an assignment of the coordinator has no encoding: \(error)")
+            preconditionFailure("cannot encode a classic protocol assignment: \(error)")
         }
         return writer.toArray()
     }
