@@ -5,6 +5,7 @@ import pathlib
 from collections.abc import Iterator
 
 import pytest
+from xdist.scheduler import LoadScopeScheduling
 
 import suites
 
@@ -13,16 +14,32 @@ MARKERS = {
     "slow": "takes minutes; `make soak` and `make chaos`",
     "timing": "asserts an upper bound on real time; `make bench`",
 } | {suite: "needs a program that scripts/install-servers unpacks" for suite in suites.FIXTURES}
-# Files with tests of 15 s or more. They start first, so that no worker is left running alone.
+# The files with the longest tests. They start first, so that no worker is left running alone.
 LONGEST = [
-    "consumer_groups", "doctor", "connect_standalone", "golden", "frames", "mirror", "manual",
-    "tutorial", "connect_distributed", "connect_exactly_once", "exactly_once", "groups", "cluster",
+    "jms_amqp", "jms", "console", "consumer_groups", "rest", "doctor", "connect_standalone",
+    "postgres", "golden", "frames", "signals", "mirror", "manual", "tutorial", "hostile_broker",
+    "connect_distributed", "connect_exactly_once", "exactly_once", "groups", "cluster",
     "operator_tools", "swift_client", "compaction_kill", "dashboards", "failover", "add_ons",
 ]  # fmt: skip
-# Module fixtures that are too expensive to set up in more than one worker.
-EXPENSIVE = {"victims", "activemq", "rabbitmq"}
-# The number of workers that share a file with other module fixtures.
-WORKERS_PER_FILE = 3
+# Files whose module fixtures are too expensive to set up in more than one worker.
+UNDIVIDED = {"test_hostile_broker.py", "test_jms.py", "test_jms_amqp.py"}
+PARTS_PER_FILE = 3
+
+
+class PartsOfFiles(LoadScopeScheduling):  # type: ignore[misc]
+    """Hands out each file in a few parts, in the order of collection."""
+
+    def _split_scope(self, nodeid: str) -> str:
+        file = nodeid.partition("::")[0]
+        if os.path.basename(file) in UNDIVIDED:
+            return file
+        return f"{file} {self.collection.index(nodeid) % PARTS_PER_FILE}"
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> PartsOfFiles:
+    config.option.loadscopereorder = False
+    return PartsOfFiles(config, log)
 
 
 def suites_of(item: pytest.Item) -> set[str]:
@@ -35,23 +52,18 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 @pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Function]) -> None:
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     if "timing" not in config.option.markexpr:
         timed = [item for item in items if item.get_closest_marker("timing")]
         config.hook.pytest_deselected(items=timed)
         items[:] = [item for item in items if item not in timed]
-    for number, item in enumerate(items):
+    for item in items:
         for suite, fixture in suites.FIXTURES.items():
-            if fixture in item.fixturenames:
+            if fixture in getattr(item, "fixturenames", ()):
                 item.add_marker(suite)
         if not suites_of(item):
             item.add_marker("core")
         item.user_properties += [("suite", suite) for suite in suites_of(item)]
-        definitions = item._fixtureinfo.name2fixturedefs
-        shared = {name for name, found in definitions.items() if found[-1].scope == "module"}
-        if shared:
-            part = "all" if shared & EXPENSIVE else number % WORKERS_PER_FILE
-            item.add_marker(pytest.mark.xdist_group(f"{item.path.stem}-{part}"))
     ranks = {f"test_{name}": rank for rank, name in enumerate(LONGEST)}
     items.sort(key=lambda item: ranks.get(item.path.stem, len(ranks)))
 
