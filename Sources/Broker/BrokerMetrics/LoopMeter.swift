@@ -24,7 +24,7 @@ public final class LoopMeter {
 
     /// Whether to read the clock before the next request of a socket read: a request like the last
     /// one would be timed, or the work on a timed request has just ended.
-    public var wantsInstant: Bool { isInstantWanted }
+    public var needsClockReading: Bool { isInstantWanted }
     private var isInstantWanted = true
     /// Whether responses to timed requests were handed off, so that `read` and `sent` must be
     /// called.

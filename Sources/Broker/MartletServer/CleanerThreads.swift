@@ -8,7 +8,7 @@ import NIOCore
 final class CleanerThreads: @unchecked Sendable {
     // Sendable: mutable state is accessed only on `eventLoop`.
     private let shell: NodeShell
-    private let surroundings: NodeSurroundings
+    private let environment: NodeEnvironment
     private let eventLoop: any EventLoop
     private let threads = IOThreads(count: 1)
     private let pace: CleanerThrottle
@@ -16,9 +16,9 @@ final class CleanerThreads: @unchecked Sendable {
     private var cleaners: [NodeCleaner] = []
     private var busy: Set<Int> = []
 
-    init(shell: NodeShell, surroundings: NodeSurroundings, eventLoop: any EventLoop) {
+    init(shell: NodeShell, environment: NodeEnvironment, eventLoop: any EventLoop) {
         self.shell = shell
-        self.surroundings = surroundings
+        self.environment = environment
         self.eventLoop = eventLoop
         pace = CleanerThrottle {
             shell.view.controller.brokerConfigs.real("log.cleaner.io.max.bytes.per.second")
@@ -36,7 +36,7 @@ final class CleanerThreads: @unchecked Sendable {
             // Resizing could assign a log that is being cleaned to another cleaner.
             guard busy.isEmpty else { return }
             threads.resize(to: wanted)
-            cleaners = (0..<wanted).map { makeCleaner(CleanerShare(index: $0, of: wanted)) }
+            cleaners = (0..<wanted).map { makeCleaner(CleanerAssignment(index: $0, of: wanted)) }
             shell.fold.cleanersChanged()
         }
         for (index, cleaner) in cleaners.enumerated() where !busy.contains(index) {
@@ -51,10 +51,10 @@ final class CleanerThreads: @unchecked Sendable {
         }
     }
 
-    private func makeCleaner(_ share: CleanerShare) -> NodeCleaner {
+    private func makeCleaner(_ share: CleanerAssignment) -> NodeCleaner {
         var seeds = SystemRandomNumberGenerator()
         return NodeCleaner(
-            surroundings: surroundings, seed: seeds.next(), share: share,
+            environment: environment, seed: seeds.next(), share: share,
             pace: { [pace] in pace.use($0) })
     }
 

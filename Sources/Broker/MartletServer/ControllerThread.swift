@@ -66,7 +66,7 @@ final class ControllerThread: @unchecked Sendable {
         let now = clock.monotonicMs
         let isUnrecoverable =
             now >= departure.begun + Self.departureMs
-            || now >= max(departure.begun, controller.lastHeardMs) + Self.noQuorumTimeoutMs
+            || now >= max(departure.begun, controller.lastContactMs) + Self.noQuorumTimeoutMs
         guard controller.hasLeft || isUnrecoverable else { return }
         self.departure = nil
         departure.done.signal()

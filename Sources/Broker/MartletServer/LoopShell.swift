@@ -51,7 +51,7 @@ final class LoopShell: @unchecked Sendable {
         self.peers = PeerShell(
             eventLoop: eventLoop, clock: clock, settings: peers, certificates: certificates)
         self.peers.answered = { [unowned self] id, outcome in
-            core.peerAnswered(id, outcome, now: clock.now)
+            core.peerResponded(id, outcome, now: clock.now)
             drain()
         }
         eventLoop.requestScheduling(sliceNs: Self.sliceNs, log: log)
@@ -91,7 +91,7 @@ final class LoopShell: @unchecked Sendable {
 
     func received(_ frame: inout MutableRawSpan, on handler: ConnectionHandler, isFollowed: Bool) {
         // Frames from one read share the wall-clock time that is used for record timestamps.
-        if !isArrivalFresh, core.wantsInstant { arrival.monotonicNs = clock.monotonicNs }
+        if !isArrivalFresh, core.needsClockReading { arrival.monotonicNs = clock.monotonicNs }
         isArrivalFresh = false
         core.received(
             &frame, on: handler.id, isFollowed: isFollowed || batchingSince != nil, now: arrival)
@@ -254,9 +254,9 @@ final class LoopShell: @unchecked Sendable {
         case .report(let event): log.report(event)
         case .pauseReading(let id, let reason): handlers[id]?.pause(.init(reason))
         case .resumeReading(let id, let reason): handlers[id]?.resume(.init(reason))
-        case .checkLogin(let id, let listener, let evidence):
+        case .checkCredentials(let id, let listener, let evidence):
             node.logins.check(evidence, of: id, listener: listener) { [self] verdict in
-                submit { $0.loginChecked(of: id, verdict, now: $1) }
+                submit { $0.credentialsChecked(of: id, verdict, now: $1) }
             }
         case .loggedIn(let id): handlers[id]?.loggedIn()
         case .holding(let id, let bytes): handlers[id]?.requestsHold(bytes)

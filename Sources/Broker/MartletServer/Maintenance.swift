@@ -39,22 +39,22 @@ final class Maintenance: Sendable {
     private let cleaners: CleanerThreads
 
     init(
-        shell: NodeShell, surroundings: NodeSurroundings, pool: IOThreads,
+        shell: NodeShell, environment: NodeEnvironment, pool: IOThreads,
         eventLoop: any EventLoop, intervals: MaintenanceIntervals,
         certificates: NodeCertificates, log: EventLog
     ) {
         let clock = Clock()
         let cleaners = CleanerThreads(
-            shell: shell, surroundings: surroundings, eventLoop: eventLoop)
+            shell: shell, environment: environment, eventLoop: eventLoop)
         self.cleaners = cleaners
-        let mover = ReplicaMover(surroundings: surroundings)
+        let mover = ReplicaMover(environment: environment)
         func every(
             _ interval: TimeAmount,
             if isNeeded: @escaping @Sendable (NodeMaintenance) -> Bool = { _ in true },
             _ work: @escaping @Sendable (NodeMaintenance) -> NodeMaintenance.Outcome
         ) -> RepeatedTask {
             @Sendable func current() -> NodeMaintenance {
-                NodeMaintenance(view: shell.view, surroundings: surroundings)
+                NodeMaintenance(view: shell.view, environment: environment)
             }
             return eventLoop.scheduleRepeatedAsyncTask(initialDelay: interval, delay: interval) {
                 _ in

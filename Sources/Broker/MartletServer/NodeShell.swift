@@ -17,7 +17,7 @@ final class NodeShell: @unchecked Sendable {
     // are guarded by `lock`.
     private let log: EventLog
     private let security: NodeSecurity
-    private let surroundings: NodeSurroundings
+    private let environment: NodeEnvironment
     private let files: DescriptorRecovery
     private let pool: IOThreads
     private let clock = Clock()
@@ -39,7 +39,7 @@ final class NodeShell: @unchecked Sendable {
     private let nodeFailed: @Sendable (String) -> Void
 
     init(
-        view: BrokerView, surroundings: NodeSurroundings, files: DescriptorRecovery,
+        view: BrokerView, environment: NodeEnvironment, files: DescriptorRecovery,
         pool: IOThreads, log: EventLog, security: NodeSecurity,
         memoryMax: Int, nodeServes: @escaping @Sendable () throws -> Void,
         nodeFailed: @escaping @Sendable (String) -> Void
@@ -48,7 +48,7 @@ final class NodeShell: @unchecked Sendable {
         self.memory = MemoryGate(limit: memoryMax)
         self.nodeFailed = nodeFailed
         self.latestView = view
-        self.surroundings = surroundings
+        self.environment = environment
         self.files = files
         self.pool = pool
         self.log = log
@@ -64,8 +64,8 @@ final class NodeShell: @unchecked Sendable {
     func prepare(_ eventLoops: [any EventLoop], _ limits: LoopLimits) {
         let (certificates, logins) = (security.certificates, security.logins)
         var peers = PeerSettings()
-        peers.brokerLogin = logins.broker
-        peers.controllerLogin = logins.controller
+        peers.brokerCredentials = logins.broker
+        peers.controllerCredentials = logins.controller
         peers.frameBytes = limits.frameBytes
         peers.clientID = "broker-\(view.settings.nodeID.rawValue)"
         var limits = limits
@@ -74,7 +74,7 @@ final class NodeShell: @unchecked Sendable {
         let view = self.view
         var seeds = SystemRandomNumberGenerator()
         loops = eventLoops.enumerated().map { index, eventLoop in
-            var settings = LoginSettings()
+            var settings = SaslListenerSettings()
             settings.listeners = logins.listeners
             settings.secret = .random()
             let core = BrokerLoop(
@@ -88,7 +88,7 @@ final class NodeShell: @unchecked Sendable {
         controllerPeers = PeerShell(
             eventLoop: eventLoops[0], clock: clock, settings: peers, certificates: certificates)
         controllerPeers?.answered = { [self] id, outcome in
-            onController { $0.peerAnswered(id, outcome) }
+            onController { $0.peerResponded(id, outcome) }
         }
     }
 

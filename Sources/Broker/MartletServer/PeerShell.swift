@@ -58,7 +58,7 @@ final class PeerShell: @unchecked Sendable {
     /// Sets the SASL credentials for new connections; from any thread.
     func use(_ logins: SaslOptions) {
         eventLoop.execute { [self] in
-            core.setLogins(broker: logins.broker, controller: logins.controller)
+            core.setCredentials(broker: logins.broker, controller: logins.controller)
         }
     }
 

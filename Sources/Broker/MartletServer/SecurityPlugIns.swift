@@ -37,7 +37,7 @@ enum SecurityPlugIns {
     ///
     /// - Throws: `NodeError` with the key, its value and the remedy.
     static func checkServer(
-        _ mechanism: LoginMechanism, _ values: MechanismValues
+        _ mechanism: SaslServerMechanism, _ values: MechanismValues
     ) throws(NodeError) {
         let handlers =
             switch mechanism {

@@ -108,20 +108,20 @@ public final class Server: Sendable {
             options.setControllerPort(Self.port(of: channel), of: binding.name)
         }
         let files = DescriptorRecovery(PosixFileSystem()) { log.report($0) }
-        var surroundings = makeSurroundings(files, log)
+        var environment = makeSurroundings(files, log)
         if let path = configuration.auditLog {
             let audit = try AuditLog(path, pool, log)
-            surroundings.audit = { audit.note($0) }
+            environment.audit = { audit.note($0) }
         }
         let clock = Clock()
         var seeds = SystemRandomNumberGenerator()
         let controller = try NodeStart.start(
-            options, settings: configuration.controllerSettings, surroundings: surroundings,
+            options, settings: configuration.controllerSettings, environment: environment,
             seed: seeds.next(), clock: { clock.now })
         try security.start(with: controller)
         let view = controller.currentView
         let shell = NodeShell(
-            view: view, surroundings: surroundings, files: files, pool: pool, log: log,
+            view: view, environment: environment, files: files, pool: pool, log: log,
             security: security,
             memoryMax: configuration.connections.memoryMax,
             nodeServes: { try clients.open() },
@@ -143,7 +143,7 @@ public final class Server: Sendable {
             throw error
         }
         let maintenance = Maintenance(
-            shell: shell, surroundings: surroundings, pool: pool, eventLoop: group.next(),
+            shell: shell, environment: environment, pool: pool, eventLoop: group.next(),
             intervals: configuration.intervals, certificates: security.certificates, log: log)
         let server = Server(
             group: group, acceptGroup: acceptGroup, pool: pool, shell: shell, channels: channels,
@@ -177,8 +177,8 @@ public final class Server: Sendable {
 
     private static func makeSurroundings(
         _ fileSystem: any FileSystem, _ log: EventLog
-    ) -> NodeSurroundings {
-        NodeSurroundings(
+    ) -> NodeEnvironment {
+        NodeEnvironment(
             fileSystem: fileSystem, makeLock: { PartitionMutex() },
             logLevels: log.levels, report: { log.report($0) })
     }

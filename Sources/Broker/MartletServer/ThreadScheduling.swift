@@ -11,7 +11,7 @@ extension EventLoop {
             let error = mt_schedule_thread(steps, sliceNs)
             guard error != 0 else { return }
             let failure = IOError(errnoCode: error, reason: "sched_setattr")
-            log.report(.connection(.priorityKept(reason: "\(failure)")))
+            log.report(.connection(.priorityNotChanged(reason: "\(failure)")))
         }
     }
 }

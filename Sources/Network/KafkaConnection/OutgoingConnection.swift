@@ -200,7 +200,7 @@ package struct OutgoingConnection<Purpose> {
     }
 
     /// Removes and returns the oldest in-flight request, whose response has arrived.
-    package mutating func takeAnswered() -> InFlight { inFlight.removeFirst() }
+    package mutating func takeOldestInFlight() -> InFlight { inFlight.removeFirst() }
 
     /// Handles the response to a `Question`.
     ///

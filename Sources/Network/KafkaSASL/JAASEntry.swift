@@ -23,7 +23,7 @@ public struct JAASEntry: Equatable, Sendable {
     }
 
     /// Returns whether the module is Java's login module for `mechanism`.
-    public func isFor(_ mechanism: LoginMechanism) -> Bool {
+    public func isFor(_ mechanism: SaslServerMechanism) -> Bool {
         module.hasSuffix("." + mechanism.loginModule)
     }
 

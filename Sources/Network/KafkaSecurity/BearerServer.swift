@@ -9,7 +9,7 @@ struct BearerServer: Sendable {
 
     init(refusal reason: String? = nil) { self.reason = reason }
 
-    func take(_ text: String) throws(SaslRefusal) -> SaslServer.Step {
+    func take(_ text: String) throws(SaslRejection) -> SaslServer.Step {
         if let reason { throw .evidence(reason) }
         // The format is `n,a=IDENTITY,` followed by `KEY=VALUE` pairs, each terminated by 0x01, and
         // a final 0x01.

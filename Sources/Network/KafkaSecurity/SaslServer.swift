@@ -10,23 +10,23 @@ public protocol SaslAccounts {
     /// does not exist.
     func credential(
         ofToken id: String, _ hash: ScramHash
-    ) -> (credential: ScramCredential, owner: LoggedIn)?
+    ) -> (credential: ScramCredential, owner: AuthenticatedClient)?
 }
 
 /// The reason why a server rejects a client. Clients get the same message for every reason, so that
 /// they cannot discover which users exist.
-public enum SaslRefusal: Error, Equatable, Sendable {
+public enum SaslRejection: Error, Equatable, Sendable {
     /// The message is not valid for the mechanism.
     case malformed(String)
     /// The user does not exist or the password is wrong.
     case wrongCredentials(user: String)
     /// The client requested a different authorization identity.
     case otherIdentity(user: String)
-    /// The client's `LoginEvidence` was rejected.
+    /// The client's `UnverifiedCredentials` was rejected.
     case evidence(String)
 }
 
-extension SaslRefusal: CustomStringConvertible {
+extension SaslRejection: CustomStringConvertible {
     public var description: String {
         switch self {
         case .malformed(let reason): "malformed SASL message: \(reason)"
@@ -53,9 +53,9 @@ public struct SaslServer: Sendable {
     public enum Step: Sendable, Equatable {
         case challenge([UInt8])
         /// The caller must verify the evidence and continue with `take(_ verdict:)`.
-        case check(LoginEvidence)
+        case check(UnverifiedCredentials)
         /// The client is authenticated and receives a final message.
-        case done(LoggedIn, [UInt8])
+        case done(AuthenticatedClient, [UInt8])
     }
 
     private enum Exchange {
@@ -65,11 +65,11 @@ public struct SaslServer: Sendable {
         case kerberos
     }
 
-    public let mechanism: LoginMechanism
+    public let mechanism: SaslServerMechanism
     private var exchange: Exchange
 
     /// - Parameter nonces: a source of unpredictable nonces.
-    public init(_ mechanism: LoginMechanism, _ nonces: inout Nonces) {
+    public init(_ mechanism: SaslServerMechanism, _ nonces: inout Nonces) {
         self.mechanism = mechanism
         switch mechanism {
         case .plain: exchange = .plain
@@ -82,10 +82,10 @@ public struct SaslServer: Sendable {
 
     /// Processes a client message.
     ///
-    /// - Throws: `SaslRefusal` if the client is rejected.
+    /// - Throws: `SaslRejection` if the client is rejected.
     public mutating func take(
         _ message: [UInt8], _ accounts: some SaslAccounts
-    ) throws(SaslRefusal) -> Step {
+    ) throws(SaslRejection) -> Step {
         if case .kerberos = exchange { return .check(.kerberos(message)) }
         guard let text = String(validating: message, as: UTF8.self) else {
             throw .malformed("it is not valid UTF-8")
@@ -104,8 +104,8 @@ public struct SaslServer: Sendable {
 
     /// Processes the result of a `check`.
     ///
-    /// - Throws: `SaslRefusal` if the client is rejected.
-    public mutating func take(_ verdict: LoginVerdict) throws(SaslRefusal) -> Step {
+    /// - Throws: `SaslRejection` if the client is rejected.
+    public mutating func take(_ verdict: VerificationResult) throws(SaslRejection) -> Step {
         switch verdict {
         case .challenge(let bytes): return .challenge(bytes)
         case .accepted(let client, let bytes): return .done(client, bytes)
@@ -121,7 +121,7 @@ public struct SaslServer: Sendable {
     /// zero bytes.
     private static func plain(
         _ text: String, _ accounts: some SaslAccounts
-    ) throws(SaslRefusal) -> Step {
+    ) throws(SaslRejection) -> Step {
         let parts = text.split(separator: "\0", omittingEmptySubsequences: false)
         guard parts.count == 3, !parts[1].isEmpty, !parts[2].isEmpty else {
             throw .malformed("PLAIN requires a user name and a password, separated by NUL bytes")
@@ -134,6 +134,6 @@ public struct SaslServer: Sendable {
         guard parts[0].isEmpty || parts[0].hasSameBytes(as: user) else {
             throw .otherIdentity(user: user)
         }
-        return .done(LoggedIn(Principal(user: user)), [])
+        return .done(AuthenticatedClient(Principal(user: user)), [])
     }
 }

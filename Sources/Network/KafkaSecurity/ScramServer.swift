@@ -15,7 +15,7 @@ struct ScramServer: Sendable {
     private struct Challenge {
         let name: String
         /// The identity that the client gets on success.
-        let client: LoggedIn
+        let client: AuthenticatedClient
         /// `nil`: there is no such user.
         let credential: ScramCredential?
         /// `gs2-header`, which the client repeats.
@@ -38,7 +38,7 @@ struct ScramServer: Sendable {
 
     mutating func take(
         _ text: String, _ accounts: some SaslAccounts
-    ) throws(SaslRefusal) -> SaslServer.Step {
+    ) throws(SaslRejection) -> SaslServer.Step {
         switch state {
         case .new: return .challenge(try challenge(text, accounts))
         case .challenged(let challenge):
@@ -51,7 +51,7 @@ struct ScramServer: Sendable {
     /// Takes `client-first-message`, returns `server-first-message`.
     private mutating func challenge(
         _ text: String, _ accounts: some SaslAccounts
-    ) throws(SaslRefusal) -> [UInt8] {
+    ) throws(SaslRejection) -> [UInt8] {
         let parts = text.splitScalars(
             separator: ",", maxSplits: 2, omittingEmptySubsequences: false)
         guard parts.count == 3, ["n", "y"].contains(parts[0]) else {
@@ -76,14 +76,14 @@ struct ScramServer: Sendable {
         let response = "r=\(all),s=\(Base64.encode(salt)),i=\(iterations)"
         state = .challenged(
             Challenge(
-                name: name, client: token?.owner ?? LoggedIn(Principal(user: name)),
+                name: name, client: token?.owner ?? AuthenticatedClient(Principal(user: name)),
                 credential: credential, header: "\(parts[0]),\(parts[1]),",
                 nonce: String(all), messages: "\(parts[2]),\(response)"))
         return Array(response.utf8)
     }
 
     /// Takes `client-final-message`, returns `server-final-message`.
-    private func check(_ text: String, _ challenge: Challenge) throws(SaslRefusal) -> [UInt8] {
+    private func check(_ text: String, _ challenge: Challenge) throws(SaslRejection) -> [UInt8] {
         let attributes = ScramAttributes(text)
         guard let proof = attributes.last("p").flatMap({ Base64.decode($0) }) else {
             throw .malformed("the final SCRAM message does not end with a client proof")

@@ -55,12 +55,12 @@ extension TrustStore {
 extension NIOSSLClientHandler {
     /// Creates the handler for a connection to `host`, which is a name or an IP address.
     package convenience init(context: NIOSSLContext, host: String) throws {
-        try self.init(context: context, serverHostname: Self.name(toAsk: host))
+        try self.init(context: context, serverHostname: Self.name(forHost: host))
     }
 
     /// Returns the SNI name for `host`, or `nil` for an IP address, which is also checked against
     /// the certificate but is not valid in SNI.
-    public static func name(toAsk host: String) -> String? {
+    public static func name(forHost host: String) -> String? {
         (try? SocketAddress(ipAddress: host, port: 0)) == nil ? host : nil
     }
 }

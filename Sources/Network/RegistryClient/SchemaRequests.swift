@@ -4,7 +4,7 @@ import KafkaText
 package struct SchemaRequests: Sendable {
     /// Sends a request and returns the complete response, whatever its status.
     ///
-    /// It throws `RegistryAway` if there is no response, and the next address is then tried.
+    /// It throws `RegistryUnavailableError` if there is no response, and the next address is then tried.
     package typealias Send =
         @Sendable (
             _ method: String, _ url: String, _ headers: [(String, String)], _ body: [UInt8]
@@ -44,7 +44,7 @@ package struct SchemaRequests: Sendable {
 
     /// Returns the schema with an ID.
     ///
-    /// - Throws: `RegistryAway` if no registry responds; `DataError` if it rejects the request. The
+    /// - Throws: `RegistryUnavailableError` if no registry responds; `DataError` if it rejects the request. The
     ///   other methods throw the same errors.
     package func schema(id: Int32) async throws -> Found {
         try await found(request("GET", ["schemas", "ids", "\(id)"]), id: id)
@@ -135,7 +135,7 @@ package struct SchemaRequests: Sendable {
         let path = path.map { PercentEncoding.encode($0) }.joined(separator: "/") + query
         var headers = [("Accept", Self.type)]
         if body != nil { headers.append(("Content-Type", Self.type)) }
-        var failure = RegistryAway("schema.registry.url is empty")
+        var failure = RegistryUnavailableError("schema.registry.url is empty")
         for address in addresses {
             let (url, login) = Self.split(address)
             let authorization = authorization ?? login.map(Self.basic)
@@ -146,7 +146,7 @@ package struct SchemaRequests: Sendable {
                     body?.bytes ?? [])
                 let text = String(decoding: response.body.prefix(1000), as: UTF8.self)
                 if response.status >= 500 || response.status == 429 {
-                    failure = RegistryAway(
+                    failure = RegistryUnavailableError(
                         "the schema registry \(url) responded with status \(response.status): "
                             + "\(text)")
                     continue
@@ -156,7 +156,7 @@ package struct SchemaRequests: Sendable {
                         "the schema registry \(url) rejected \(method) /\(path): \(text)")
                 }
                 return try JSONValue(parsing: response.body)
-            } catch let error as RegistryAway { failure = error }
+            } catch let error as RegistryUnavailableError { failure = error }
         }
         throw failure
     }
@@ -175,7 +175,7 @@ package struct SchemaRequests: Sendable {
 }
 
 /// No registry responded. A retry may succeed.
-package struct RegistryAway: Error, CustomStringConvertible {
+package struct RegistryUnavailableError: Error, CustomStringConvertible {
     package let description: String
     package init(_ description: String) { self.description = description }
 }

@@ -51,8 +51,8 @@ private struct OneUser: SaslAccounts {
     }
     func credential(
         ofToken id: String, _ hash: ScramHash
-    ) -> (credential: ScramCredential, owner: LoggedIn)? {
-        credential(of: id, hash).map { ($0, LoggedIn(Principal(user: Self.name))) }
+    ) -> (credential: ScramCredential, owner: AuthenticatedClient)? {
+        credential(of: id, hash).map { ($0, AuthenticatedClient(Principal(user: Self.name))) }
     }
 }
 
@@ -60,7 +60,7 @@ private struct OneUser: SaslAccounts {
 private func fuzzSaslServer(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     var nonces = Nonces(secret: [1])
-    let mechanism = input.pick(LoginMechanism.allCases)
+    let mechanism = input.pick(SaslServerMechanism.allCases)
     var server = SaslServer(mechanism, &nonces)
     for _ in 0..<4 {
         let message = input.piece()

@@ -69,7 +69,7 @@ extension PartitionLog {
             (header, position) throws(FileError) in
             let batch = LogSegment.Found(header: header, position: position)
             guard header.latestKnownTimestamp >= timestamp else {
-                unreliableBatch = header.isSilentOnTime ? batch : nil
+                unreliableBatch = header.hasInvalidMaxTimestamp ? batch : nil
                 return true
             }
             if let unreliableBatch {

@@ -12,7 +12,7 @@ final class MemberLink: Sendable {
     /// Membership changes that the worker must handle.
     struct MembershipChanges {
         /// The target assignment; `nil` if unchanged.
-        var target: TaskShare?
+        var target: MemberTasks?
         /// Whether the member was evicted and has lost its tasks.
         var isEvicted = false
         /// The members' query endpoints; `nil` if unchanged.
@@ -21,7 +21,7 @@ final class MemberLink: Sendable {
 
         /// Whether any member has been assigned a task.
         var showsTasks: Bool {
-            target ?? TaskShare() != TaskShare()
+            target ?? MemberTasks() != MemberTasks()
                 || endpoints?.contains { !$0.active.isEmpty } == true
         }
     }
@@ -81,7 +81,7 @@ final class MemberLink: Sendable {
     }
 
     /// Reports the tasks that the member currently owns.
-    func own(_ tasks: TaskShare) {
+    func own(_ tasks: MemberTasks) {
         loop.enter { member, _ in
             member.own(tasks)
             return ((), true)

@@ -30,7 +30,7 @@ final class StreamsWorker {
     /// The wall-clock time and stream time at which each task last processed a record.
     var lastActive: [TaskID: (now: Int64, streamTime: Int64)] = [:]
     /// The target assignment from the coordinator.
-    var target = TaskShare()
+    var target = MemberTasks()
     /// Tasks whose storages are being copied from other instances.
     var fetches: [TaskID: CheckpointFetch] = [:]
     let writing: ProducerSettings

@@ -193,7 +193,7 @@ extension StreamsWorker {
         let followed = (try? follower.remove(follower.all)) ?? []
         for task in Array(tasks.values) + followed { close(task) }
         (tasks, owners, committed, paused, lastActive) = ([:], [:], [:], [], [:])
-        (target, fetches) = (TaskShare(), [:])
+        (target, fetches) = (MemberTasks(), [:])
     }
 
     /// Records the changelog positions in the storages, so that a restart reads only later records.

@@ -53,5 +53,5 @@ extension RecordBatchHeader {
             ? maxTimestamp : max(maxTimestamp, baseTimestamp)
     }
     /// Whether `maxTimestamp` is evidently wrong, because the first record's timestamp is larger.
-    public var isSilentOnTime: Bool { maxTimestamp < latestKnownTimestamp }
+    public var hasInvalidMaxTimestamp: Bool { maxTimestamp < latestKnownTimestamp }
 }

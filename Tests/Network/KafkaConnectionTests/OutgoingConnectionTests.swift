@@ -20,7 +20,7 @@ import Testing
             deadline: now + 1)
         let body = try answer.encoded(version: version ?? question.version)
         return try connection.take(
-            body, to: connection.takeAnswered(), now: now, using: &random)
+            body, to: connection.takeOldestInFlight(), now: now, using: &random)
     }
 
     private func question(_ step: Connection.Step) throws -> Connection.Question {
@@ -118,8 +118,8 @@ import Testing
         }
         #expect(connection.inFlight.map(\.correlationID) == [0, 2])
         #expect(connection.inFlight.map(\.deadline) == [5, 6])
-        #expect(connection.takeAnswered().purpose == "a")
-        #expect(connection.takeAnswered().purpose == "b")
+        #expect(connection.takeOldestInFlight().purpose == "a")
+        #expect(connection.takeOldestInFlight().purpose == "b")
     }
 
     @Test func doublesBackoffAfterEachFailure() {

@@ -9,7 +9,7 @@ import Testing
         func credential(of user: String, _ hash: ScramHash) -> ScramCredential? { nil }
         func credential(
             ofToken id: String, _ hash: ScramHash
-        ) -> (credential: ScramCredential, owner: LoggedIn)? { nil }
+        ) -> (credential: ScramCredential, owner: AuthenticatedClient)? { nil }
     }
 
     private func server() -> SaslServer {
@@ -26,7 +26,7 @@ import Testing
         #expect(
             try server.take(Array(message.utf8), Nobody())
                 == .check(.bearerToken(Secret("abc"), identity: identity)))
-        let alice = LoggedIn(Principal(user: "alice"))
+        let alice = AuthenticatedClient(Principal(user: "alice"))
         #expect(try server.take(.accepted(alice, [])) == .done(alice, []))
     }
 
@@ -38,7 +38,7 @@ import Testing
         #expect(
             try server.take(.refused(reason: "old"))
                 == .challenge(Array(#"{"status":"invalid_token"}"#.utf8)))
-        #expect(throws: SaslRefusal.evidence("old")) { try server.take([1], Nobody()) }
+        #expect(throws: SaslRejection.evidence("old")) { try server.take([1], Nobody()) }
     }
 
     @Test(arguments: [
@@ -48,6 +48,6 @@ import Testing
     ])
     func rejectsMalformedMessages(message: String) {
         var server = server()
-        #expect(throws: SaslRefusal.self) { try server.take(Array(message.utf8), Nobody()) }
+        #expect(throws: SaslRejection.self) { try server.take(Array(message.utf8), Nobody()) }
     }
 }

@@ -12,19 +12,19 @@ import Testing
         }
         func credential(
             ofToken id: String, _ hash: ScramHash
-        ) -> (credential: ScramCredential, owner: LoggedIn)? { nil }
+        ) -> (credential: ScramCredential, owner: AuthenticatedClient)? { nil }
     }
 
     /// A client that authenticates with its own password cannot assume another identity.
     @Test func cve_2017_12610_impersonation() throws {
         var nonces = Nonces(secret: [1])
         var plain = SaslServer(.plain, &nonces)
-        #expect(throws: SaslRefusal.otherIdentity(user: "alice")) {
+        #expect(throws: SaslRejection.otherIdentity(user: "alice")) {
             try plain.take(Array("admin\0alice\0sesame".utf8), Accounts())
         }
-        for mechanism in [LoginMechanism.scramSHA256, .scramSHA512] {
+        for mechanism in [SaslServerMechanism.scramSHA256, .scramSHA512] {
             var scram = SaslServer(mechanism, &nonces)
-            #expect(throws: SaslRefusal.self) {
+            #expect(throws: SaslRejection.self) {
                 try scram.take(Array("n,a=admin,n=alice,r=abc".utf8), Accounts())
             }
         }

@@ -15,9 +15,9 @@ import Testing
         }
         func credential(
             ofToken id: String, _ hash: ScramHash
-        ) -> (credential: ScramCredential, owner: LoggedIn)? {
+        ) -> (credential: ScramCredential, owner: AuthenticatedClient)? {
             guard id == "token" else { return nil }
-            var owner = LoggedIn(Principal(user: "alice"))
+            var owner = AuthenticatedClient(Principal(user: "alice"))
             owner.isByToken = true
             return credential(of: "ali,ce=", hash).map { ($0, owner) }
         }
@@ -29,7 +29,7 @@ import Testing
             func credential(of user: String, _ hash: ScramHash) -> ScramCredential? { nil }
             func credential(
                 ofToken id: String, _ hash: ScramHash
-            ) -> (credential: ScramCredential, owner: LoggedIn)? { nil }
+            ) -> (credential: ScramCredential, owner: AuthenticatedClient)? { nil }
         }
         func isAccepted(_ message: String) -> Bool {
             var nonces = Nonces(secret: [1])
@@ -46,10 +46,10 @@ import Testing
     }
 
     /// The password-based mechanisms.
-    private static let mechanisms: [LoginMechanism] = [.scramSHA512, .scramSHA256, .plain]
+    private static let mechanisms: [SaslServerMechanism] = [.scramSHA512, .scramSHA256, .plain]
 
     private static func credentials(
-        _ mechanism: LoginMechanism, _ user: String, _ password: Secret
+        _ mechanism: SaslServerMechanism, _ user: String, _ password: Secret
     ) -> SaslCredentials {
         switch mechanism {
         case .scramSHA256:
@@ -62,7 +62,7 @@ import Testing
 
     /// Authenticates a client. Returns the authenticated user and the number of client messages.
     private func logIn(
-        _ mechanism: LoginMechanism, as user: String, _ password: Secret
+        _ mechanism: SaslServerMechanism, as user: String, _ password: Secret
     ) throws -> (user: String, messages: Int) {
         var nonces = Nonces(secret: Array("secret".utf8))
         var server = SaslServer(mechanism, &nonces)
@@ -86,7 +86,7 @@ import Testing
     }
 
     @Test(arguments: mechanisms) func acceptsCorrectPassword(
-        mechanism: LoginMechanism
+        mechanism: SaslServerMechanism
     ) throws {
         let done = try logIn(mechanism, as: "ali,ce=", "secret")
         #expect(done == ("ali,ce=", mechanism == .plain ? 1 : 2))
@@ -96,16 +96,16 @@ import Testing
     /// rejected.
     @Test(
         arguments: mechanisms, [("ali,ce=", "wrong"), ("bob", "secret"), ("bob", "x")])
-    func rejectsWrongCredentials(mechanism: LoginMechanism, login: (user: String, password: String))
+    func rejectsWrongCredentials(mechanism: SaslServerMechanism, login: (user: String, password: String))
     {
-        #expect(throws: SaslRefusal.wrongCredentials(user: login.user)) {
+        #expect(throws: SaslRejection.wrongCredentials(user: login.user)) {
             try logIn(mechanism, as: login.user, Secret(login.password))
         }
     }
 
     @Test func quotesAndTruncatesUntrustedNames() {
         let name = "x\n" + String(repeating: "y", count: 1000)
-        let text = "\(SaslRefusal.wrongCredentials(user: name))"
+        let text = "\(SaslRejection.wrongCredentials(user: name))"
         #expect(text.count < 130 && !text.contains("\n") && text.contains("\"x\\ny"))
     }
 
@@ -121,27 +121,27 @@ import Testing
     }
 
     @Test(arguments: [
-        (LoginMechanism.plain, "alice"), (.plain, "\0alice\0"), (.plain, "\0\0secret"),
+        (SaslServerMechanism.plain, "alice"), (.plain, "\0alice\0"), (.plain, "\0\0secret"),
         (.plain, "\0a\0b\0c"), (.scramSHA256, ""), (.scramSHA256, "p=tls-unique,,n=a,r=b"),
         (.scramSHA256, "n,,n=a"), (.scramSHA256, "n,,r=b"), (.scramSHA256, "n,,n=a=2,r=b"),
         (.scramSHA512, "GET / HTTP/1.1"),
     ])
-    func rejectsMalformedMessages(mechanism: LoginMechanism, message: String) throws {
+    func rejectsMalformedMessages(mechanism: SaslServerMechanism, message: String) throws {
         var nonces = Nonces(secret: [1])
         var server = SaslServer(mechanism, &nonces)
-        let refusal = #expect(throws: SaslRefusal.self) {
+        let refusal = #expect(throws: SaslRejection.self) {
             try server.take(Array(message.utf8), Accounts())
         }
         guard case .malformed = refusal else { return #expect(refusal == nil) }
     }
 
     @Test(arguments: [
-        (LoginMechanism.plain, "bob\0ali,ce=\0secret"), (.scramSHA256, "n,a=bob,n=ali,r=b"),
+        (SaslServerMechanism.plain, "bob\0ali,ce=\0secret"), (.scramSHA256, "n,a=bob,n=ali,r=b"),
     ])
-    func rejectsDifferentAuthorizationID(mechanism: LoginMechanism, message: String) throws {
+    func rejectsDifferentAuthorizationID(mechanism: SaslServerMechanism, message: String) throws {
         var nonces = Nonces(secret: [1])
         var server = SaslServer(mechanism, &nonces)
-        let refusal = #expect(throws: SaslRefusal.self) {
+        let refusal = #expect(throws: SaslRejection.self) {
             try server.take(Array(message.utf8), Accounts())
         }
         guard case .otherIdentity = refusal else { return #expect(refusal == nil) }
@@ -164,7 +164,7 @@ import Testing
         let signature = "v=\(Base64.encode(proof.serverSignature))"
         #expect(
             try server.take(Array(message.utf8), Accounts())
-                == .done(LoggedIn(Principal(user: "ali,ce=")), Array(signature.utf8)))
+                == .done(AuthenticatedClient(Principal(user: "ali,ce=")), Array(signature.utf8)))
     }
 
     /// Covers a final message that belongs to another challenge or is sent twice.
@@ -173,17 +173,17 @@ import Testing
         var server = SaslServer(.scramSHA256, &nonces)
         _ = try server.take(Array("n,,n=ali=2Cce=3D,r=abc".utf8), Accounts())
         var other = server
-        #expect(throws: SaslRefusal.self) {
+        #expect(throws: SaslRejection.self) {
             try other.take(Array("c=biws,r=abcdef,p=AAAA".utf8), Accounts())
         }
-        #expect(throws: SaslRefusal.self) { try other.take([], Accounts()) }
+        #expect(throws: SaslRejection.self) { try other.take([], Accounts()) }
     }
 
     @Test func parsesUsersFromJAASEntry() throws {
         let entry = try #require(
             JAASEntry("org.x.PlainLoginModule required user_alice=\"a b\"\n  user_bob='c';"))
         #expect(entry.options == ["user_alice": "a b", "user_bob": "c"])
-        #expect(entry.isFor(LoginMechanism.plain) && !entry.isFor(LoginMechanism.scramSHA256))
+        #expect(entry.isFor(SaslServerMechanism.plain) && !entry.isFor(SaslServerMechanism.scramSHA256))
         #expect(JAASEntry("org.x.PlainLoginModule required user_alice=\"a\"") == nil)
     }
 }

@@ -19,7 +19,7 @@ import Testing
 
         func credential(
             ofToken id: String, _ hash: ScramHash
-        ) -> (credential: ScramCredential, owner: LoggedIn)? { nil }
+        ) -> (credential: ScramCredential, owner: AuthenticatedClient)? { nil }
     }
 
     private func requester(_ user: String) -> Requester {
@@ -93,7 +93,7 @@ import Testing
     @Test func scramRejectsAnEquivalentAuthorizationID() {
         var nonces = Nonces(secret: [1])
         var server = SaslServer(.scramSHA256, &nonces)
-        #expect(throws: SaslRefusal.otherIdentity(user: composed)) {
+        #expect(throws: SaslRejection.otherIdentity(user: composed)) {
             try server.take(
                 Array("n,a=\(decomposed),n=\(composed),r=b".utf8), Accounts(user: composed))
         }

@@ -120,7 +120,7 @@ import Testing
 
         // Once recorded, these gaps are legal, but later ones are not.
         try found.flush()
-        try found.noteGaps()
+        try found.recordGapLimit()
         #expect(found.gapLimit == found.logEndOffset)
         for number in 0..<12 { try found.append(testBatch([TestRecord("k", "value \(number)")])) }
         try found.flush()
@@ -188,11 +188,11 @@ import Testing
     @Test func onlyCompactedLogsHaveGapLimit() throws {
         let files = try TestLog.fileSystem()
         let log = try TestLog.open(files)
-        try log.noteGaps()
+        try log.recordGapLimit()
         #expect(log.gapLimit == nil)
         #expect(try files.status(GapLimit.path(in: TestLog.directory)) == nil)
         log.config.compact = true
-        try log.noteGaps()
+        try log.recordGapLimit()
         #expect(log.gapLimit == .zero)
     }
 }

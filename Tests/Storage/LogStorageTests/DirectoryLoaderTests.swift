@@ -21,7 +21,7 @@ import Testing
 
     @Test func planListsEveryDirectory() throws {
         try makeDirectory()
-        let plan = try LogDirectoryLoader.plan("/d", in: files)
+        let plan = try LogDirectoryScan.plan("/d", in: files)
         #expect(plan.wasClean && plan.brokerEpoch == 7 && plan.damage.isEmpty)
         #expect(plan.current.map(\.name.name) == ["a-0", "a-1", "b-c-0"])
         let first = try #require(plan.current.first)
@@ -36,8 +36,8 @@ import Testing
 
     @Test func crashDuringLoadingCountsAsUncleanShutdown() throws {
         try makeDirectory()
-        _ = try LogDirectoryLoader.plan("/d", in: files)
-        let second = try LogDirectoryLoader.plan("/d", in: files)
+        _ = try LogDirectoryScan.plan("/d", in: files)
+        let second = try LogDirectoryScan.plan("/d", in: files)
         #expect(!second.wasClean && second.brokerEpoch == nil)
         #expect(second.current.allSatisfy { !$0.cleanShutdown })
     }
@@ -46,7 +46,7 @@ import Testing
         try makeDirectory()
         try files.put("/d/recovery-point-offset-checkpoint", "0\n9\n")
         try files.put("/d/log-start-offset-checkpoint", "what")
-        let plan = try LogDirectoryLoader.plan("/d", in: files)
+        let plan = try LogDirectoryScan.plan("/d", in: files)
         #expect(plan.damage.count == 2)
         #expect(plan.current.first?.recoveryPoint == .zero)
         #expect(plan.current.first?.highWatermark == Offset(4))
@@ -54,7 +54,7 @@ import Testing
 
     @Test func missingDirectoryIsAnError() {
         #expect(throws: LogDirectoryError.self) {
-            try LogDirectoryLoader.plan("/nowhere", in: files)
+            try LogDirectoryScan.plan("/nowhere", in: files)
         }
     }
 
@@ -63,15 +63,15 @@ import Testing
             try files.put(
                 "/\(name)/.kafka_cleanshutdown", #"{"version":0,"brokerEpoch":\#(epoch)}"#)
         }
-        let a = try LogDirectoryLoader.plan("/a", in: files)
-        let b = try LogDirectoryLoader.plan("/b", in: files)
-        let c = try LogDirectoryLoader.plan("/c", in: files)
-        let proven = LogDirectoryLoader.provenBrokerEpoch
+        let a = try LogDirectoryScan.plan("/a", in: files)
+        let b = try LogDirectoryScan.plan("/b", in: files)
+        let c = try LogDirectoryScan.plan("/c", in: files)
+        let proven = LogDirectoryScan.provenBrokerEpoch
         #expect(proven([a, b], 2) == 7)
         #expect(proven([a, b], 3) == nil)
         #expect(proven([a, b, c], 3) == nil)
         #expect(proven([], 0) == nil)
-        #expect(proven([a, try LogDirectoryLoader.plan("/b", in: files)], 2) == nil)
+        #expect(proven([a, try LogDirectoryScan.plan("/b", in: files)], 2) == nil)
     }
 
     @Test func partitionsAreRenamedWithinTheirDirectory() throws {
@@ -83,7 +83,7 @@ import Testing
         let deleted = PartitionDirectoryName(
             name.topicPartition, role: .delete, uniqueID: KafkaUUID(high: 1, low: 2))
         try directory.rename(name, to: deleted, in: files)
-        let plan = try LogDirectoryLoader.plan("/d", in: files)
+        let plan = try LogDirectoryScan.plan("/d", in: files)
         #expect(!plan.current.contains { $0.name == name })
         #expect(plan.deleted.contains(directory.path(of: deleted)))
     }

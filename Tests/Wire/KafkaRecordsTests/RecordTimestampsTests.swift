@@ -61,17 +61,17 @@ import Testing
 
     @Test func missingMaxTimestampFallsBackToFirstRecord() {
         var header = RecordBatchHeader(baseTimestamp: 500, maxTimestamp: -1, recordCount: 1)
-        #expect(header.isSilentOnTime && header.latestKnownTimestamp == 500)
+        #expect(header.hasInvalidMaxTimestamp && header.latestKnownTimestamp == 500)
         header.maxTimestamp = 0
-        #expect(header.isSilentOnTime && header.latestKnownTimestamp == 500)
+        #expect(header.hasInvalidMaxTimestamp && header.latestKnownTimestamp == 500)
         header.maxTimestamp = 500
-        #expect(!header.isSilentOnTime && header.latestKnownTimestamp == 500)
+        #expect(!header.hasInvalidMaxTimestamp && header.latestKnownTimestamp == 500)
         // A delete horizon is not a record timestamp, and a producer's timestamp is irrelevant
         // under log append time.
         for attribute in [BatchAttributes.deleteHorizon, BatchAttributes.logAppendTime] {
             header.attributes = attribute
             header.maxTimestamp = 400
-            #expect(!header.isSilentOnTime && header.latestKnownTimestamp == 400)
+            #expect(!header.hasInvalidMaxTimestamp && header.latestKnownTimestamp == 400)
         }
     }
 }

@@ -8,8 +8,8 @@ import KafkaSecurity
 /// same user (KIP-368). A rejected client gets no second attempt on the connection.
 final class SaslAuthenticator {
     struct Session {
-        let client: LoggedIn
-        let mechanism: LoginMechanism
+        let client: AuthenticatedClient
+        let mechanism: SaslServerMechanism
         /// The expiry in monotonic ns; `nil` if the session does not expire.
         let end: Int64?
     }
@@ -23,11 +23,11 @@ final class SaslAuthenticator {
         case refused
     }
 
-    let rules: LoginRules
+    let rules: SaslRules
     private(set) var session: Session?
     private var exchange = Exchange.none
 
-    init(_ rules: LoginRules) { self.rules = rules }
+    init(_ rules: SaslRules) { self.rules = rules }
 
     /// Returns whether a request may be served at `now` (monotonic ns).
     func admits(_ key: APIKey, at now: Int64) -> Bool {
@@ -63,7 +63,7 @@ final class SaslAuthenticator {
     /// - Throws: `AuthenticationFailure` if the mechanism is not enabled or differs from the
     ///   session's.
     func begin(_ name: String, isBare: Bool, _ nonces: inout Nonces) throws(AuthenticationFailure) {
-        guard let mechanism = LoginMechanism(rawValue: name), rules.mechanisms.contains(mechanism)
+        guard let mechanism = SaslServerMechanism(rawValue: name), rules.mechanisms.contains(mechanism)
         else { throw .unknownMechanism(name) }
         if let session, session.mechanism != mechanism {
             throw .otherMechanism(name, insteadOf: session.mechanism)
@@ -76,7 +76,7 @@ final class SaslAuthenticator {
         /// Respond with these bytes. Once the client is authenticated, `sessionMs` is the session
         /// lifetime in ms (0 for unlimited).
         case respond([UInt8], sessionMs: Int64?)
-        case check(LoginEvidence)
+        case check(UnverifiedCredentials)
     }
 
     /// Processes a SASL message from the client.
@@ -87,7 +87,7 @@ final class SaslAuthenticator {
             preconditionFailure("a SASL message was processed before a mechanism was negotiated")
         }
         let step: SaslServer.Step
-        do throws(SaslRefusal) { step = try server.take(message, accounts) } catch {
+        do throws(SaslRejection) { step = try server.take(message, accounts) } catch {
             throw .credentials(error)
         }
         if case .check(let evidence) = step {
@@ -103,13 +103,13 @@ final class SaslAuthenticator {
     }
 
     /// Processes the result of the credential check.
-    func take(_ verdict: LoginVerdict, now: ClockReading) throws(AuthenticationFailure) -> Progress
+    func take(_ verdict: VerificationResult, now: ClockReading) throws(AuthenticationFailure) -> Progress
     {
         guard case .checking(var server, let isBare, _) = exchange else {
             preconditionFailure("a credential check finished, but none was in progress")
         }
         let step: SaslServer.Step
-        do throws(SaslRefusal) { step = try server.take(verdict) } catch {
+        do throws(SaslRejection) { step = try server.take(verdict) } catch {
             throw .credentials(error)
         }
         return try follow(step, server, isBare, now: now)
@@ -143,22 +143,22 @@ final class SaslAuthenticator {
 /// The reason why authentication failed.
 enum AuthenticationFailure: Error, CustomStringConvertible {
     case unknownMechanism(String)
-    case credentials(SaslRefusal)
+    case credentials(SaslRejection)
     /// Re-authentication used a different mechanism or a different user.
-    case otherMechanism(String, insteadOf: LoginMechanism)
+    case otherMechanism(String, insteadOf: SaslServerMechanism)
     case otherUser(String, insteadOf: String)
 
     /// The message for the node's log.
     var description: String {
         switch self {
         case .unknownMechanism(let name):
-            "SASL mechanism \(SaslRefusal.quoted(name)) is not enabled on this listener"
+            "SASL mechanism \(SaslRejection.quoted(name)) is not enabled on this listener"
         case .credentials(let error): "\(error)"
         case .otherMechanism(let name, let first):
             "cannot re-authenticate with mechanism \(name): the session uses \(first.rawValue)"
         case .otherUser(let user, let first):
-            "a session of user \(SaslRefusal.quoted(first)) cannot re-authenticate as user "
-                + SaslRefusal.quoted(user)
+            "a session of user \(SaslRejection.quoted(first)) cannot re-authenticate as user "
+                + SaslRejection.quoted(user)
         }
     }
 

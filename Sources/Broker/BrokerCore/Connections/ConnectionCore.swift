@@ -42,7 +42,7 @@ final class ConnectionCore {
     }
 
     /// Sets the client's identity from its certificate or SASL authentication.
-    func identified(as client: LoggedIn) {
+    func identified(as client: AuthenticatedClient) {
         requester = Requester(client.principal, host: requester.host, usesToken: client.isByToken)
     }
 

@@ -112,7 +112,7 @@ struct Connections {
     }
 
     /// Records that a client has authenticated.
-    mutating func authenticated(_ id: ConnectionID, as client: LoggedIn) {
+    mutating func authenticated(_ id: ConnectionID, as client: AuthenticatedClient) {
         unauthenticated.remove(id)
         self[id]?.identified(as: client)
     }

@@ -54,8 +54,8 @@ struct SaslHandler {
     }
 
     /// Resumes authentication after the client's credentials have been checked.
-    func loginChecked(
-        of connection: ConnectionID, _ verdict: LoginVerdict, now: ClockReading
+    func credentialsChecked(
+        of connection: ConnectionID, _ verdict: VerificationResult, now: ClockReading
     ) {
         // The client may have disconnected.
         guard let login = loop.connections[connection]?.login, let context = login.checkedRequest
@@ -81,7 +81,7 @@ struct SaslHandler {
         do throws(AuthenticationFailure) {
             switch try take() {
             case .check(let evidence):
-                loop.emit(.checkLogin(context.connection, listener: context.listener, evidence))
+                loop.emit(.checkCredentials(context.connection, listener: context.listener, evidence))
             case .respond(let bytes, let sessionMs):
                 loop.connections.recordExchangeStep(of: context.connection, now: context.now)
                 if let client = login.session?.client, sessionMs != nil {
@@ -110,7 +110,7 @@ struct SaslHandler {
         _ context: RequestContext
     ) {
         login.reject()
-        loop.after(login.rules.refusalDelayMs, now: context.now) { loop, _ in
+        loop.after(login.rules.failureDelayMs, now: context.now) { loop, _ in
             guard loop.isConnected(context) else { return }
             if let response { loop.respond(response, to: context) }
             loop.close(

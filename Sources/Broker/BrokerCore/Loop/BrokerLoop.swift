@@ -15,7 +15,7 @@ public final class BrokerLoop {
     public let index: Int32
     let limits: LoopLimits
     /// The SASL rules for new connections, by listener.
-    public var logins: [String: LoginRules]
+    public var logins: [String: SaslRules]
     /// Validates changes of this node's dynamic security configs; `nil` accepts all.
     public var securityConfigValidator: SecurityConfigValidator?
     private(set) var view: BrokerView { didSet { lastTopic = nil } }
@@ -41,7 +41,7 @@ public final class BrokerLoop {
 
     public init(
         index: Int32, view: BrokerView, limits: LoopLimits, random: SplitMix64,
-        logins: LoginSettings = LoginSettings()
+        logins: SaslListenerSettings = SaslListenerSettings()
     ) {
         self.index = index
         self.view = view
@@ -75,7 +75,7 @@ public final class BrokerLoop {
 
     /// Sets the principal from the client's certificate. SASL authentication overrides it.
     public func identified(_ id: ConnectionID, as principal: Principal) {
-        connections[id]?.identified(as: LoggedIn(principal))
+        connections[id]?.identified(as: AuthenticatedClient(principal))
     }
 
     /// Records that bytes were received, whether or not they complete a frame.
@@ -147,10 +147,10 @@ public final class BrokerLoop {
     public func warmed(_ ticket: WaitTicket) { FetchHandler(loop: self).warmed(ticket) }
 
     /// Resumes authentication after the client's credentials have been checked.
-    public func loginChecked(
-        of connection: ConnectionID, _ verdict: LoginVerdict, now: ClockReading
+    public func credentialsChecked(
+        of connection: ConnectionID, _ verdict: VerificationResult, now: ClockReading
     ) {
-        SaslHandler(loop: self).loginChecked(of: connection, verdict, now: now)
+        SaslHandler(loop: self).credentialsChecked(of: connection, verdict, now: now)
     }
 
     /// Installs a new view of the cluster for subsequent requests.
@@ -235,7 +235,7 @@ public final class BrokerLoop {
     }
 
     /// Delivers the outcome of a request to another node.
-    public func peerAnswered(_ id: UInt64, _ outcome: PeerOutcome, now: ClockReading) {
+    public func peerResponded(_ id: UInt64, _ outcome: PeerOutcome, now: ClockReading) {
         peerCalls.take(id)?(outcome, now)
     }
 

@@ -23,7 +23,7 @@ public enum LoopEffect {
     indirect case background(BackgroundJob)
     /// Prefetch these records off the loop; the ticket is returned through `warmed`.
     case warm([FileSlice], WaitTicket)
-    /// Send a request to another node; the outcome is delivered through `peerAnswered`.
+    /// Send a request to another node; the outcome is delivered through `peerResponded`.
     indirect case peer(PeerRequest)
     /// Propose an ISR change to the controller.
     indirect case isr(IsrProposal)
@@ -41,8 +41,8 @@ public enum LoopEffect {
     case pauseReading(ConnectionID, ReadingPause)
     case resumeReading(ConnectionID, ReadingPause)
     /// Verify the credentials of an authenticating client; the verdict is delivered through
-    /// `loginChecked`.
-    indirect case checkLogin(ConnectionID, listener: String, LoginEvidence)
+    /// `credentialsChecked`.
+    indirect case checkCredentials(ConnectionID, listener: String, UnverifiedCredentials)
     /// The client has authenticated, so the normal frame size limit applies.
     case loggedIn(ConnectionID)
     /// This connection's in-flight requests now hold `bytes` bytes.

@@ -35,8 +35,8 @@ public struct LoopReport: Sendable {
 
 extension BrokerLoop {
     /// Whether the shell must read the clock before the next request of the same socket read.
-    public var wantsInstant: Bool {
-        delayed.needsClockReading || meter.wantsInstant || quotas.isCharging
+    public var needsClockReading: Bool {
+        delayed.needsClockReading || meter.needsClockReading || quotas.isCharging
     }
 
     /// Whether the shell must call `worked`, and `sent` if there is anything to send.

@@ -12,14 +12,14 @@ import Replication
 struct MoveStep {
     let move: ReplicaMove
     let view: BrokerView
-    let surroundings: NodeSurroundings
+    let environment: NodeEnvironment
     /// Milliseconds since 1970.
     let now: Int64
 
-    init(move: ReplicaMove, view: BrokerView, surroundings: NodeSurroundings, now: Int64) {
+    init(move: ReplicaMove, view: BrokerView, environment: NodeEnvironment, now: Int64) {
         self.move = move
         self.view = view
-        self.surroundings = surroundings
+        self.environment = environment
         self.now = now
     }
 
@@ -125,14 +125,14 @@ struct MoveStep {
             for kind in OffsetCheckpoint.Kind.allCases {
                 try view.directories.checkpoint(kind, of: move.target)
             }
-            try PlacedCopyMarker.write(in: copy, surroundings.fileSystem)
+            try PlacedCopyMarker.write(in: copy, environment.fileSystem)
         }
         try locked { replica throws(LogMoveError) in
             try move.log.place(as: path)
             move.path = path
         }
         try writing { () throws(FileError) in
-            try surroundings.fileSystem.syncDirectory(move.target)
+            try environment.fileSystem.syncDirectory(move.target)
         }
     }
 
@@ -166,12 +166,12 @@ struct MoveStep {
 
     private func finish(_ aside: String, _ outcome: inout NodeMaintenance.Outcome) {
         do throws(FileError) {
-            try surroundings.fileSystem.syncDirectory(move.source)
+            try environment.fileSystem.syncDirectory(move.source)
         } catch {
             outcome.failures.append((move.source, error))
         }
         do throws(FileError) {
-            try PlacedCopyMarker.remove(from: move.path, surroundings.fileSystem)
+            try PlacedCopyMarker.remove(from: move.path, environment.fileSystem)
         } catch {
             outcome.failures.append((move.target, error))
         }
@@ -183,7 +183,7 @@ struct MoveStep {
         outcome.directories.append((aside, delay))
         outcome.flushes.append(move.cell)
         outcome.moved.append(move.cell)
-        surroundings.report(.log(.replicaMoved(partition, from: move.source, to: move.target)))
+        environment.report(.log(.replicaMoved(partition, from: move.source, to: move.target)))
     }
 
     // MARK: Failures
@@ -219,7 +219,7 @@ struct MoveStep {
     }
 
     private func cancel(_ reason: String, _ outcome: inout NodeMaintenance.Outcome) {
-        surroundings.report(
+        environment.report(
             .log(.replicaNotMoved(partition, from: move.source, to: move.target, reason: reason)))
         do throws(FileError) {
             outcome.wakes += try moves.cancel(move, durability: view.settings.durability)

@@ -25,7 +25,7 @@ extension NodeController {
 
     private func isPlacedCopy(_ open: PlannedOpen) -> Bool {
         do throws(FileError) {
-            return try PlacedCopyMarker.isIn(open.load.path, surroundings.fileSystem)
+            return try PlacedCopyMarker.isIn(open.load.path, environment.fileSystem)
         } catch {
             takeOffline(open.directory, reason: error.description)
             return false
@@ -47,7 +47,7 @@ extension NodeController {
             guard let open = renamed(future, to: PartitionDirectoryName(partition)) else {
                 continue
             }
-            surroundings.report(.recovery(.onlyCopyKept(path: future.load.path, partition)))
+            environment.report(.recovery(.onlyCopyKept(path: future.load.path, partition)))
             opens.append(open)
         }
         futures = rest
@@ -56,8 +56,8 @@ extension NodeController {
     private func renamed(_ open: PlannedOpen, to name: PartitionDirectoryName) -> PlannedOpen? {
         let load = open.load.renamed(to: name, in: open.directory)
         do throws(FileError) {
-            try surroundings.fileSystem.rename(open.load.path, to: load.path)
-            try surroundings.fileSystem.syncDirectory(open.directory)
+            try environment.fileSystem.rename(open.load.path, to: load.path)
+            try environment.fileSystem.syncDirectory(open.directory)
         } catch {
             takeOffline(open.directory, reason: error.description)
             return nil
@@ -90,7 +90,7 @@ extension NodeController {
             let copy = try PartitionLog.open(
                 directory: future.load.path, topicPartition: cell.topicPartition,
                 topicID: cell.topicID, config: future.config,
-                fileSystem: surroundings.fileSystem, recoveryPoint: future.load.recoveryPoint,
+                fileSystem: environment.fileSystem, recoveryPoint: future.load.recoveryPoint,
                 logStartOffset: future.load.logStartOffset,
                 cleanedOffset: future.load.cleanedOffset, cleanShutdown: false, now: clock().wallMs)
             directories.moves.resume(cell, to: future.directory, with: copy)
@@ -111,7 +111,7 @@ extension NodeController {
             partition, role: .delete, uniqueID: KafkaUUID.random(using: &random))
         do throws(FileError) {
             let target = "\(directory)/\(name.name)"
-            try surroundings.fileSystem.rename(path, to: target)
+            try environment.fileSystem.rename(path, to: target)
             pendingDeletions.add(target, due: clock().wallMs, isDirectory: true)
         } catch {
             takeOffline(directory, reason: error.description)

@@ -10,7 +10,7 @@ import Replication
 /// limited by `replica.alter.log.dirs.io.max.bytes.per.second`.
 public final class ReplicaMover: @unchecked Sendable {
     // Sendable: the owner starts a round only once the one before has returned.
-    private let surroundings: NodeSurroundings
+    private let environment: NodeEnvironment
     private var throttle = MoveThrottle()
 
     /// The maximum bytes that one round copies, over all moves.
@@ -21,7 +21,7 @@ public final class ReplicaMover: @unchecked Sendable {
     /// beginning.
     static let bytesPerFlush = 64 << 20
 
-    public init(surroundings: NodeSurroundings) { self.surroundings = surroundings }
+    public init(environment: NodeEnvironment) { self.environment = environment }
 
     /// Whether a round would do anything.
     public func hasWork(_ view: BrokerView) -> Bool { view.directories.moves.hasWork }
@@ -39,7 +39,7 @@ public final class ReplicaMover: @unchecked Sendable {
         while !waiting.isEmpty, copied < Self.bytesPerRound {
             waiting = waiting.filter { move in
                 let step = MoveStep(
-                    move: move, view: view, surroundings: surroundings, now: now.wallMs)
+                    move: move, view: view, environment: environment, now: now.wallMs)
                 for _ in 0..<Self.maxConcurrentSteps {
                     guard throttle.isOpen else { return false }
                     let bytes = step.run(&outcome)

@@ -34,7 +34,7 @@ public final class NodeController {
         public var completions: [(ticket: WaitTicket, message: any KafkaMessage)] = []
         /// Jobs for the I/O threads; the results are delivered through `finished`.
         public var jobs: [DiskJob] = []
-        /// Requests to other nodes; the outcomes are delivered through `peerAnswered`.
+        /// Requests to other nodes; the outcomes are delivered through `peerResponded`.
         public var peers: [PeerRequest] = []
         /// The local metadata has caught up and the partitions are open, so clients may connect and
         /// the broker requests unfencing. Reported once.
@@ -51,7 +51,7 @@ public final class NodeController {
     /// The initial records for an empty metadata log.
     let bootstrap: [MetadataRecord]
     let options: NodeOptions
-    let surroundings: NodeSurroundings
+    let environment: NodeEnvironment
     let quorum: QuorumReplica
     /// The quorum's effects that have not been processed yet.
     var quorumEffects = Deque<QuorumEffect>()
@@ -129,7 +129,7 @@ public final class NodeController {
 
     init(
         controller: Controller, bootstrap: [MetadataRecord], options: NodeOptions,
-        surroundings: NodeSurroundings,
+        environment: NodeEnvironment,
         quorum: QuorumReplica, directories: NodeDirectories, plans: [LogDirectoryPlan],
         tieredTopics: TieredTopics, random: SplitMix64,
         clock: @escaping @Sendable () -> ClockReading
@@ -139,12 +139,12 @@ public final class NodeController {
         self.committedEnd = .zero
         self.bootstrap = bootstrap
         self.options = options
-        self.surroundings = surroundings
+        self.environment = environment
         self.quorum = quorum
         self.directories = directories
         var random = random
         self.coordinators = NodeCoordinators(
-            surroundings: surroundings, seed: random.next(),
+            environment: environment, seed: random.next(),
             groupCompression: Int8(
                 exactly: controller.brokerConfigs.number("offsets.topic.compression.codec")
             ).flatMap(CompressionType.init) ?? .none)
@@ -161,12 +161,12 @@ public final class NodeController {
         clientQuotas = ClientQuotas(
             windows: max(1, configs.number("quota.window.num") - 1),
             windowSeconds: configs.number("quota.window.size.seconds"),
-            makeLock: surroundings.makeLock)
+            makeLock: environment.makeLock)
         self.table = PartitionTable(
             nodeID: options.nodeID, durability: options.durability,
             fetchersPerLeader: Int32(
                 clamping: controller.brokerConfigs.number("num.replica.fetchers")),
-            surroundings: surroundings)
+            environment: environment)
     }
 
     /// The topic configurations in the current image.
@@ -294,12 +294,12 @@ public final class NodeController {
         return BrokerView(
             controller: controller, activeController: controllerLocation,
             imageOffset: committedEnd + -1, settings: settings.broker,
-            directories: directories, logLevels: surroundings.logLevels, topics: table.topics,
+            directories: directories, logLevels: environment.logLevels, topics: table.topics,
             idsByName: table.idsByName,
             lingeringBrokers: lingering.ids,
             hasOfflineDirectories: directories.all.contains { !$0.isOnline },
             fetchers: table.fetchers, quotas: table.quotas, clientQuotas: clientQuotas,
-            authorizer: currentAuthorizer(), audit: surroundings.audit,
+            authorizer: currentAuthorizer(), audit: environment.audit,
             coordinators: coordinators.cells, topicChanges: topicChanges,
             coordination: settings.coordination)
     }

@@ -11,7 +11,7 @@ import Replication
 /// Used only on the controller thread; event loops see the shards through the view.
 final class NodeCoordinators {
     private(set) var cells = CoordinatorCells()
-    private let surroundings: NodeSurroundings
+    private let environment: NodeEnvironment
     private var random: SplitMix64
     private let groupCompression: CompressionType
 
@@ -26,8 +26,8 @@ final class NodeCoordinators {
     /// - Parameters:
     ///   - seed: the seed of the generators from which the state machines create member ids.
     ///   - groupCompression: `offsets.topic.compression.codec`
-    init(surroundings: NodeSurroundings, seed: UInt64, groupCompression: CompressionType) {
-        self.surroundings = surroundings
+    init(environment: NodeEnvironment, seed: UInt64, groupCompression: CompressionType) {
+        self.environment = environment
         self.groupCompression = groupCompression
         random = SplitMix64(seed: seed)
     }
@@ -69,12 +69,12 @@ final class NodeCoordinators {
         } else {
             if let shard { complete(shard.deactivate()) }
             current = ShardCell<Machine>(
-                cell, lock: surroundings.makeLock(), compression: compression)
+                cell, lock: environment.makeLock(), compression: compression)
             shard = current
         }
         guard !current.serves(epoch) else { return }
         complete(current.beginLoading(epoch))
-        effects.loads.append(current.loading(epoch, report: surroundings.report) { make(epoch) })
+        effects.loads.append(current.loading(epoch, report: environment.report) { make(epoch) })
     }
 
     /// Removes the shard of a partition whose topic was deleted.

@@ -91,7 +91,7 @@ extension NodeOptions {
 }
 
 /// The services that the node's core needs from its environment.
-public struct NodeSurroundings: Sendable {
+public struct NodeEnvironment: Sendable {
     public var fileSystem: any FileSystem
     public var makeLock: @Sendable () -> any PartitionLock
     /// Reports an event to the operator. May be called from any thread.

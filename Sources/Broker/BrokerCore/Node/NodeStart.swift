@@ -14,31 +14,31 @@ public enum NodeStart {
     /// - Throws: `NodeError` with cause and remedy.
     public static func start(
         _ options: NodeOptions, settings: (String) -> ControllerSettings,
-        surroundings: NodeSurroundings, seed: UInt64, clock: @escaping @Sendable () -> ClockReading
+        environment: NodeEnvironment, seed: UInt64, clock: @escaping @Sendable () -> ClockReading
     ) throws(NodeError) -> NodeController {
         var random = SplitMix64(seed: seed)
         // Until the directories are opened, no file is changed or created.
-        let fileSystem = surroundings.fileSystem
+        let fileSystem = environment.fileSystem
         let stored = try StoredMetadata(in: options.metadataDirectory, fileSystem)
         let tiered = TieredTopics(directories: options.logDirectories, fileSystem)
         if let reason = TieredTopics.startFailure(stored.tieredReplicas(tiered)) {
             throw NodeError(reason)
         }
         do {
-            let (directories, ensemble) = try openDirectories(options, surroundings, &random)
+            let (directories, ensemble) = try openDirectories(options, environment, &random)
             guard let clusterID = ensemble.clusterID else {
                 throw NodeError("no log directory has a cluster id")
             }
             let quorum = try openQuorum(
-                options, ensemble, clusterID, surroundings, seed: random.next(), clock())
-            if let found = quorum.setAside { surroundings.report(NodeEvent(found)) }
+                options, ensemble, clusterID, environment, seed: random.next(), clock())
+            if let found = quorum.setAside { environment.report(NodeEvent(found)) }
             var settings = settings(clusterID)
             settings.supportedFeatures = stored.admittingStoredLevels(settings.supportedFeatures)
             let node = NodeController(
                 controller: Controller(image: .empty, settings: settings),
                 bootstrap: try stored.bootstrap ?? BootstrapRecords.records(at: .latestProduction),
-                options: options, surroundings: surroundings, quorum: quorum,
-                directories: directories, plans: try planLoads(directories, surroundings),
+                options: options, environment: environment, quorum: quorum,
+                directories: directories, plans: try planLoads(directories, environment),
                 tieredTopics: tiered, random: random, clock: clock)
             try node.begin()
             return node
@@ -52,9 +52,9 @@ public enum NodeStart {
     // MARK: Directories
 
     private static func openDirectories(
-        _ options: NodeOptions, _ surroundings: NodeSurroundings, _ random: inout SplitMix64
+        _ options: NodeOptions, _ environment: NodeEnvironment, _ random: inout SplitMix64
     ) throws -> (NodeDirectories, MetaPropertiesEnsemble) {
-        let fileSystem = surroundings.fileSystem
+        let fileSystem = environment.fileSystem
         var directories = try LogDirectories.open(options.logDirectories, in: fileSystem)
         let isApart = directories.directory(at: options.metadataDirectory) == nil
         let metadata =
@@ -79,11 +79,11 @@ public enum NodeStart {
         }
         directories.adopt(ensemble)
         for (path, reason) in directories.offline {
-            surroundings.report(.directory(.offlineAtStart(path, reason: reason)))
+            environment.report(.directory(.offlineAtStart(path, reason: reason)))
         }
         let shared = NodeDirectories(
             directories, metadata: metadata, fileSystem: fileSystem,
-            random: SplitMix64(seed: random.next()), makeLock: surroundings.makeLock)
+            random: SplitMix64(seed: random.next()), makeLock: environment.makeLock)
         return (shared, ensemble)
     }
 
@@ -109,13 +109,13 @@ public enum NodeStart {
     }
 
     private static func planLoads(
-        _ directories: NodeDirectories, _ surroundings: NodeSurroundings
+        _ directories: NodeDirectories, _ environment: NodeEnvironment
     ) throws -> [LogDirectoryPlan] {
         try directories.online.map { directory in
-            let plan = try LogDirectoryLoader.plan(directory.path, in: surroundings.fileSystem)
+            let plan = try LogDirectoryScan.plan(directory.path, in: environment.fileSystem)
             directories.recordCheckpoint(plan.checkpointed, in: plan.directory)
             for damage in plan.damage {
-                surroundings.report(.directory(.fileDamaged(damage.description)))
+                environment.report(.directory(.fileDamaged(damage.description)))
             }
             return plan
         }
@@ -125,7 +125,7 @@ public enum NodeStart {
 
     private static func openQuorum(
         _ options: NodeOptions, _ ensemble: MetaPropertiesEnsemble, _ clusterID: String,
-        _ surroundings: NodeSurroundings, seed: UInt64, _ now: ClockReading
+        _ environment: NodeEnvironment, seed: UInt64, _ now: ClockReading
     ) throws -> QuorumReplica {
         guard let directoryID = ensemble.directoryID(of: options.metadataDirectory) else {
             throw NodeError(
@@ -134,7 +134,7 @@ public enum NodeStart {
         return try QuorumReplica(
             logDirectory: options.metadataDirectory, nodeID: options.nodeID,
             directoryID: directoryID, clusterID: clusterID, settings: options.quorumSettings,
-            fileSystem: surroundings.fileSystem, random: SplitMix64(seed: seed),
+            fileSystem: environment.fileSystem, random: SplitMix64(seed: seed),
             now: QuorumTime(monotonic: now.monotonicMs, wall: now.wallMs))
     }
 }

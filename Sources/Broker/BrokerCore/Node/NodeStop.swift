@@ -11,11 +11,11 @@ extension NodeController {
         leave()
         finishLogOperations()
         _ = directories.moves.suspend(durability: options.durability)
-        let maintenance = NodeMaintenance(view: makeView(), surroundings: surroundings)
+        let maintenance = NodeMaintenance(view: makeView(), environment: environment)
         var failed: Set<String> = []
         for round in [maintenance.flushAll()] {
             for (directory, error) in round.failures {
-                surroundings.report(.directory(.notClosed(directory, reason: "\(error)")))
+                environment.report(.directory(.notClosed(directory, reason: "\(error)")))
                 failed.insert(directory)
             }
         }
@@ -25,14 +25,14 @@ extension NodeController {
             maintenance.checkpoint(.logStartOffset),
         ] {
             for (directory, error) in round.failures {
-                surroundings.report(.directory(.notClosed(directory, reason: "\(error)")))
+                environment.report(.directory(.notClosed(directory, reason: "\(error)")))
                 failed.insert(directory)
             }
         }
         do throws(LogError) {
             try quorum.close()
         } catch {
-            surroundings.report(.recovery(.metadataLogNotClosed(reason: "\(error)")))
+            environment.report(.recovery(.metadataLogNotClosed(reason: "\(error)")))
             failed.insert(options.metadataDirectory)
         }
         markClean(except: failed)
@@ -51,7 +51,7 @@ extension NodeController {
                 }
             }
             if let error {
-                surroundings.report(
+                environment.report(
                     .recovery(.logNotClosed(cell.topicPartition, reason: "\(error)")))
                 failed.insert(cell.logDirectory)
             }
@@ -64,10 +64,10 @@ extension NodeController {
         guard hasOpenedPartitions else { return }
         for directory in directories.online where !failed.contains(directory.path) {
             do throws(FileError) {
-                try directory.cleanShutdownFile(in: surroundings.fileSystem)
+                try directory.cleanShutdownFile(in: environment.fileSystem)
                     .write(brokerEpoch: brokerEpoch)
             } catch {
-                surroundings.report(.directory(.notClosed(directory.path, reason: "\(error)")))
+                environment.report(.directory(.notClosed(directory.path, reason: "\(error)")))
             }
         }
     }
@@ -78,10 +78,10 @@ extension NodeController {
     private func markUntouched() {
         for plan in lifecycle.plans where plan.wasClean && directories.isOnline(plan.directory) {
             do throws(FileError) {
-                try CleanShutdownFile(in: plan.directory, fileSystem: surroundings.fileSystem)
+                try CleanShutdownFile(in: plan.directory, fileSystem: environment.fileSystem)
                     .write(brokerEpoch: max(brokerEpoch, plan.brokerEpoch ?? -1))
             } catch {
-                surroundings.report(.directory(.notClosed(plan.directory, reason: "\(error)")))
+                environment.report(.directory(.notClosed(plan.directory, reason: "\(error)")))
             }
         }
     }

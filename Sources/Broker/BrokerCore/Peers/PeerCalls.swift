@@ -32,7 +32,7 @@ extension NodeController {
     }
 
     /// Delivers the outcome of a request to another node.
-    public func peerAnswered(_ id: UInt64, _ outcome: PeerOutcome) {
+    public func peerResponded(_ id: UInt64, _ outcome: PeerOutcome) {
         peerCalls.take(id)?(outcome)
         settle()
     }

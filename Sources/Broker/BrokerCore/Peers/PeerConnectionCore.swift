@@ -145,7 +145,7 @@ struct PeerConnectionCore {
         self.reader = reader
         for body in bodies {
             guard id == self.id, !dialogue.inFlight.isEmpty else { return }
-            take(body, for: dialogue.takeAnswered(), now)
+            take(body, for: dialogue.takeOldestInFlight(), now)
         }
         if let fault, id == self.id { failConnection(fault.reason, now) }
         if case .ready = state { sendWaiting(now) }
@@ -211,7 +211,7 @@ struct PeerConnectionCore {
 
     /// Authenticates if the other node requires it.
     private mutating func authenticate(_ now: ClockReading) {
-        let login = endpoint.isController ? settings.controllerLogin : settings.brokerLogin
+        let login = endpoint.isController ? settings.controllerCredentials : settings.brokerCredentials
         guard let credentials = login?.credentials(&nonces) else { return becomeReady() }
         setupDeadline = now.deadline(afterMs: settings.setupTimeoutMs)
         state = .settingUp

@@ -46,9 +46,9 @@ public struct PeerConnections {
     }
 
     /// Sets the SASL credentials for connections that are opened from now on.
-    public mutating func setLogins(broker: PeerLogin?, controller: PeerLogin?) {
-        settings.brokerLogin = broker
-        settings.controllerLogin = controller
+    public mutating func setCredentials(broker: PeerCredentials?, controller: PeerCredentials?) {
+        settings.brokerCredentials = broker
+        settings.controllerCredentials = controller
         for slot in cores.keys.sorted() { cores[slot]?.core.settings = settings }
     }
 

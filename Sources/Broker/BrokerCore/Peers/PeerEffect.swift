@@ -33,8 +33,8 @@ public struct PeerSettings: Sendable {
     /// The maximum number of unsent requests; further ones fail immediately.
     public var maxWaiting = 4096
     /// This node's SASL credentials for brokers and for controllers; `nil` if SASL is not required.
-    public var brokerLogin: PeerLogin?
-    public var controllerLogin: PeerLogin?
+    public var brokerCredentials: PeerCredentials?
+    public var controllerCredentials: PeerCredentials?
     /// Random bytes, unique to one owner of connections, from which authentication nonces are
     /// derived.
     public var secret: [UInt8] = []

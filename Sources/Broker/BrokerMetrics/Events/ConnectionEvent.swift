@@ -6,7 +6,7 @@ public enum ConnectionEvent: Sendable {
     case reset(address: String)
     case refused(address: String, limit: String)
     /// TLS with a client has failed.
-    case notEncrypted(address: String, listener: String, reason: String)
+    case tlsFailed(address: String, listener: String, reason: String)
     case certificateRenewed(listener: String)
     case certificateNotRenewed(listener: String, reason: String)
     /// The OAuth provider's keys (JWKS) could not be loaded; the previous keys stay in use.
@@ -19,7 +19,7 @@ public enum ConnectionEvent: Sendable {
     /// These listeners accept any client that can reach them, without authentication.
     case openListeners([String])
     /// The operating system denied the scheduling requested for a thread that serves connections.
-    case priorityKept(reason: String)
+    case priorityNotChanged(reason: String)
 
     var message: EventMessage {
         switch self {
@@ -40,7 +40,7 @@ public enum ConnectionEvent: Sendable {
                 "connection-refused",
                 "rejected a connection from \(address): the limit \(key) was reached",
                 [("address", address), ("limit", key)])
-        case .notEncrypted(let address, let listener, let reason):
+        case .tlsFailed(let address, let listener, let reason):
             Self.message(
                 "tls-failed", "TLS with \(address) failed on listener \(listener): \(reason)",
                 [("address", address), ("listener", listener), ("reason", reason)])
@@ -57,7 +57,7 @@ public enum ConnectionEvent: Sendable {
                     + "neither TLS nor SASL is enabled. Bind to localhost, or run 'martlet "
                     + "secure init'",
                 [("listeners", names.joined(separator: ","))])
-        case .priorityKept(let reason):
+        case .priorityNotChanged(let reason):
             Self.message(
                 "priority-kept",
                 "cannot change the scheduling priority of a network thread: \(reason)",

@@ -63,8 +63,8 @@ final class CredentialVerifiers: Sendable {
 
     /// Verifies `evidence`, and calls `then` with the verdict on any thread.
     func check(
-        _ evidence: LoginEvidence, of connection: ConnectionID, listener: String,
-        then: @escaping @Sendable (LoginVerdict) -> Void
+        _ evidence: UnverifiedCredentials, of connection: ConnectionID, listener: String,
+        then: @escaping @Sendable (VerificationResult) -> Void
     ) {
         let state = state.withLock { $0 }
         switch evidence {

@@ -30,7 +30,7 @@ final class KerberosServer: @unchecked Sendable {
     /// Processes a client's message with the keytab and the rules of its listener.
     func check(
         _ message: [UInt8], of connection: ConnectionID, _ settings: KerberosSettings
-    ) -> LoginVerdict {
+    ) -> VerificationResult {
         lock.withLock {
             // The library has one keytab for the whole process.
             _ = library.register(settings.keytab)
@@ -59,7 +59,7 @@ final class KerberosServer: @unchecked Sendable {
 
     private func take(
         _ message: [UInt8], _ exchange: inout Exchange, _ rules: KerberosNames
-    ) -> LoginVerdict {
+    ) -> VerificationResult {
         switch exchange.step {
         case .tickets: accept(message, &exchange)
         case .offer: offer(&exchange)
@@ -67,7 +67,7 @@ final class KerberosServer: @unchecked Sendable {
         }
     }
 
-    private func accept(_ message: [UInt8], _ exchange: inout Exchange) -> LoginVerdict {
+    private func accept(_ message: [UInt8], _ exchange: inout Exchange) -> VerificationResult {
         var minor: KerberosLibrary.Status = 0
         var source: KerberosLibrary.Handle?
         var context = exchange.context
@@ -93,7 +93,7 @@ final class KerberosServer: @unchecked Sendable {
         return response.isEmpty ? offer(&exchange) : .challenge(response)
     }
 
-    private func offer(_ exchange: inout Exchange) -> LoginVerdict {
+    private func offer(_ exchange: inout Exchange) -> VerificationResult {
         var minor: KerberosLibrary.Status = 0
         let (major, wrapped) = library.receiving { output in
             library.lending(Self.offer) {
@@ -107,7 +107,7 @@ final class KerberosServer: @unchecked Sendable {
 
     private func finish(
         _ message: [UInt8], _ exchange: Exchange, _ rules: KerberosNames
-    ) -> LoginVerdict {
+    ) -> VerificationResult {
         var minor: KerberosLibrary.Status = 0
         let (major, choice) = library.receiving { output in
             library.lending(message) {
@@ -129,6 +129,6 @@ final class KerberosServer: @unchecked Sendable {
                 reason:
                     "no rule in sasl.kerberos.principal.to.local.rules matches \(exchange.client)")
         }
-        return .accepted(LoggedIn(Principal(user: user)), [])
+        return .accepted(AuthenticatedClient(Principal(user: user)), [])
     }
 }

@@ -7,15 +7,15 @@ import KafkaText
 /// `sasl.*`, or `listener.name.NAME.sasl.*` for one listener.
 public struct SaslOptions: Sendable {
     /// The rules of the listeners that require authentication, by listener name.
-    var listeners: [String: LoginRules] = [:]
+    var listeners: [String: SaslRules] = [:]
     /// The token validation rules of the OAUTHBEARER listeners, by listener name.
     var tokens: [String: TokenRules] = [:]
     /// The keytab and mapping rules of the GSSAPI listeners, by listener name.
     var kerberos: [String: KerberosSettings] = [:]
     /// This node's credentials for other brokers and for controllers; `nil` if the listener does
     /// not use SASL.
-    var broker: PeerLogin?
-    var controller: PeerLogin?
+    var broker: PeerCredentials?
+    var controller: PeerCredentials?
     /// `sasl.server.max.receive.size`, the maximum frame size before authentication, by listener
     /// name.
     var frameBytes: [String: Int] = [:]
@@ -36,7 +36,7 @@ public struct SaslOptions: Sendable {
                 tokens[listener.name] = try TokenRules(values, listener: listener.name)
             }
             if rules.mechanisms.contains(.gssapi) {
-                let values = MechanismValues(values, mechanism: LoginMechanism.gssapi.rawValue)
+                let values = MechanismValues(values, mechanism: SaslServerMechanism.gssapi.rawValue)
                 kerberos[listener.name] = try KerberosSettings(values, Self.entry(.gssapi, values))
             }
         }
@@ -50,12 +50,12 @@ public struct SaslOptions: Sendable {
 
     private static func rules(
         of listener: String, _ config: BrokerConfig
-    ) throws(NodeError) -> LoginRules {
+    ) throws(NodeError) -> SaslRules {
         let values = config.values(ofListener: listener)
         let prefix = values.prefix
-        var rules = LoginRules(mechanisms: [])
+        var rules = SaslRules(mechanisms: [])
         for name in values.list("sasl.enabled.mechanisms") {
-            guard let mechanism = LoginMechanism(rawValue: name) else {
+            guard let mechanism = SaslServerMechanism(rawValue: name) else {
                 throw unknown(name, "sasl.enabled.mechanisms", listener, offered)
             }
             let values = MechanismValues(values, mechanism: name)
@@ -80,16 +80,16 @@ public struct SaslOptions: Sendable {
                 "the listener \(listener) enables no SASL mechanism: set "
                     + "\(prefix)sasl.enabled.mechanisms to one or more of \(offered)")
         }
-        rules.refusalDelayMs = config.number("connection.failed.authentication.delay.ms")
+        rules.failureDelayMs = config.number("connection.failed.authentication.delay.ms")
         return rules
     }
 
-    private static let offered = LoginMechanism.allCases.map(\.rawValue).joined(separator: ", ")
+    private static let offered = SaslServerMechanism.allCases.map(\.rawValue).joined(separator: ", ")
 
     /// Returns the credentials that this node uses on `listener` of other nodes.
     private static func login(
         _ listener: String, _ key: String, _ config: BrokerConfig
-    ) throws(NodeError) -> PeerLogin? {
+    ) throws(NodeError) -> PeerCredentials? {
         guard config.securityProtocols[listener]?.usesSASL == true else { return nil }
         let mechanism = try mechanism(config.text(key) ?? "", key, listener)
         let values = MechanismValues(
@@ -101,7 +101,7 @@ public struct SaslOptions: Sendable {
                 "this node has no credentials for the listener \(listener) of other nodes: set "
                     + "username and password in \(values.prefix)sasl.jaas.config")
         }
-        return PeerLogin(mechanism, username: username, password: Secret(password))
+        return PeerCredentials(mechanism, username: username, password: Secret(password))
     }
 
     private static func mechanism(
@@ -124,7 +124,7 @@ public struct SaslOptions: Sendable {
     /// Parses `MECHANISM.sasl.jaas.config`. The error omits the value, because it contains
     /// passwords.
     private static func entry(
-        _ mechanism: LoginMechanism, _ values: MechanismValues
+        _ mechanism: SaslServerMechanism, _ values: MechanismValues
     ) throws(NodeError) -> JAASEntry? {
         let key = "sasl.jaas.config"
         guard let text = values.text(key) else { return nil }

@@ -35,7 +35,7 @@ struct TokenVerifier: Sendable {
     ///
     /// - Parameter identity: the authorization identity that the client requests; empty for the
     ///   token's user.
-    func check(_ token: String, identity: String) async -> LoginVerdict {
+    func check(_ token: String, identity: String) async -> VerificationResult {
         do {
             let claims = try await verified(token)
             let client = try user(of: claims, now: Date())
@@ -80,7 +80,7 @@ struct TokenVerifier: Sendable {
 
     // MARK: Claims
 
-    private func user(of claims: TokenClaims, now: Date) throws(Fault) -> LoggedIn {
+    private func user(of claims: TokenClaims, now: Date) throws(Fault) -> AuthenticatedClient {
         let seconds = now.timeIntervalSince1970
         guard let end = claims.numbers["exp"] else {
             throw Fault(reason: "the token has no expiration time (exp claim)")
@@ -109,7 +109,7 @@ struct TokenVerifier: Sendable {
         guard let name, !name.isEmpty else {
             throw Fault(reason: "the token has no user name in its \(rules.userClaim) claim")
         }
-        var client = LoggedIn(Principal(user: name))
+        var client = AuthenticatedClient(Principal(user: name))
         client.expiresAt = Int64(min(end, 1e12) * 1000)
         return client
     }

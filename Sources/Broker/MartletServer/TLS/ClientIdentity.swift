@@ -57,7 +57,7 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
         isRejected = true
         log.report(
             .connection(
-                .notEncrypted(
+                .tlsFailed(
                     address: context.remoteAddress?.ipAddress ?? "unknown", listener: listener,
                     reason: reason)))
         context.close(promise: nil)

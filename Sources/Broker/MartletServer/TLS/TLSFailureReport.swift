@@ -25,7 +25,7 @@ final class TLSFailureReport: ChannelInboundHandler {
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         if let reason = TLSFailure.reason(ofClient: error) {
             log.report(
-                .connection(.notEncrypted(address: address, listener: listener, reason: reason)))
+                .connection(.tlsFailed(address: address, listener: listener, reason: reason)))
         } else {
             log.connectionReset(context.channel)
         }

@@ -332,7 +332,7 @@ package struct Network<Tag> {
         else {
             return fail(key, reason: "\(key) sent a response that matches no request", now: now)
         }
-        _ = nodes[key]?.connectionState?.takeAnswered()
+        _ = nodes[key]?.connectionState?.takeOldestInFlight()
         statistics.receivedBytes += 4 + frame.count
         statistics.track(
             ClientStatistics.Latency(

@@ -39,7 +39,7 @@ final class SchemaLookups: Sendable {
                         of: new.text, new.language, under: new.subject,
                         registers: new.isRegistered, normalizes: new.isNormalized))
             }
-        } catch let error as RegistryAway {
+        } catch let error as RegistryUnavailableError {
             throw RetriableError(error.description)
         } catch let error as SchemaRejection {
             throw DataError(error.reason)
@@ -54,7 +54,7 @@ final class SchemaLookups: Sendable {
     private static func check(_ response: HTTPCalls.Reply, _ method: String, _ url: String) throws {
         guard [404, 408, 409, 422].contains(response.status) else { return }
         let reason = "the schema registry rejected \(method) \(url): \(response.text)"
-        if response.status == 408 { throw RegistryAway(reason) }
+        if response.status == 408 { throw RegistryUnavailableError(reason) }
         let code = PlainJSON.value(response.body)?.map?["error_code"]?.integer
         if let code, SchemaRejection.codes.contains(Int(code)) {
             throw SchemaRejection(reason: reason)
@@ -75,7 +75,7 @@ final class SchemaLookups: Sendable {
                 let reply = try await calls.send(method, url, headers: headers, body: body)
                 try Self.check(reply, method, url)
                 return (reply.status, reply.body)
-            } catch let error as RetriableError { throw RegistryAway(error.description) }
+            } catch let error as RetriableError { throw RegistryUnavailableError(error.description) }
         }
     }
 

@@ -237,7 +237,7 @@ final class SwiftCountWorkload {
     }
 
     private func own() {
-        member.enter { core, _ in core.own(TaskShare(active: Set(tasks.keys))) }
+        member.enter { core, _ in core.own(MemberTasks(active: Set(tasks.keys))) }
         assign()
     }
 

@@ -12,7 +12,7 @@ final class NodeProcess {
     private unowned let node: SimulatedNode
     let generation: Int
     let controller: NodeController
-    private let surroundings: NodeSurroundings
+    private let environment: NodeEnvironment
     private let cleaner: NodeCleaner
     private let mover: ReplicaMover
     private let loops: [BrokerLoop]
@@ -50,7 +50,7 @@ final class NodeProcess {
     init(_ node: SimulatedNode, _ generation: Int) throws {
         self.node = node
         self.generation = generation
-        surroundings = node.makeSurroundings()
+        environment = node.makeSurroundings()
         let settings = node.world.options
         let options = Self.options(node.id, settings)
         controller = try NodeStart.start(
@@ -59,11 +59,11 @@ final class NodeProcess {
                 ControllerSettings(
                     nodeID: node.id, clusterID: $0, staticConfigs: options.staticConfigs)
             },
-            surroundings: surroundings, seed: node.world.random.next(), clock: node.makeClock())
+            environment: environment, seed: node.world.random.next(), clock: node.makeClock())
         let view = controller.currentView
         self.view = view
-        cleaner = NodeCleaner(surroundings: surroundings, seed: node.world.random.next())
-        mover = ReplicaMover(surroundings: surroundings)
+        cleaner = NodeCleaner(environment: environment, seed: node.world.random.next())
+        mover = ReplicaMover(environment: environment)
         var limits = LoopLimits()
         limits.loopCount = settings.eventLoops
         loops = (0..<settings.eventLoops).map { index in
@@ -125,12 +125,12 @@ final class NodeProcess {
     func begin() {
         loopPeers = loops.indices.map { index in
             NodePeers(node, generation) { [unowned self] id, outcome in
-                loops[index].peerAnswered(id, outcome, now: node.now)
+                loops[index].peerResponded(id, outcome, now: node.now)
                 settle(index)
             }
         }
         controllerPeers = NodePeers(node, generation) { [unowned self] id, outcome in
-            onController { $0.peerAnswered(id, outcome) }
+            onController { $0.peerResponded(id, outcome) }
         }
         carryOut(controller.takeEffects())
         for index in loops.indices { settle(index) }
@@ -249,11 +249,11 @@ final class NodeProcess {
         case .reloadCoordinator(let cell): onController { $0.reloadCoordinator(cell) }
         case .directoryFailed(let path, let error):
             onController { $0.fail(directory: path, reason: error.description) }
-        case .report(let text): surroundings.report(text)
+        case .report(let text): environment.report(text)
         case .pauseReading(let id, .outstanding): connections[id]?.isPaused = true
         case .resumeReading(let id, .outstanding): resume(id)
         // The simulation uses neither quotas nor authentication.
-        case .pauseReading, .resumeReading, .holding, .loggedIn, .checkLogin: break
+        case .pauseReading, .resumeReading, .holding, .loggedIn, .checkCredentials: break
         }
     }
 
@@ -464,7 +464,7 @@ final class NodeProcess {
         ms: Int64, _ round: @escaping (NodeMaintenance) -> NodeMaintenance.Outcome
     ) {
         after(us: ms * 500...ms * 1500) { [self] in
-            carryOut(round(NodeMaintenance(view: view, surroundings: surroundings)))
+            carryOut(round(NodeMaintenance(view: view, environment: environment)))
             every(ms: ms, round)
         }
     }

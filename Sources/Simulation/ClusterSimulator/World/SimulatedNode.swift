@@ -222,9 +222,9 @@ final class SimulatedNode {
 
     // MARK: Environment
 
-    func makeSurroundings() -> NodeSurroundings {
+    func makeSurroundings() -> NodeEnvironment {
         let node = UncheckedReference(self)
-        return NodeSurroundings(
+        return NodeEnvironment(
             fileSystem: disk, makeLock: { NoLock() },
             report: { event in
                 let node = node.value

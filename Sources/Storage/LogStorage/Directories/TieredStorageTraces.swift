@@ -32,7 +32,7 @@ public struct TieredStorageTraces: Sendable {
         do throws(FileError) {
             guard try fileSystem.status(directory)?.isDirectory == true else { return }
             let names = try fileSystem.list(directory)
-            hasIndexCache = hasIndexCache || names.contains(LogDirectoryLoader.remoteIndexCache)
+            hasIndexCache = hasIndexCache || names.contains(LogDirectoryScan.remoteIndexCache)
             found = names.compactMap { PartitionDirectoryName(parsing: $0) }
         } catch {
             throw .io(error)

@@ -41,7 +41,7 @@ enum GapLimit {
 extension PartitionLog {
     /// Sets the gap limit of a compacted log that has none to the flushed offset. Call this after
     /// opening and flushing the log.
-    public func noteGaps() throws(LogError) {
+    public func recordGapLimit() throws(LogError) {
         guard config.compact, gapLimit == nil, flushedOffset >= active.baseOffset else { return }
         try failingLog { () throws(FileError) in try setGapLimit(flushedOffset) }
     }

@@ -22,7 +22,7 @@ extension PartitionLog {
     /// The log is truncated at the first incomplete, invalid or discontiguous data; `setAside`
     /// describes the data beyond that point.
     ///
-    /// At startup, `LogDirectoryLoader` first lists the logs to open. This method then runs
+    /// At startup, `LogDirectoryScan` first lists the logs to open. This method then runs
     /// `SegmentLoader` for one of them, which runs `SegmentRecovery` after an unclean shutdown.
     /// - Parameters:
     ///   - topicID: written to `partition.metadata` if the file does not have an ID yet.

@@ -107,7 +107,7 @@ extension LogSegment {
     func largestTimestamp(
         of header: RecordBatchHeader, at position: Int
     ) throws(FileError) -> Int64 {
-        guard header.isSilentOnTime else { return header.maxTimestamp }
+        guard header.hasInvalidMaxTimestamp else { return header.maxTimestamp }
         let bytes = try bytes(of: Found(header: header, position: position))
         do throws(BatchError) {
             // Bytes have no padding.

@@ -48,9 +48,9 @@ public struct SchemaRegistry: Sendable {
                 call.tls = context
                 let reply = try await call.send()
                 return (reply.status, reply.body)
-            } catch { throw RegistryAway("no response from the schema registry \(url): \(error)") }
+            } catch { throw RegistryUnavailableError("no response from the schema registry \(url): \(error)") }
         }
-        do { return try await body(requests) } catch let error as RegistryAway {
+        do { return try await body(requests) } catch let error as RegistryUnavailableError {
             throw SchemaRegistryError(error.description, isRetriable: true)
         } catch let error as DataError {
             throw SchemaRegistryError(error.description, isRetriable: false)

@@ -10,7 +10,7 @@ package import KafkaWire
 package struct StreamsMember: MemberMachine {
     package enum Output: Sendable {
         /// The member's target assignment.
-        case assigned(TaskShare)
+        case assigned(MemberTasks)
         /// The coordinator's reasons why the application cannot run.
         case obstacles([Obstacle])
         /// The members' query endpoints and their partitions.
@@ -46,9 +46,9 @@ package struct StreamsMember: MemberMachine {
     private var endpointEpoch: Int32 = -1
     package var network: Network<GroupCall>
     private var member: Member
-    private var owned = TaskShare()
+    private var owned = MemberTasks()
     /// The tasks last reported to the coordinator.
-    private var reportedTasks: TaskShare?
+    private var reportedTasks: MemberTasks?
     private var obstacles: [Obstacle] = []
     package var outputs: [Output] = []
     private var isLeaving = false
@@ -72,7 +72,7 @@ package struct StreamsMember: MemberMachine {
     // MARK: Owner operations
 
     /// Reports the tasks that the member currently owns.
-    package mutating func own(_ tasks: TaskShare) { owned = tasks }
+    package mutating func own(_ tasks: MemberTasks) { owned = tasks }
 
     /// The member's identity, for committing offsets in a transaction.
     package var groupMetadata: ConsumerGroupMetadata {
@@ -159,7 +159,7 @@ package struct StreamsMember: MemberMachine {
             case .retrying(let error):
                 if let error { report([Obstacle(reason: "\(error)", isTransient: false)]) }
             case .evicted:
-                owned = TaskShare()
+                owned = MemberTasks()
                 reportedTasks = nil
                 member.step()
                 _ = member.dropCommits().map { take(.committed($0, .closed)) }
@@ -201,7 +201,7 @@ package struct StreamsMember: MemberMachine {
             guard let tasks = response.activeTasks else { return }
             outputs.append(
                 .assigned(
-                    TaskShare(
+                    MemberTasks(
                         active: Set(tasks: tasks), standby: Set(tasks: response.standbyTasks ?? []))
                 ))
         } catch {

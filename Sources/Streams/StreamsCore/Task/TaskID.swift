@@ -17,7 +17,7 @@ public struct TaskID: Hashable, Comparable, Sendable, CustomStringConvertible {
 }
 
 /// The tasks of one member.
-public struct TaskShare: Sendable, Equatable {
+public struct MemberTasks: Sendable, Equatable {
     /// The tasks whose records the member processes.
     public var active: Set<TaskID>
     /// The tasks whose stores the member keeps up to date for fast failover.

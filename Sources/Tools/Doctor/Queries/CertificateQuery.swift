@@ -35,7 +35,7 @@ enum CertificateQuery {
                 channel.eventLoop.makeCompletedFuture {
                     let handler = try NIOSSLClientHandler(
                         context: context,
-                        serverHostname: NIOSSLClientHandler.name(toAsk: address.host),
+                        serverHostname: NIOSSLClientHandler.name(forHost: address.host),
                         customVerificationCallback: { chain, verdict in
                             if let own = chain.first {
                                 end.succeed(Int64(own.notValidAfter) * 1000)

@@ -144,7 +144,7 @@ struct IndexDump {
         }
         // If the header's maximum timestamp is evidently too small, the index entry's timestamp is
         // taken from the records.
-        if header.maxTimestamp != entry.timestamp, !header.isSilentOnTime {
+        if header.maxTimestamp != entry.timestamp, !header.hasInvalidMaxTimestamp {
             report.add(
                 path, "Index timestamp: \(entry.timestamp), log timestamp: \(header.maxTimestamp)")
         }

@@ -12,7 +12,7 @@ import Testing
 
     init() throws {
         node = try LeftoverDirectoryTests.node(in: "/a")
-        mover = ReplicaMover(surroundings: node.controller.surroundings)
+        mover = ReplicaMover(environment: node.controller.environment)
     }
 
     private var errors: [KafkaError] { node.view.directories.statuses().map(\.error) }

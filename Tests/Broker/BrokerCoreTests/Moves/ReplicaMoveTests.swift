@@ -90,7 +90,7 @@ import Testing
         #expect(future.map(\.isFutureKey) == [true] && future.map(\.offsetLag) == [6])
         #expect(during.first { $0.logDir == source }?.topics[0].partitions[0].isFutureKey == false)
 
-        let mover = ReplicaMover(surroundings: node.controller.surroundings)
+        let mover = ReplicaMover(environment: node.controller.environment)
         Self.run(node, mover)
         #expect(try Self.cell(node).logDirectory == target)
         let after = try node.connect().call(DescribeLogDirsRequest(topics: nil)).results
@@ -118,7 +118,7 @@ import Testing
         let node = try Self.makeNode(configs: ["segment.bytes": "1048576"])
         let source = try Self.cell(node).logDirectory
         let target = try Self.other(node)
-        let mover = ReplicaMover(surroundings: node.controller.surroundings)
+        let mover = ReplicaMover(environment: node.controller.environment)
         for (round, directory) in [target, source, target].enumerated() {
             #expect(try Self.alter(node, to: directory) == KafkaError.none)
             Self.run(node, mover)
@@ -135,7 +135,7 @@ import Testing
         let target = try Self.other(node)
         #expect(try Self.alter(node, to: target) == KafkaError.none)
         #expect(try Self.alter(node, to: source) == KafkaError.none)
-        let mover = ReplicaMover(surroundings: node.controller.surroundings)
+        let mover = ReplicaMover(environment: node.controller.environment)
         #expect(mover.hasWork(node.view))
         Self.run(node, mover)
         #expect(!mover.hasWork(node.view))
@@ -210,7 +210,7 @@ import Testing
         #expect(try Self.alter(node, to: try Self.other(node)) == KafkaError.none)
         _ = try node.connect().call(
             DeleteTopicsRequest(topics: [.init(name: "words")], timeoutMs: 1000))
-        let mover = ReplicaMover(surroundings: node.controller.surroundings)
+        let mover = ReplicaMover(environment: node.controller.environment)
         Self.run(node, mover)
         try node.connect().createTopic("words")
         Self.run(node, mover)
@@ -226,7 +226,7 @@ import Testing
         let request = DeleteRecordsRequest(
             topics: [.init(name: "words", partitions: [.init(partitionIndex: 0, offset: 4)])])
         #expect(try node.connect().call(request).topics[0].partitions[0].lowWatermark == 4)
-        Self.run(node, ReplicaMover(surroundings: node.controller.surroundings))
+        Self.run(node, ReplicaMover(environment: node.controller.environment))
         #expect(try Self.cell(node).locked { $0.log.logStartOffset } == Offset(4))
         let next = try node.restartedAfterPowerCut()
         #expect(try Self.cell(next).locked { $0.log.logStartOffset } == Offset(4))
@@ -242,7 +242,7 @@ import Testing
         guard failing != "/a" || source == "/b" || target == "/b" else { return }
         #expect(try Self.alter(node, to: target) == KafkaError.none)
         node.fileSystem.fail(.init(prefix: failing + "/words", isPermanent: true))
-        let mover = ReplicaMover(surroundings: node.controller.surroundings)
+        let mover = ReplicaMover(environment: node.controller.environment)
         Self.run(node, mover)
         if failing == target {
             #expect(try Self.cell(node).logDirectory == source)
@@ -253,7 +253,7 @@ import Testing
         }
         node.fileSystem.fail(nil)
         let next = try node.restartedAfterKill()
-        Self.run(next, ReplicaMover(surroundings: next.controller.surroundings))
+        Self.run(next, ReplicaMover(environment: next.controller.environment))
         #expect(try Self.texts(next).prefix(6) == (0..<6).map { "v\($0)" }[...])
         #expect(try Self.cell(next).logDirectory == target)
     }
@@ -265,7 +265,7 @@ import Testing
         #expect(try Self.alter(node, to: target) == KafkaError.none)
         node.fileSystem.fail(
             .init(operation: "write", suffix: ".log", prefix: target + "/words", code: 28))
-        let mover = ReplicaMover(surroundings: node.controller.surroundings)
+        let mover = ReplicaMover(environment: node.controller.environment)
         Self.run(node, mover)
         #expect(!mover.hasWork(node.view))
         #expect(try Self.cell(node).logDirectory == source)
@@ -283,7 +283,7 @@ import Testing
             let next = isClean ? try node.restarted() : try node.restartedAfterKill()
             #expect(try Self.cell(next).logDirectory != target)
             #expect(try Self.write(6, next.connect()) == (KafkaError.none, 6))
-            Self.run(next, ReplicaMover(surroundings: next.controller.surroundings))
+            Self.run(next, ReplicaMover(environment: next.controller.environment))
             #expect(try Self.cell(next).logDirectory == target)
             #expect(try Self.texts(next) == (0..<7).map { "v\($0)" })
         }
@@ -306,7 +306,7 @@ import Testing
         try client.createTopic("words", configs: ["segment.bytes": "1048576"])
         for number in 0..<5 { try Self.write(number, client) }
         let target = try Self.other(node)
-        let mover = ReplicaMover(surroundings: node.controller.surroundings)
+        let mover = ReplicaMover(environment: node.controller.environment)
         node.fileSystem.fail(.init(after: count, isPermanent: true, partialBytes: 5))
         let requested = try Self.alter(node, to: target)
         var acknowledged = 5
@@ -343,7 +343,7 @@ import Testing
         #expect(try Self.write(last, client) == (KafkaError.none, Int64(last)), "\(index)")
         #expect(try Self.write(last + 1, client) == (KafkaError.none, Int64(last + 1)), "\(index)")
 
-        let mover = ReplicaMover(surroundings: next.controller.surroundings)
+        let mover = ReplicaMover(environment: next.controller.environment)
         Self.run(next, mover)
         #expect(try Self.alter(next, to: target) == KafkaError.none, "\(index)")
         Self.run(next, mover)

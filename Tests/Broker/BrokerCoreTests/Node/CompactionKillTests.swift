@@ -47,7 +47,7 @@ import Testing
     /// round makes fewer calls.
     private func endsAfterKill(at calls: Int) throws -> (before: [Offset], after: [Offset])? {
         let node = try makeNode()
-        let cleaner = NodeCleaner(surroundings: node.controller.surroundings, seed: 1)
+        let cleaner = NodeCleaner(environment: node.controller.environment, seed: 1)
         #expect(cleaner.begin(node.view, now: node.clock.now.wallMs))
         var outcome = NodeMaintenance.Outcome()
         // The logs grow while the first one is compacted.

@@ -197,7 +197,7 @@ import Testing
 
     @Test func cleanersDivideTheLogs() {
         for count in 1...5 {
-            let shares = (0..<count).map { CleanerShare(index: $0, of: count) }
+            let shares = (0..<count).map { CleanerAssignment(index: $0, of: count) }
             var taken = Array(repeating: 0, count: count)
             for partition in 0..<20 as Range<Int32> {
                 let log = TopicPartition(topic: "words", partition: partition)

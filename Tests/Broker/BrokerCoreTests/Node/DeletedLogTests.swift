@@ -42,7 +42,7 @@ import Testing
         try client.createTopic("words", configs: ["retention.ms": "1000"])
         try client.produce(["old"], to: "words")
         let view = try delete(recreated: recreated)
-        let maintenance = NodeMaintenance(view: view, surroundings: node.controller.surroundings)
+        let maintenance = NodeMaintenance(view: view, environment: node.controller.environment)
         let outcome = maintenance.applyRetention(now: node.clock.now.wallMs + 60_000)
         #expect(outcome.failures.isEmpty && outcome.deletions.isEmpty)
         node.carryOut(outcome)
@@ -70,7 +70,7 @@ import Testing
                 [(key: "k", value: "old")], timestamp: node.clock.now.wallMs)
             _ = try client.call(TestClient.produceRequest(batch, to: "words"), version: 12)
         }
-        let cleaner = NodeCleaner(surroundings: node.controller.surroundings, seed: 1)
+        let cleaner = NodeCleaner(environment: node.controller.environment, seed: 1)
         var outcome = NodeMaintenance.Outcome()
         #expect(cleaner.begin(node.view, now: node.clock.now.wallMs))
         for _ in 0..<steps { _ = cleaner.step(&outcome) }

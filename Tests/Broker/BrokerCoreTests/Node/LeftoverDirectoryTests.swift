@@ -15,7 +15,7 @@ import Testing
         let node = try ReplicaMoveTests.makeNode()
         if try ReplicaMoveTests.cell(node).logDirectory != directory {
             #expect(try ReplicaMoveTests.alter(node, to: directory) == KafkaError.none)
-            ReplicaMoveTests.run(node, ReplicaMover(surroundings: node.controller.surroundings))
+            ReplicaMoveTests.run(node, ReplicaMover(environment: node.controller.environment))
             node.advance(ms: 60_001)
             node.removeDueFiles()
         }
@@ -101,7 +101,7 @@ import Testing
         try files.rename("/unplugged", to: "/b")
         let back = try away.restartedAfterKill()
         #expect(try ReplicaMoveTests.texts(back) == texts)
-        ReplicaMoveTests.run(back, ReplicaMover(surroundings: back.controller.surroundings))
+        ReplicaMoveTests.run(back, ReplicaMover(environment: back.controller.environment))
         #expect(try ReplicaMoveTests.cell(back).logDirectory == "/a")
         #expect(try ReplicaMoveTests.texts(back) == texts)
     }
@@ -116,7 +116,7 @@ import Testing
         #expect(try ReplicaMoveTests.texts(away) == texts)
         files.fail(nil)
         let back = try away.restartedAfterKill()
-        ReplicaMoveTests.run(back, ReplicaMover(surroundings: back.controller.surroundings))
+        ReplicaMoveTests.run(back, ReplicaMover(environment: back.controller.environment))
         #expect(try ReplicaMoveTests.cell(back).logDirectory == "/b")
         #expect(try ReplicaMoveTests.texts(back) == texts)
     }

@@ -7,7 +7,7 @@ import Testing
 @testable import BrokerCore
 
 /// Tests that the controller thread does not block on file operations for many partitions.
-@Suite struct LogWorkTests {
+@Suite struct LogOperationQueueTests {
     private static let many: Int32 = 200
 
     private func names(_ node: TestNode) throws -> Set<String> {

@@ -29,7 +29,7 @@ import Testing
     }
 
     private func clean(_ node: TestNode) {
-        let cleaner = NodeCleaner(surroundings: node.controller.surroundings, seed: 1)
+        let cleaner = NodeCleaner(environment: node.controller.environment, seed: 1)
         node.carryOut(cleaner.round(node.view, now: node.clock.now.wallMs))
     }
 
@@ -75,7 +75,7 @@ import Testing
         let flaw: [UInt8] = [0xFF]
         try file.write(flaw.span.bytes, at: 200)
         let before = sizes(node)
-        let cleaner = NodeCleaner(surroundings: node.controller.surroundings, seed: 1)
+        let cleaner = NodeCleaner(environment: node.controller.environment, seed: 1)
         for round in 0..<2 as Range<Int64> {
             let now = node.clock.now.wallMs + round * 60_000
             node.carryOut(cleaner.round(node.view, now: now))

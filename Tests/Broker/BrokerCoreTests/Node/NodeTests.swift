@@ -83,10 +83,10 @@ import Testing
 
     @Test func reportsLastControllerContact() throws {
         let node = try TestNode()
-        let first = node.controller.lastHeardMs
+        let first = node.controller.lastContactMs
         node.advance(ms: 60_000)
-        #expect(node.controller.lastHeardMs == node.clock.now.monotonicMs)
-        #expect(node.controller.lastHeardMs >= first + 60_000)
+        #expect(node.controller.lastContactMs == node.clock.now.monotonicMs)
+        #expect(node.controller.lastContactMs >= first + 60_000)
     }
 
     @Test func sendsResponsesInRequestOrder() throws {

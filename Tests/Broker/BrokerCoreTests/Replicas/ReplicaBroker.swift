@@ -46,7 +46,7 @@ final class ReplicaBroker {
         }
         table = PartitionTable(
             nodeID: BrokerID(id), durability: durability, fetchersPerLeader: 1,
-            surroundings: NodeSurroundings(
+            environment: NodeEnvironment(
                 fileSystem: fileSystem, makeLock: { TestLock() },
                 report: { Issue.record("\($0)") }))
         directories = ReplicaDirectory(table, fileSystem)

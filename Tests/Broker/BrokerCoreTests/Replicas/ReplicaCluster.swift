@@ -205,7 +205,7 @@ final class ReplicaCluster {
 
     private func fail(_ call: Call, _ failure: PeerFailure) {
         add(.answer(from: call.to, to: call.from), of: call.from) { [self] broker in
-            broker.loop.peerAnswered(call.id, .failed(failure), now: now)
+            broker.loop.peerResponded(call.id, .failed(failure), now: now)
         }
     }
 
@@ -333,7 +333,7 @@ final class ReplicaCluster {
         case .brokerDisconnected: break
         case .directoryFailed(let path, let error): Issue.record("\(path): \(error)")
         case .controller, .complete, .reloadCoordinator, .report, .pauseReading, .resumeReading,
-            .holding, .loggedIn, .checkLogin:
+            .holding, .loggedIn, .checkCredentials:
             break
         }
     }
@@ -398,7 +398,7 @@ final class ReplicaCluster {
         else { return }
         let header = call.apiKey.responseHeaderVersion(for: call.version) == 0 ? 4 : 5
         add(.answer(from: id, to: call.from), of: call.from) { [self] broker in
-            broker.loop.peerAnswered(
+            broker.loop.peerResponded(
                 call.id,
                 .answered(version: call.version, body: Array(frame.dropFirst(header))), now: now)
         }

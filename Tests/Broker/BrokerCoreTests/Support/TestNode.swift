@@ -104,7 +104,7 @@ final class TestNode {
                 settings.delegationTokens = tokens
                 return settings
             },
-            surroundings: NodeSurroundings(
+            environment: NodeEnvironment(
                 fileSystem: fileSystem, makeLock: { TestLock() },
                 report: { reports.add($0.words.text) }),
             seed: seed, clock: { clock.now })
@@ -208,9 +208,9 @@ final class TestNode {
     /// Delivers the outcome of a request to another node to its sender.
     func respondAsPeer(_ sent: (loop: Int32?, request: PeerRequest), _ outcome: PeerOutcome) {
         if let loop = sent.loop {
-            loops[Int(loop)].peerAnswered(sent.request.id, outcome, now: clock.now)
+            loops[Int(loop)].peerResponded(sent.request.id, outcome, now: clock.now)
         } else {
-            controller.peerAnswered(sent.request.id, outcome)
+            controller.peerResponded(sent.request.id, outcome)
             carryOut(controller.takeEffects())
         }
         settle()
@@ -274,7 +274,7 @@ final class TestNode {
 
     /// Runs a round of maintenance.
     func maintain(_ round: (NodeMaintenance) -> NodeMaintenance.Outcome) {
-        carryOut(round(NodeMaintenance(view: view, surroundings: controller.surroundings)))
+        carryOut(round(NodeMaintenance(view: view, environment: controller.environment)))
     }
 
     /// Removes the files whose deletion delay has elapsed.
@@ -351,7 +351,7 @@ final class TestNode {
         case .pauseReading(let id, _): paused.insert(id)
         case .resumeReading(let id, _): paused.remove(id)
         case .holding(let id, let bytes): held[id] = bytes
-        case .loggedIn, .checkLogin: break
+        case .loggedIn, .checkCredentials: break
         }
     }
 

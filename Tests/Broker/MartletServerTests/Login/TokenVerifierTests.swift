@@ -84,7 +84,7 @@ import Testing
         defer { try? FileManager.default.removeItem(at: file) }
         let claims = Claims()
         let token = try await sign(claims, key)
-        var alice = LoggedIn(Principal(user: "alice"))
+        var alice = AuthenticatedClient(Principal(user: "alice"))
         alice.expiresAt = claims.exp.map { Int64($0) * 1000 }
         let verifier = try verifier()
         #expect(await verifier.check(token, identity: "") == .accepted(alice, []))

@@ -164,7 +164,7 @@ public struct DiskJob: Sendable {
         // Data that recovery read from the page cache may not be on disk yet, and must be before it
         // is served.
         if log.flushedOffset < log.logEndOffset { try log.flush() }
-        try log.noteGaps()
+        try log.recordGapLimit()
         return OpenedPartition(
             log: log, highWatermark: load.highWatermark, directory: plan.directory)
     }

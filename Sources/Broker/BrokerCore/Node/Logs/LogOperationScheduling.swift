@@ -37,7 +37,7 @@ extension NodeController {
 
     func job(_ work: DiskJob.Work) -> DiskJob {
         DiskJob(
-            work: work, directories: directories, fileSystem: surroundings.fileSystem,
+            work: work, directories: directories, fileSystem: environment.fileSystem,
             now: clock().wallMs)
     }
 
@@ -57,7 +57,7 @@ extension NodeController {
     private func take(_ result: DiskJobResult) {
         switch result.outcome {
         case .removals(let error):
-            if let error { surroundings.report(.log(.filesNotRemoved(reason: "\(error)"))) }
+            if let error { environment.report(.log(.filesNotRemoved(reason: "\(error)"))) }
         case .snapshot(let draft, let error): snapshotEnded(draft, error)
         case .steps(let steps, let results):
             logOperations.finished(steps)
@@ -88,7 +88,7 @@ extension NodeController {
     }
 
     private func adopt(_ opened: OpenedPartition, _ plan: PlannedOpen) {
-        if let found = opened.log.setAside { surroundings.report(NodeEvent(found)) }
+        if let found = opened.log.setAside { environment.report(NodeEvent(found)) }
         guard directories.isOnline(plan.directory) else { return }
         opened.log.config = config(of: plan.topic.name)
         table.adopt(opened, of: plan.topic)

@@ -20,7 +20,7 @@ extension NodeController {
         if error.isOutOfDescriptors,
             table.cells(in: directory).allSatisfy({ $0.locked { $0.log.failure == nil } })
         {
-            return surroundings.report(.directory(.outOfDescriptors(reason: error.description)))
+            return environment.report(.directory(.outOfDescriptors(reason: error.description)))
         }
         fail(directory: directory, reason: error.description)
     }
@@ -30,7 +30,7 @@ extension NodeController {
         let id = directories.all.first { $0.path == directory }?.id
         guard directories.fail(directory, reason: reason) else { return }
         sometimes(.directoryFails)
-        surroundings.report(.directory(.failed(directory, reason: reason)))
+        environment.report(.directory(.failed(directory, reason: reason)))
         effects.wakes += table.fail(directory: directory, reason: reason)
         effects.wakes += directories.moves.directoryFailed(
             directory, durability: options.durability)

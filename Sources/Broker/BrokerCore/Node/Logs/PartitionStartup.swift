@@ -95,8 +95,8 @@ extension NodeController {
         let name = PartitionDirectoryName(
             load.name.topicPartition, role: .stray, uniqueID: KafkaUUID.random(using: &random))
         do throws(FileError) {
-            try surroundings.fileSystem.rename(load.path, to: "\(directory)/\(name.name)")
-            surroundings.report(
+            try environment.fileSystem.rename(load.path, to: "\(directory)/\(name.name)")
+            environment.report(
                 .recovery(.logSetAside(path: load.path, reason: reason, name: name.name)))
         } catch {
             takeOffline(directory, reason: error.description)

@@ -17,17 +17,17 @@ final class PartitionTable {
     private var failedDirectories: Set<String> = []
     private let nodeID: Int32
     private let durability: Durability
-    private let surroundings: NodeSurroundings
+    private let environment: NodeEnvironment
 
     init(
         nodeID: BrokerID, durability: Durability, fetchersPerLeader: Int32,
-        surroundings: NodeSurroundings
+        environment: NodeEnvironment
     ) {
         fetchers = FetcherPlans(fetchersPerLeader: fetchersPerLeader)
-        quotas = ReplicationQuotas(makeLock: surroundings.makeLock)
+        quotas = ReplicationQuotas(makeLock: environment.makeLock)
         self.nodeID = nodeID.rawValue
         self.durability = durability
-        self.surroundings = surroundings
+        self.environment = environment
     }
 
     /// All cells in order of topic and partition.
@@ -51,7 +51,7 @@ final class PartitionTable {
             highWatermark: opened.highWatermark)
         let cell = PartitionCell(
             replica: replica, topicID: topic.id, logDirectory: opened.directory,
-            makeLock: surroundings.makeLock)
+            makeLock: environment.makeLock)
         put(cell, of: topic, at: opened.log.topicPartition.partition)
     }
 

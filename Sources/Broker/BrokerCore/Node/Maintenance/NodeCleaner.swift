@@ -10,8 +10,8 @@ import Replication
 /// overlap. A partition's lock is held only to look at its segments and to swap cleaned ones in.
 public final class NodeCleaner: @unchecked Sendable {
     // Sendable: the owner starts a round only once the one before has returned.
-    private let surroundings: NodeSurroundings
-    private let share: CleanerShare
+    private let environment: NodeEnvironment
+    private let share: CleanerAssignment
     private let pace: @Sendable (Int) -> Void
     private var settings = CleanerSettings()
     /// When the last round began, in milliseconds since 1970.
@@ -65,10 +65,10 @@ public final class NodeCleaner: @unchecked Sendable {
     ///   - pace: called with the number of bytes read and written; returns when the throttle allows
     ///     more (`log.cleaner.io.max.bytes.per.second`).
     public init(
-        surroundings: NodeSurroundings, seed: UInt64, share: CleanerShare = .whole,
+        environment: NodeEnvironment, seed: UInt64, share: CleanerAssignment = .whole,
         pace: @escaping @Sendable (Int) -> Void = { _ in }
     ) {
-        self.surroundings = surroundings
+        self.environment = environment
         self.share = share
         self.pace = pace
         self.random = SplitMix64(seed: seed)
@@ -156,7 +156,7 @@ public final class NodeCleaner: @unchecked Sendable {
             let work = CleanerWork(input, settings: settings, now: round.now, using: &random)
             round.cleaning = Cleaning(cell: cell, work: work, deleteDelayMs: delay)
         } catch {
-            surroundings.report(.log(.compactionFailed(cell.topicPartition, reason: "\(error)")))
+            environment.report(.log(.compactionFailed(cell.topicPartition, reason: "\(error)")))
             schedule.finish(cell.topicPartition)
         }
     }
@@ -216,7 +216,7 @@ public final class NodeCleaner: @unchecked Sendable {
         switch error {
         case .io(let cause): outcome.failures.append((cell.logDirectory, cause))
         case .corrupt(let path, let reason):
-            surroundings.report(.log(.logUncleanable(path: path, reason: reason)))
+            environment.report(.log(.logUncleanable(path: path, reason: reason)))
             schedule.markUncleanable(cell.topicPartition, reason: reason)
         // The log was truncated or moved concurrently; the next round considers it again.
         case .superseded: break
@@ -250,7 +250,7 @@ public final class NodeCleaner: @unchecked Sendable {
                 }
                 if let candidate { candidates.append(candidate) }
             } catch {
-                surroundings.report(
+                environment.report(
                     .log(.compactionFailed(cell.topicPartition, reason: "\(error)")))
             }
         }

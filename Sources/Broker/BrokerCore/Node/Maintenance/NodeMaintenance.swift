@@ -8,11 +8,11 @@ import Replication
 /// I/O on the directory's files.
 public struct NodeMaintenance: Sendable {
     private let view: BrokerView
-    private let surroundings: NodeSurroundings
+    private let environment: NodeEnvironment
 
-    public init(view: BrokerView, surroundings: NodeSurroundings) {
+    public init(view: BrokerView, environment: NodeEnvironment) {
         self.view = view
-        self.surroundings = surroundings
+        self.environment = environment
     }
 
     /// The result of a round.
@@ -78,7 +78,7 @@ public struct NodeMaintenance: Sendable {
                 if case .io(let cause) = error {
                     outcome.failures.append((cell.logDirectory, cause))
                 }
-                surroundings.report(.log(.retentionFailed(cell.topicPartition, reason: "\(error)")))
+                environment.report(.log(.retentionFailed(cell.topicPartition, reason: "\(error)")))
             }
         }
         return outcome

@@ -40,7 +40,7 @@ extension NodeController {
             }
         case .report(let report):
             // The events of a single-voter quorum are not worth reporting.
-            if quorum.voters.count > 1 { surroundings.report(NodeEvent(report)) }
+            if quorum.voters.count > 1 { environment.report(NodeEvent(report)) }
         case .failed(let reason): metadataFailed(reason)
         }
     }
@@ -106,7 +106,7 @@ extension NodeController {
         guard changed.contains(own) || changed.contains(.allBrokers) else { return }
         let names = controller.brokerConfigs.passedOver
         guard !names.isEmpty else { return }
-        surroundings.report(.config(.notApplied(names)))
+        environment.report(.config(.notApplied(names)))
     }
 
     /// Replaces all metadata with the contents of a snapshot.
@@ -154,7 +154,7 @@ extension NodeController {
         } catch {
             // Back off: records arrive constantly, and a full disk stays full for a while.
             snapshotRetryMs = now.monotonic + Self.snapshotPauseMs
-            surroundings.report(.controller(.snapshotNotWritten(reason: "\(error)")))
+            environment.report(.controller(.snapshotNotWritten(reason: "\(error)")))
         }
     }
 
@@ -184,7 +184,7 @@ extension NodeController {
         let active = ActiveController(
             committed: controller, quorum: quorum, random: SplitMix64(seed: random.next()),
             restarted: lifecycle.epoch < 0 ? options.nodeID.rawValue : nil, clock: clock,
-            report: surroundings.report)
+            report: environment.report)
         self.active = active
         // A write failure surfaces through `ActiveController.fault`.
         _ = active.write(openingRecords())

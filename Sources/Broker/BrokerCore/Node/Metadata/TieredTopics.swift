@@ -65,7 +65,7 @@ extension NodeController {
         if let cell = table.topics[topic.id]?[partition] {
             effects.wakes += table.takeOffline(cell, reason: "the topic uses tiered storage")
         }
-        surroundings.report(.log(.tieredReplicaOffline(topic: topic.name)))
+        environment.report(.log(.tieredReplicaOffline(topic: topic.name)))
         // The last member of the ISR stays in it, and so leads again once the topic is local.
         if controller.image.metadataVersion.supportsDirectories,
             image.isr.contains(where: { $0 != options.nodeID.rawValue }),

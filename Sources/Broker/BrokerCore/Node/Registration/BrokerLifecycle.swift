@@ -50,7 +50,7 @@ struct BrokerLifecycle {
         let configs = controller.brokerConfigs
         self.incarnationID = incarnationID
         self.plans = plans
-        provenEpoch = LogDirectoryLoader.provenBrokerEpoch(
+        provenEpoch = LogDirectoryScan.provenBrokerEpoch(
             plans, configuredDirectories: configuredDirectories)
         nextAttempt = now
         registrationTimeoutMs = configs.number("initial.broker.registration.timeout.ms")
@@ -204,7 +204,7 @@ extension NodeController {
     private func heartbeatRefused(_ error: KafkaError, _ now: Int64) {
         if isReplaced { return registerAgain(now) }
         if lifecycle.refusal != error {
-            surroundings.report(.controller(.heartbeatRefused(reason: error.name)))
+            environment.report(.controller(.heartbeatRefused(reason: error.name)))
         }
         sometimes(.heartbeatRefused)
         lifecycle.refusal = error
@@ -226,7 +226,7 @@ extension NodeController {
     private func registerAgain(_ now: Int64) {
         // The other registration has already removed all of this broker's leaderships.
         if lifecycle.stage == .leaving { return hasHandedOver() }
-        surroundings.report(.controller(.registrationReplaced(options.nodeID.rawValue)))
+        environment.report(.controller(.registrationReplaced(options.nodeID.rawValue)))
         sometimes(.registeredAgain)
         lifecycle.stage = .unregistered
         lifecycle.registrationDeadline = now + lifecycle.registrationTimeoutMs
@@ -251,7 +251,7 @@ extension NodeController {
     }
 
     /// When this broker last received a successful heartbeat response, in monotonic ms.
-    public var lastHeardMs: Int64 { lifecycle.heardMs }
+    public var lastContactMs: Int64 { lifecycle.heardMs }
 
     /// Marks the broker as gone once it leads nothing, and resigns so that another voter becomes
     /// the controller.

@@ -2,14 +2,14 @@ import KafkaWire
 
 /// The subset of logs assigned to one of several cleaners. Each log is assigned to exactly one, by
 /// its name.
-public struct CleanerShare: Sendable, Equatable {
+public struct CleanerAssignment: Sendable, Equatable {
     /// The zero-based index of the cleaner.
     public let index: Int
     /// The number of cleaners.
     public let count: Int
 
     /// All logs, for a single cleaner.
-    public static let whole = CleanerShare(index: 0, of: 1)
+    public static let whole = CleanerAssignment(index: 0, of: 1)
 
     /// - Precondition: `index` is in `0..<count`.
     public init(index: Int, of count: Int) {

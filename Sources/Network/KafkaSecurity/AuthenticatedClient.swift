@@ -1,7 +1,7 @@
 public import KafkaSASL
 
 /// The identity of an authenticated client.
-public struct LoggedIn: Equatable, Sendable {
+public struct AuthenticatedClient: Equatable, Sendable {
     public var principal: Principal
     /// Whether the client authenticated with a delegation token, which cannot be used to obtain
     /// further tokens.
@@ -15,18 +15,18 @@ public struct LoggedIn: Equatable, Sendable {
 
 /// Client credentials that a core cannot verify, because that requires fetching keys or calling a
 /// library.
-public enum LoginEvidence: Equatable, Sendable {
+public enum UnverifiedCredentials: Equatable, Sendable {
     /// A JSON web token and the authorization identity that the client requests.
     case bearerToken(Secret, identity: String)
     /// A Kerberos 5 message (RFC 4752).
     case kerberos([UInt8])
 }
 
-/// The result of verifying `LoginEvidence`.
-public enum LoginVerdict: Equatable, Sendable {
+/// The result of verifying `UnverifiedCredentials`.
+public enum VerificationResult: Equatable, Sendable {
     /// The client must respond to another challenge.
     case challenge([UInt8])
     /// The client is authenticated and receives a final message.
-    case accepted(LoggedIn, [UInt8])
+    case accepted(AuthenticatedClient, [UInt8])
     case refused(reason: String)
 }

@@ -1,5 +1,5 @@
 /// A SASL mechanism that a server supports. The raw values are those of `sasl.enabled.mechanisms`.
-public enum LoginMechanism: String, Sendable, CaseIterable {
+public enum SaslServerMechanism: String, Sendable, CaseIterable {
     case scramSHA512 = "SCRAM-SHA-512"
     case scramSHA256 = "SCRAM-SHA-256"
     case gssapi = "GSSAPI"
@@ -22,7 +22,7 @@ extension SaslMechanism {
     public var loginModule: String { serverMechanism.loginModule }
 
     /// The corresponding server-side mechanism.
-    public var serverMechanism: LoginMechanism {
+    public var serverMechanism: SaslServerMechanism {
         switch self {
         case .plain: .plain
         case .scramSHA256: .scramSHA256

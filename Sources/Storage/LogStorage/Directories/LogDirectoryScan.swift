@@ -57,7 +57,7 @@ public struct LogDirectoryPlan: Sendable {
 }
 
 /// Scans a log directory to determine which logs to open.
-public enum LogDirectoryLoader {
+public enum LogDirectoryScan {
     /// The topic of the metadata log.
     public static let metadataTopic = "__cluster_metadata"
     /// The name of the tiered storage cache directory, which is not a partition.

@@ -1,7 +1,7 @@
 public import KafkaSecurity
 
 /// The credentials with which this node authenticates to other nodes.
-public struct PeerLogin: Sendable {
+public struct PeerCredentials: Sendable {
     public var mechanism: SaslMechanism
     public var username: String
     public var password: Secret

@@ -5,7 +5,7 @@ import Testing
 @testable import BrokerCore
 
 /// Tests how a node authenticates to another node, one event at a time.
-@Suite struct PeerLoginTests {
+@Suite struct PeerAuthenticationTests {
     private static let apis: [APIKey: ClosedRange<Int16>] = [
         .metadata: 0...9, .saslHandshake: 0...1, .saslAuthenticate: 0...2,
     ]
@@ -13,7 +13,7 @@ import Testing
     /// Returns a connection that has sent its SaslHandshake request, and that request.
     private func asked() throws -> (ScriptedPeer, ScriptedPeer.SentRequest) {
         var settings = PeerSettings()
-        settings.brokerLogin = PeerLogin(.plain, username: "node", password: "secret")
+        settings.brokerCredentials = PeerCredentials(.plain, username: "node", password: "secret")
         var peer = ScriptedPeer(settings)
         peer.submit(1)
         peer.respondWithVersions(try peer.connect(), Self.apis)
@@ -71,7 +71,7 @@ import Testing
 
     @Test func failsIfPeerLacksSasl() throws {
         var settings = PeerSettings()
-        settings.brokerLogin = PeerLogin(.plain, username: "node", password: "secret")
+        settings.brokerCredentials = PeerCredentials(.plain, username: "node", password: "secret")
         var peer = ScriptedPeer(settings)
         peer.submit(1)
         peer.respondWithVersions(try peer.connect(), [.metadata: 0...9])
