@@ -439,6 +439,8 @@ let package = Package(
         .library(name: "MartletTesting", targets: ["MartletTesting"]),
         .library(name: "MartletConnect", targets: ["MartletConnect"]),
         .library(name: "MartletStreams", targets: ["MartletStreams"]),
+        // Topologies and the test driver, without networking.
+        .library(name: "MartletTopology", targets: ["MartletTopology"]),
         // Requires liblmdb-dev; MartletStreams alone does not.
         .library(name: "DiskStates", targets: ["DiskStates"]),
         // The library that `scripts/fuzz` links with libFuzzer.
