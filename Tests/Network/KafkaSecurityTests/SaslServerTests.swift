@@ -96,8 +96,9 @@ import Testing
     /// rejected.
     @Test(
         arguments: mechanisms, [("ali,ce=", "wrong"), ("bob", "secret"), ("bob", "x")])
-    func rejectsWrongCredentials(mechanism: SaslServerMechanism, login: (user: String, password: String))
-    {
+    func rejectsWrongCredentials(
+        mechanism: SaslServerMechanism, login: (user: String, password: String)
+    ) {
         #expect(throws: SaslRejection.wrongCredentials(user: login.user)) {
             try logIn(mechanism, as: login.user, Secret(login.password))
         }
@@ -183,7 +184,8 @@ import Testing
         let entry = try #require(
             JAASEntry("org.x.PlainLoginModule required user_alice=\"a b\"\n  user_bob='c';"))
         #expect(entry.options == ["user_alice": "a b", "user_bob": "c"])
-        #expect(entry.isFor(SaslServerMechanism.plain) && !entry.isFor(SaslServerMechanism.scramSHA256))
+        #expect(
+            entry.isFor(SaslServerMechanism.plain) && !entry.isFor(SaslServerMechanism.scramSHA256))
         #expect(JAASEntry("org.x.PlainLoginModule required user_alice=\"a\"") == nil)
     }
 }

@@ -36,24 +36,26 @@ import Testing
         #expect(SimulationOptions(arguments: "--short") == nil)
     }
 
-    @Test func minimisedSimulationStillFails() throws {
-        func world(_ seed: UInt64) -> SimulationOptions {
-            var options = SimulationOptions(seed: seed, shape: .alone)
+    #if DEBUG
+        @Test func minimizedSimulationStillFindsPlantedBug() throws {
+            func world(_ seed: UInt64) -> SimulationOptions {
+                var options = SimulationOptions(seed: seed, shape: .alone)
+                options.seconds = 15
+                return options
+            }
+            func run(_ options: SimulationOptions) -> Simulation.Outcome {
+                Simulation.run(options, planted: .unsyncedAck)
+            }
+            let first = try #require(
+                (1...20).lazy.map { run(world($0)) }.first { !$0.violations.isEmpty })
+            let minimum = try #require(Minimiser.minimise(first.options, runs: 10, run: run))
+            #expect(!minimum.violations.isEmpty)
+            #expect(minimum.options.arguments.contains("--without"))
+            var options = try #require(SimulationOptions(arguments: minimum.options.arguments))
             options.seconds = 15
-            return options
+            let replay = run(options)
+            #expect(replay.traceHash == minimum.traceHash)
+            #expect(replay.violations == minimum.violations)
         }
-        func run(_ options: SimulationOptions) -> Simulation.Outcome {
-            Simulation.run(options, planted: .unsyncedAck)
-        }
-        let first = try #require(
-            (1...20).lazy.map { run(world($0)) }.first { !$0.violations.isEmpty })
-        let minimum = try #require(Minimiser.minimise(first.options, runs: 10, run: run))
-        #expect(!minimum.violations.isEmpty)
-        #expect(minimum.options.arguments.contains("--without"))
-        var options = try #require(SimulationOptions(arguments: minimum.options.arguments))
-        options.seconds = 15
-        let replay = run(options)
-        #expect(replay.traceHash == minimum.traceHash)
-        #expect(replay.violations == minimum.violations)
-    }
+    #endif
 }

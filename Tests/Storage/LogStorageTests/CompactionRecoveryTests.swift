@@ -93,16 +93,18 @@ import Testing
         Issue.record("the cleaning does not finish")
     }
 
-    /// Reproduces the released bug that the simulator must find.
-    @Test func gapAboveTheRecoveryPointWouldEndTheLog() throws {
-        try PlantedBug.$active.withValue(.unexplainedGap) {
-            let files = try TestLog.fileSystem()
-            let (log, _) = try filledLog(files)
-            try clean(log)
-            let found = try TestLog.open(files.afterKill(), Self.config)
-            #expect(found.logEndOffset < log.logEndOffset)
+    #if DEBUG
+        /// Reproduces the released bug that the simulator must find.
+        @Test func gapAboveTheRecoveryPointEndsTheLogWithPlantedBug() throws {
+            try PlantedBug.$active.withValue(.unexplainedGap) {
+                let files = try TestLog.fileSystem()
+                let (log, _) = try filledLog(files)
+                try clean(log)
+                let found = try TestLog.open(files.afterKill(), Self.config)
+                #expect(found.logEndOffset < log.logEndOffset)
+            }
         }
-    }
+    #endif
 
     // MARK: Gaps left by other cleaners
 

@@ -63,7 +63,8 @@ final class SaslAuthenticator {
     /// - Throws: `AuthenticationFailure` if the mechanism is not enabled or differs from the
     ///   session's.
     func begin(_ name: String, isBare: Bool, _ nonces: inout Nonces) throws(AuthenticationFailure) {
-        guard let mechanism = SaslServerMechanism(rawValue: name), rules.mechanisms.contains(mechanism)
+        guard let mechanism = SaslServerMechanism(rawValue: name),
+            rules.mechanisms.contains(mechanism)
         else { throw .unknownMechanism(name) }
         if let session, session.mechanism != mechanism {
             throw .otherMechanism(name, insteadOf: session.mechanism)
@@ -103,7 +104,8 @@ final class SaslAuthenticator {
     }
 
     /// Processes the result of the credential check.
-    func take(_ verdict: VerificationResult, now: ClockReading) throws(AuthenticationFailure) -> Progress
+    func take(_ verdict: VerificationResult, now: ClockReading) throws(AuthenticationFailure)
+        -> Progress
     {
         guard case .checking(var server, let isBare, _) = exchange else {
             preconditionFailure("a credential check finished, but none was in progress")

@@ -35,7 +35,9 @@ public struct SaslRules: Sendable {
 extension SaslRules {
     /// Returns the session lifetime in ms, or 0 for unlimited: the time until the credential
     /// expires or re-authentication is due.
-    func sessionMs(of client: AuthenticatedClient, by mechanism: SaslServerMechanism, now: Int64) -> Int64 {
+    func sessionMs(of client: AuthenticatedClient, by mechanism: SaslServerMechanism, now: Int64)
+        -> Int64
+    {
         let limit = sessionMs[mechanism] ?? 0
         guard let end = client.expiresAt else { return limit }
         // A credential that has just expired gets a minimal session, so the client must present a

@@ -81,7 +81,8 @@ struct SaslHandler {
         do throws(AuthenticationFailure) {
             switch try take() {
             case .check(let evidence):
-                loop.emit(.checkCredentials(context.connection, listener: context.listener, evidence))
+                loop.emit(
+                    .checkCredentials(context.connection, listener: context.listener, evidence))
             case .respond(let bytes, let sessionMs):
                 loop.connections.recordExchangeStep(of: context.connection, now: context.now)
                 if let client = login.session?.client, sessionMs != nil {

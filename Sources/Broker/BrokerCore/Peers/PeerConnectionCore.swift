@@ -211,7 +211,8 @@ struct PeerConnectionCore {
 
     /// Authenticates if the other node requires it.
     private mutating func authenticate(_ now: ClockReading) {
-        let login = endpoint.isController ? settings.controllerCredentials : settings.brokerCredentials
+        let login =
+            endpoint.isController ? settings.controllerCredentials : settings.brokerCredentials
         guard let credentials = login?.credentials(&nonces) else { return becomeReady() }
         setupDeadline = now.deadline(afterMs: settings.setupTimeoutMs)
         state = .settingUp

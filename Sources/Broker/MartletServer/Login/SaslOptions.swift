@@ -84,7 +84,8 @@ public struct SaslOptions: Sendable {
         return rules
     }
 
-    private static let offered = SaslServerMechanism.allCases.map(\.rawValue).joined(separator: ", ")
+    private static let offered = SaslServerMechanism.allCases.map(\.rawValue).joined(
+        separator: ", ")
 
     /// Returns the credentials that this node uses on `listener` of other nodes.
     private static func login(

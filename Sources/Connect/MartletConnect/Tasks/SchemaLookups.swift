@@ -75,7 +75,9 @@ final class SchemaLookups: Sendable {
                 let reply = try await calls.send(method, url, headers: headers, body: body)
                 try Self.check(reply, method, url)
                 return (reply.status, reply.body)
-            } catch let error as RetriableError { throw RegistryUnavailableError(error.description) }
+            } catch let error as RetriableError {
+                throw RegistryUnavailableError(error.description)
+            }
         }
     }
 

@@ -48,7 +48,10 @@ public struct SchemaRegistry: Sendable {
                 call.tls = context
                 let reply = try await call.send()
                 return (reply.status, reply.body)
-            } catch { throw RegistryUnavailableError("no response from the schema registry \(url): \(error)") }
+            } catch {
+                throw RegistryUnavailableError(
+                    "no response from the schema registry \(url): \(error)")
+            }
         }
         do { return try await body(requests) } catch let error as RegistryUnavailableError {
             throw SchemaRegistryError(error.description, isRetriable: true)

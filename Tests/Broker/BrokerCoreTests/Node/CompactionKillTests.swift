@@ -71,16 +71,18 @@ import Testing
         #expect(tried > 10, "a compaction round makes more calls")
     }
 
-    /// Reproduces the released bug, which truncated data that the checkpoints did not yet cover.
-    @Test func reproducesPlantedCompactionBug() throws {
-        try PlantedBug.$active.withValue(.unexplainedGap) {
-            var hasLost = false
-            var calls = 0
-            while !hasLost, let (before, after) = try endsAfterKill(at: calls) {
-                hasLost = before != after
-                calls += 5
+    #if DEBUG
+        /// Reproduces the released bug, which truncated data that the checkpoints did not yet cover.
+        @Test func reproducesPlantedCompactionBug() throws {
+            try PlantedBug.$active.withValue(.unexplainedGap) {
+                var hasLost = false
+                var calls = 0
+                while !hasLost, let (before, after) = try endsAfterKill(at: calls) {
+                    hasLost = before != after
+                    calls += 5
+                }
+                #expect(hasLost)
             }
-            #expect(hasLost)
         }
-    }
+    #endif
 }
