@@ -1,4 +1,3 @@
-import KafkaSecurity
 import KafkaText
 import KafkaWire
 

@@ -1,4 +1,3 @@
-import KafkaSecurity
 import KafkaText
 
 /// Writes a schema as a base64 `FileDescriptorProto`: the `serialized` format, which clients
