@@ -12,7 +12,7 @@ let swiftTargets: [Target] = [
     core("Wire/KafkaProtocol", ["KafkaWire"]),
     core("Wire/KafkaRecords", ["CCompression", "KafkaWire"]),
     core("Formats/Parquet", ["KafkaRecords", "KafkaText"]),
-    core("Formats/SchemaLanguages", ["KafkaSecurity", "KafkaText", "KafkaWire"]),
+    core("Formats/SchemaLanguages", ["KafkaText", "KafkaWire"]),
     shell(
         "Network/HTTPServer",
         ["Hummingbird", "HummingbirdCore", "KafkaTLS", "Logging", "NIOCore", "NIOPosix", "NIOSSL"]),
