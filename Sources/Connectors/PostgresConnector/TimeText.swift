@@ -36,7 +36,8 @@ struct TimeText {
         return value
     }
 
-    /// Parses a date to days since 1970-01-01. The BC suffix is at the very end of the input, after any time.
+    /// Parses a date to days since 1970-01-01. The BC suffix is at the very end of the input, after
+    /// any time.
     mutating func epochDay() -> Int64 {
         let year = number()
         _ = skip("-")

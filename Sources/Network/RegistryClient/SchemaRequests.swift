@@ -4,7 +4,8 @@ import KafkaText
 package struct SchemaRequests: Sendable {
     /// Sends a request and returns the complete response, whatever its status.
     ///
-    /// It throws `RegistryUnavailableError` if there is no response, and the next address is then tried.
+    /// It throws `RegistryUnavailableError` if there is no response, and the next address is then
+    /// tried.
     package typealias Send =
         @Sendable (
             _ method: String, _ url: String, _ headers: [(String, String)], _ body: [UInt8]
@@ -44,7 +45,8 @@ package struct SchemaRequests: Sendable {
 
     /// Returns the schema with an ID.
     ///
-    /// - Throws: `RegistryUnavailableError` if no registry responds; `DataError` if it rejects the request. The
+    /// - Throws: `RegistryUnavailableError` if no registry responds; `DataError` if it rejects the
+    /// request. The
     ///   other methods throw the same errors.
     package func schema(id: Int32) async throws -> Found {
         try await found(request("GET", ["schemas", "ids", "\(id)"]), id: id)

@@ -195,7 +195,8 @@ public struct HistoryChecker {
             report.add(
                 .duplicated,
                 "'\(values[number])' is at offset \(other.offset) of "
-                    + "\(id.topic)-\(other.partition) and at \(offset) of \(id.topic)-\(id.partition)",
+                    + "\(id.topic)-\(other.partition) and at \(offset) of "
+                    + "\(id.topic)-\(id.partition)",
                 [write.line, other.line, line])
         }
         partitions[id, default: PartitionState()].values[offset] = (number, line)

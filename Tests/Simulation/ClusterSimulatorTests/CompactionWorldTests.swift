@@ -16,9 +16,9 @@ import Testing
     }
 
     #if DEBUG
-        /// Seed 2352 kills a node during a cleaner round in which later logs grew while earlier ones
-        /// were cleaned. A recovery that mistakes their offset gaps for data loss deletes acknowledged
-        /// records.
+        /// Seed 2352 kills a node during a cleaner round in which later logs grew while earlier
+        /// ones were cleaned. A recovery that mistakes their offset gaps for data loss deletes
+        /// acknowledged records.
         @Test func detectsPlantedUnexplainedGap() {
             let options = SimulationOptions(seed: 2352, shape: .alone)
             #expect(Simulation.run(options).violations == [])

@@ -28,7 +28,8 @@ package enum PatternDialect: Sendable {
     case ecma
     /// `java.util.regex`.
     case java
-    /// `java.util.regex` up to Java 18, in which `\b` treats all Unicode letters as word characters.
+    /// `java.util.regex` up to Java 18, in which `\b` treats all Unicode letters as word
+    /// characters.
     case java17
 
     var isJava: Bool { self == .java || self == .java17 }

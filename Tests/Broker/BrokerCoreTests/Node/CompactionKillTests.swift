@@ -72,7 +72,8 @@ import Testing
     }
 
     #if DEBUG
-        /// Reproduces the released bug, which truncated data that the checkpoints did not yet cover.
+        /// Reproduces the released bug, which truncated data that the checkpoints did not yet
+        /// cover.
         @Test func reproducesPlantedCompactionBug() throws {
             try PlantedBug.$active.withValue(.unexplainedGap) {
                 var hasLost = false
