@@ -9,7 +9,7 @@ extension Format where Value: Codable & SendableMetatype {
     /// Avro in Confluent's wire format: a zero byte, the schema's registry ID, and the value,
     /// encoded through `Codable`.
     ///
-    ///     let registry = SchemaRegistry("http://localhost:8081")
+    ///     let registry = SchemaRegistry("http://localhost:8082")
     ///     let orders = Topic(
     ///         "orders", key: .utf8,
     ///         value: try await .registered(Order.self, subject: "orders-value", in: registry))

@@ -9,7 +9,7 @@ import SimpleHTTP
 /// The connection settings for a schema registry: Martlet's (`martlet gateway`), Confluent's, or
 /// any other with the same API.
 ///
-///     let registry = SchemaRegistry("http://localhost:8081")
+///     let registry = SchemaRegistry("http://localhost:8082")
 ///
 /// Connections are open only while a request is in flight.
 public struct SchemaRegistry: Sendable {
@@ -22,7 +22,7 @@ public struct SchemaRegistry: Sendable {
     /// The TLS settings for `https`; `nil` uses the system's trust store.
     public var tls: TLSSettings?
 
-    /// Creates settings for a registry at one of these URLs, such as `http://localhost:8081`.
+    /// Creates settings for a registry at one of these URLs, such as `http://localhost:8082`.
     public init(_ addresses: String...) { self.addresses = addresses }
 
     private static let timeout = TimeAmount.seconds(60)
