@@ -78,7 +78,7 @@ import Testing
         var registry = TestRegistry()
         for (body, words) in [
             ("{", "The request body is not valid JSON"), (schemaBody(""), "the schema is empty"),
-            (schemaBody("{"), "JSON, byte 1"), (schemaBody(#""x""#), "is no type"),
+            (schemaBody("{"), "JSON at byte 1"), (schemaBody(#""x""#), "unknown type"),
             (schemaBody(#""int""#, #","schemaType":"XML""#), "unknown schema type XML"),
             (
                 schemaBody(#""int""#, #","references":[{"name":"a","subject":"b","version":1}]"#),
