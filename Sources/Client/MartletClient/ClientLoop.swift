@@ -181,7 +181,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         var bootstrap = ClientBootstrap(group: eventLoop)
             // The core's own connect timeout expires first.
             .connectTimeout(.seconds(1) + .nanoseconds(longest.wholeNanoseconds))
-            .channelOption(.socketOption(.tcp_nodelay), value: 1)
+            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelOption(
                 .recvAllocator,
                 value: AdaptiveRecvByteBufferAllocator(
