@@ -12,9 +12,9 @@ from collections.abc import Callable
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests-clients"))
 
-import martlet_server  # noqa: E402
-import wire  # noqa: E402
-from topics import acknowledged, create  # noqa: E402
+import martlet_server
+import wire
+from topics import acknowledged, create
 
 REQUESTS = 3000
 TOPIC = "counted"
@@ -66,6 +66,7 @@ def main() -> None:
             server.start(300)
             create(server.bootstrap, [TOPIC], 1)
             acknowledged(server.port, TOPIC, 0)
+            assert server.process is not None
             with wire.connect(server.port, 60) as connection:
                 measure(connection, server.process.pid, folder)
         finally:

@@ -86,11 +86,11 @@ def test_distributed_workers_forward_credentials(protect, server, new_topic, tmp
         wait_for(worker.start().has_joined, "group")
     (tmp_path / "lines").write_text("line\n")
     # One of the two is a follower: it forwards the request, and signs the task configs of its connector.
-    for name, worker in zip("ab", workers):
+    for name, worker in zip("ab", workers, strict=True):
         assert status(worker.port, "PUT", f"/connectors/{name}/config", body="{}") == 401
         config = source(name, new_topic(), tmp_path / "lines")
         wait_for(lambda w=worker, c=config: w.request("PUT", f"/connectors/{c['name']}/config", c)[0] == 201, "201")
-    for name, worker in zip("ab", workers):
+    for name, worker in zip("ab", workers, strict=True):
         worker.wait_for_states(name, "RUNNING", "RUNNING")
         assert status(worker.port, "POST", "/connectors/a/tasks", body="[]") == 400, "unsigned"
         forged = {"X-Connect-Authorization": "AAAA", "X-Connect-Request-Signature-Algorithm": "HmacSHA256"}
