@@ -51,7 +51,7 @@ final class ConnectionCore {
 
     /// Returns whether the client has reached the limit on the number or size of its in-flight
     /// requests.
-    func isAtLimit(_ limits: borrowing LoopLimits) -> Bool {
+    func isAtLimit(_ limits: LoopLimits) -> Bool {
         outstanding >= limits.outstandingPerConnection
             || heldBytes >= limits.heldBytesPerConnection
     }
