@@ -341,12 +341,14 @@ let testTargets: [Target] = [
         ], data: ["Golden"]),
     tests("Streams/MartletTopology", ["MartletTopology"]),
     tests("Streams/StreamsCore", ["ClientCore", "KafkaWire", "StreamsCore"]),
-    tests("Connect/ConnectCore", ["ConnectCore", "KafkaConfig", "KafkaText"], data: ["Golden"]),
+    tests(
+        "Connect/ConnectCore", ["ConnectCore", "KafkaConfig", "KafkaText", "TestSupport"],
+        data: ["Golden"]),
     tests(
         "Connect/ConnectWorkerCore",
         [
             "ClientCore", "ConnectCore", "ConnectWorkerCore", "KafkaConfig", "KafkaRecords",
-            "KafkaSecurity", "KafkaText", "KafkaWire",
+            "KafkaSecurity", "KafkaText", "KafkaWire", "TestSupport",
         ], data: ["Golden"]),
     tests(
         "Connect/MartletConnect",

@@ -1,5 +1,6 @@
 import ConnectCore
 import Foundation
+import TestSupport
 import Testing
 
 /// Inputs and the outputs that Connect's Java classes produced for them. Golden/README.md describes
@@ -7,8 +8,7 @@ import Testing
 enum GoldenFile {
     /// Returns a file's lines split into columns, with `$` variables substituted.
     static func lines(_ name: String, inputs: Int) throws -> [[String]] {
-        let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Golden")
-        let text = try String(contentsOf: folder.appending(path: name), encoding: .utf8)
+        let text = try Repository.text("Tests/Connect/ConnectCoreTests/Golden/\(name)")
         var names: [String: String] = [:]
         return text.split(separator: "\n").compactMap { line in
             var columns = line.split(separator: "\t", omittingEmptySubsequences: false)

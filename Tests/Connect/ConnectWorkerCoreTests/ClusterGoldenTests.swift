@@ -1,4 +1,6 @@
 import Foundation
+import KafkaText
+import TestSupport
 import Testing
 
 @testable import ConnectWorkerCore
@@ -6,9 +8,8 @@ import Testing
 /// Tests that the bytes that workers exchange match those of Kafka Connect.
 @Suite struct ClusterGoldenTests {
     private static let lines: [String: String] = {
-        let file = URL(filePath: #filePath).deletingLastPathComponent()
-            .appending(path: "Golden/cluster.tsv")
-        let text = (try? String(contentsOf: file, encoding: .utf8)) ?? ""
+        let path = "Tests/Connect/ConnectWorkerCoreTests/Golden/cluster.tsv"
+        let text = (try? Repository.text(path)) ?? ""
         return Dictionary(
             uniqueKeysWithValues: text.split(separator: "\n").map { line in
                 let parts = line.split(separator: "\t", maxSplits: 1)
@@ -17,10 +18,8 @@ import Testing
     }()
 
     private static func bytes(_ name: String) throws -> [UInt8] {
-        let text = Array(try #require(lines[name]).utf8)
-        return stride(from: 0, to: text.count, by: 2).compactMap {
-            UInt8(String(decoding: text[$0..<$0 + 2], as: UTF8.self), radix: 16)
-        }
+        let text = try #require(lines[name])
+        return try #require(Hex.decode(text.utf8))
     }
 
     private static var assignment: WorkerAssignment {

@@ -31,7 +31,7 @@ import Testing
         var reader = Reader(.connector("c", ["name": "c"]))
         #expect(reader.round == nil)
         reader.setTasks(3)
-        #expect(reader.round == [0, 3], "nobody has written before")
+        #expect(reader.round == [0, 3], "no previous tasks need fencing")
         reader.read(.fencing("c", tasks: 3))
         #expect(reader.round == nil)
         reader.setTasks(1)

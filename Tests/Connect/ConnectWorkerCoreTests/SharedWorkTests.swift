@@ -99,7 +99,7 @@ import Testing
             step(&work, &random)
             let doubles = work.runs.filter { $0.value > 1 }
             guard doubles.isEmpty else {
-                Issue.record("twice: \(doubles.keys.sorted())")
+                Issue.record("tasks running on two workers: \(doubles.keys.sorted())")
                 return
             }
         }

@@ -4,6 +4,7 @@ import Foundation
 import MartletClient
 import MartletTesting
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import MartletConnect
@@ -119,14 +120,6 @@ private struct TestSource: SourceConnector {
         return path.path
     }
 
-    private static func wait(_ condition: @Sendable () async throws -> Bool) async throws {
-        let deadline = ContinuousClock.now + .seconds(30)
-        while try await !condition() {
-            try #require(ContinuousClock.now < deadline, "not within 30 s")
-            try await Task.sleep(for: .milliseconds(5))
-        }
-    }
-
     private static func produce(_ bootstrap: String, _ texts: [String]) async throws {
         let producer = try Producer(bootstrap: bootstrap)
         for text in texts {
@@ -157,12 +150,12 @@ private struct TestSource: SourceConnector {
                     "errors.tolerance": "all", "errors.deadletterqueue.topic.name": "letters",
                     "errors.deadletterqueue.topic.replication.factor": "1",
                 ]))
-        try await Self.wait { target.state.withLock { $0.writes.count } == 3 }
+        try await eventually { target.state.withLock { $0.writes.count } == 3 }
         let writes = target.state.withLock { $0.writes }
         #expect(writes == Array(repeating: ["1", "2", "3"], count: 3))
         let admin = try Admin(bootstrap: martlet.bootstrap)
         let place = TopicPartition(topic: "in", partition: 0)
-        try await Self.wait {
+        try await eventually {
             try await admin.listGroupOffsets("connect-s")[place]?.offset == Offset(3)
         }
         let letters = TopicPartition(topic: "letters", partition: 0)
@@ -185,7 +178,7 @@ private struct TestSource: SourceConnector {
             file: try Self.file(
                 folder,
                 ["name": "s", "connector.class": "TestSink", "topics": "in", "target": "b"]))
-        try await Self.wait { target.state.withLock { $0.writes.flatMap { $0 }.count } == 4 }
+        try await eventually { target.state.withLock { $0.writes.flatMap { $0 }.count } == 4 }
         #expect(target.state.withLock { $0.writes.flatMap { $0 } } == ["1", "2", "1", "2"])
         await worker.stop()
     }
@@ -202,7 +195,7 @@ private struct TestSource: SourceConnector {
             file: try Self.file(
                 folder,
                 ["name": "c", "connector.class": "TestSource", "topic": "out", "count": "12"]))
-        try await Self.wait { isEnded.withLock { $0 } }
+        try await eventually { isEnded.withLock { $0 } }
         await worker.stop()
         let consumer = try Consumer(bootstrap: martlet.bootstrap) { $0.offsetReset = .earliest }
         try await consumer.assign(topic: "out")

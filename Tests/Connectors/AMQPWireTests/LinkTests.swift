@@ -34,7 +34,7 @@ import Testing
         for id in 0..<8 { _ = try link.receive(transfer(UInt32(id)), []) }
         #expect(link.moreCredit() == nil)
         link.settle(1)
-        #expect(link.moreCredit() == nil, "one more is not worth a frame")
+        #expect(link.moreCredit() == nil, "one settled message does not trigger a flow frame")
         link.settle(1)
         #expect(credit(link.moreCredit()) == 2)
         link.settle(6)
