@@ -15,11 +15,11 @@ public struct QuorumMeasures: Sendable {
     public var voterCount: Int
     /// When the last committed record was written, in milliseconds since 1970.
     public var lastCommittedMs: Int64
-    public var commits: CommitWaits
+    public var commits: CommitLatency
 }
 
 /// The commit latency of the batches that this member appended as leader.
-public struct CommitWaits: Sendable {
+public struct CommitLatency: Sendable {
     /// The number of batches that this member committed in its own epochs.
     public internal(set) var count = 0
     public internal(set) var waitedMs: Int64 = 0

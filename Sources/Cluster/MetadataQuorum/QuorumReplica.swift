@@ -38,13 +38,13 @@ public final class QuorumReplica {
     /// Counts role changes.
     private(set) var transitions = 0
     private(set) var effects: [QuorumEffect] = []
-    private var told: (leader: BrokerID?, epoch: LeaderEpoch)
+    private var reportedLeadership: (leader: BrokerID?, epoch: LeaderEpoch)
     /// The fatal error that stopped this member, if any.
     public private(set) var failure: String?
     /// The size in bytes of the records committed since the newest snapshot.
     public internal(set) var bytesSinceSnapshot = 0
     private(set) var lastCommittedTimestamp: Int64 = 0
-    private(set) var commitWaits = CommitWaits()
+    private(set) var commitWaits = CommitLatency()
 
     /// The log's topic and partition.
     public static let topicPartition = TopicPartition(topic: "__cluster_metadata", partition: 0)
@@ -69,7 +69,7 @@ public final class QuorumReplica {
             logDirectory: logDirectory, settings: settings, fileSystem: fileSystem, now: now.wall)
         state = try QuorumState(in: log.directory, fileSystem)
         role = .unattached(UnattachedRole(electionDeadline: .max))
-        told = (nil, LeaderEpoch(state.leaderEpoch))
+        reportedLeadership = (nil, LeaderEpoch(state.leaderEpoch))
         try load(logDirectory)
     }
 
@@ -101,7 +101,7 @@ public final class QuorumReplica {
     /// Whether this member may start an election. This includes a removed voter that does not know
     /// its removal to be committed: it may be the only member with that record, in which case no
     /// other can be elected (Ongaro's thesis, section 4.2.2). It does not count its own vote.
-    var mayStand: Bool {
+    var mayStartElection: Bool {
         if isVoter { return true }
         guard settings.mayVote, let offset = controls.votersOffset, offset >= highWatermark else {
             return false
@@ -197,7 +197,7 @@ public final class QuorumReplica {
             case .resigned(let role): try poll(role)
             }
         }
-        tellLeadership()
+        reportLeadership()
     }
 
     // MARK: State transitions and effects
@@ -236,15 +236,15 @@ public final class QuorumReplica {
     }
 
     /// Emits a `leadership` effect if the leader or the epoch has changed since the last one.
-    func tellLeadership() {
+    func reportLeadership() {
         let (leader, epoch) = leaderAndEpoch
-        if leader == nodeID, !isActiveLeader { return tell(nil, epoch) }
-        tell(leader, epoch)
+        if leader == nodeID, !isActiveLeader { return emitLeadership(nil, epoch) }
+        emitLeadership(leader, epoch)
     }
 
-    private func tell(_ leader: BrokerID?, _ epoch: LeaderEpoch) {
-        guard told != (leader, epoch) else { return }
-        told = (leader, epoch)
+    private func emitLeadership(_ leader: BrokerID?, _ epoch: LeaderEpoch) {
+        guard reportedLeadership != (leader, epoch) else { return }
+        reportedLeadership = (leader, epoch)
         emit(.leadership(leader: leader, epoch: epoch, isSelf: leader == nodeID))
     }
 

@@ -177,12 +177,12 @@ public final class FetchSession {
 
     private func put(_ interest: FetchInterest, at place: inout Place?) {
         if let place { return slots[place.slot].interest = interest }
-        let vacant = vacantPlace(for: interest)
+        let vacant = allocateSlot(for: interest)
         link(vacant)
         place = vacant
     }
 
-    private func vacantPlace(for interest: FetchInterest) -> Place {
+    private func allocateSlot(for interest: FetchInterest) -> Place {
         guard let place = free.popLast() else {
             slots.append(Slot(interest: interest))
             return Place(slot: slots.count - 1)
@@ -238,9 +238,9 @@ public struct FetchSessionCache {
         usesTopicIDs: Bool, now: Int64, using generator: inout G
     ) -> FetchSession? {
         if sessions.count >= slots {
-            let idlest = sessions.values.min { ($0.lastUsed, $0.id) < ($1.lastUsed, $1.id) }
-            guard let idlest, now - idlest.lastUsed > Self.evictionMs else { return nil }
-            sessions[idlest.id] = nil
+            let leastRecentlyUsed = sessions.values.min { ($0.lastUsed, $0.id) < ($1.lastUsed, $1.id) }
+            guard let leastRecentlyUsed, now - leastRecentlyUsed.lastUsed > Self.evictionMs else { return nil }
+            sessions[leastRecentlyUsed.id] = nil
             evictions += 1
         }
         while true {

@@ -34,16 +34,16 @@ extension PartitionReplica {
         if let awaited = waiters.lastAwaitedOffset, awaited > flush.covered(log) {
             return .required
         }
-        if log.appendedBytes - flush.begunBytes >= mostBytes { return .required }
+        if log.appendedBytes - flush.bytesAtSyncStart >= mostBytes { return .required }
         return waiters.hasFetches ? .awaited : .paced
     }
 
     /// Begins a sync of the whole log. Returns `nil` if it is already on disk.
     public func beginFlush() -> FlushTicket? {
         flush.asked = nil
-        flush.begunBytes = log.appendedBytes
+        flush.bytesAtSyncStart = log.appendedBytes
         let ticket = log.beginFlush()
-        flush.begunOffset = ticket?.endOffset
+        flush.syncingOffset = ticket?.endOffset
         return ticket
     }
 
@@ -52,7 +52,7 @@ extension PartitionReplica {
     public func completeFlush(
         _ result: FlushResult, durability: Durability
     ) throws(FileError) -> Wakes {
-        flush.begunOffset = nil
+        flush.syncingOffset = nil
         try log.completeFlush(result)
         return flushed(durability: durability)
     }
@@ -70,13 +70,13 @@ struct FlushProgress {
     /// The highest urgency requested for a sync that has not begun.
     var asked: FlushUrgency?
     /// The end offset of the sync in progress.
-    var begunOffset: Offset?
+    var syncingOffset: Offset?
     /// The log's total appended bytes when the last sync began.
-    var begunBytes = 0
+    var bytesAtSyncStart = 0
 
     /// Returns the offset below which records are on disk, or will be once the sync in progress
     /// completes.
     func covered(_ log: PartitionLog) -> Offset {
-        begunOffset.map { max($0, log.flushedOffset) } ?? log.flushedOffset
+        syncingOffset.map { max($0, log.flushedOffset) } ?? log.flushedOffset
     }
 }

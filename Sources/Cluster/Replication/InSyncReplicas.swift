@@ -116,10 +116,10 @@ struct InSyncReplicas: Equatable, Sendable {
 
     /// Applies the AlterPartition response. Returns whether the ISR may have changed.
     mutating func answered(
-        _ proposal: IsrProposal, _ answer: IsrAnswer, leaderEpoch: LeaderEpoch
+        _ proposal: IsrProposal, _ response: IsrAnswer, leaderEpoch: LeaderEpoch
     ) -> Bool {
         guard proposal == pending else { return false }
-        switch answer {
+        switch response {
         case .accepted(leaderEpoch, let epoch, let isr):
             guard epoch >= partitionEpoch else { return false }
             partitionEpoch = epoch

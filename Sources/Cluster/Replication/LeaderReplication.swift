@@ -138,10 +138,10 @@ extension PartitionReplica {
     /// Applies the AlterPartition response and returns the requests to wake. A response to an older
     /// proposal is ignored.
     public func isrAnswered(
-        _ proposal: IsrProposal, _ answer: IsrAnswer, durability: Durability
+        _ proposal: IsrProposal, _ response: IsrAnswer, durability: Durability
     ) -> Wakes {
         guard let leaderEpoch,
-            inSync.answered(proposal, answer, leaderEpoch: leaderEpoch)
+            inSync.answered(proposal, response, leaderEpoch: leaderEpoch)
         else { return [] }
         return advanceHighWatermark(durability: durability)
     }

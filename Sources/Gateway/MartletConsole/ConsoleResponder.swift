@@ -17,7 +17,7 @@ package final class ConsoleResponder: HTTPResponder {
 
     private let clients: ClusterClients
     private let rebalance: RebalanceRun
-    private let guardian: RequestGuard
+    private let requestGuard: RequestGuard
     private let pages: PageFiles
     private let api: RouterResponder<BasicRequestContext>
     private let log: Logger
@@ -39,8 +39,8 @@ package final class ConsoleResponder: HTTPResponder {
         var worker: ConnectClient?
         if let connect { worker = try ConnectClient(connect) }
         clients = try ClusterClients(settings, log: logger)
-        guardian = RequestGuard(hosts: hosts)
-        pages = PageFiles(token: guardian.token)
+        requestGuard = RequestGuard(hosts: hosts)
+        pages = PageFiles(token: requestGuard.token)
         log = logger
         let api = ConsoleAPI(
             clients, connect: worker, schemas: schemas, isAuthenticated: isAuthenticated)
@@ -95,16 +95,16 @@ package final class ConsoleResponder: HTTPResponder {
     ) async throws -> Response {
         var response: Response
         do { response = try await answer(request, context) } catch {
-            let refusal = ConsoleError(error)
-            if refusal.status >= 500 {
+            let rejection = ConsoleError(error)
+            if rejection.status >= 500 {
                 log.warning(
                     "Console request failed",
                     metadata: [
                         "request": "\(request.method) \(request.uri.path)",
-                        "error": "\(refusal.message)",
+                        "error": "\(rejection.message)",
                     ])
             }
-            response = Response(refusal.body, status: refusal.status)
+            response = Response(rejection.body, status: rejection.status)
         }
         for (name, value) in RequestGuard.headers { response.headers[name] = value }
         if request.method == .head { response.body = .init() }
@@ -114,7 +114,7 @@ package final class ConsoleResponder: HTTPResponder {
     private func answer(
         _ request: Request, _ context: BasicRequestContext
     ) async throws -> Response {
-        try guardian.checkHost(request.head.authority)
+        try requestGuard.checkHost(request.head.authority)
         let path = request.uri.path
         guard path != "/" else {
             return Response(status: .found, headers: [.location: "/console/topics"])
@@ -125,7 +125,7 @@ package final class ConsoleResponder: HTTPResponder {
             }
             return try pages.response(path)
         }
-        try guardian.check(request)
+        try requestGuard.check(request)
         return try await api.respond(to: request, context: context)
     }
 }

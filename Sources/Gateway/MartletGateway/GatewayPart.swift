@@ -34,9 +34,9 @@ extension RegistryResponder: PartResponder {
     func workingMemory(for path: String) -> Int { 0 }
 
     func response(rejecting error: RESTError) -> Response {
-        var answer = Answer(error)
-        answer.contentType = "application/vnd.schemaregistry.v1+json"
-        return answer.response
+        var reply = RESTResponse(error)
+        reply.contentType = "application/vnd.schemaregistry.v1+json"
+        return reply.response
     }
 }
 
@@ -49,16 +49,16 @@ final class GatewayPart: Sendable {
     let isShared: Bool
     /// Performs the authorization checks that the responder's clients would not trigger.
     let admit: @Sendable (UserClients, _ path: String) async throws -> Void
-    private let make: @Sendable (Login?) throws -> any PartResponder
+    private let make: @Sendable (BasicCredentials?) throws -> any PartResponder
     /// The responders by user name.
-    private let made = Mutex<[UTF8Key?: (login: Login?, responder: any PartResponder)]>([:])
+    private let made = Mutex<[UTF8Key?: (login: BasicCredentials?, responder: any PartResponder)]>([:])
 
     /// - Parameters:
     ///   - owns: returns whether the part serves a path, such as `/subjects`.
     init(
         owns: @escaping @Sendable (_ path: String) -> Bool, isShared: Bool,
         admit: @escaping @Sendable (UserClients, String) async throws -> Void,
-        _ make: @escaping @Sendable (Login?) throws -> any PartResponder
+        _ make: @escaping @Sendable (BasicCredentials?) throws -> any PartResponder
     ) {
         self.owns = owns
         self.isShared = isShared
@@ -70,8 +70,8 @@ final class GatewayPart: Sendable {
     /// Otherwise users need read access to the schemas topic, which is rechecked regularly because
     /// schemas are served from memory.
     static func registry(_ access: ClientAccess) -> GatewayPart {
-        GatewayPart(owns: RegistryResponder.owns, isShared: access.actsForItself) { user, _ in
-            try await user.check(.read(UTF8Key(RegistrySettings.usualTopic)))
+        GatewayPart(owns: RegistryResponder.owns, isShared: access.canActWithoutUser) { user, _ in
+            try await user.check(.read(UTF8Key(RegistrySettings.defaultTopic)))
         } _: { login in
             RegistryResponder(
                 RegistrySettings(network: try access.network(for: login)), logger: access.log)
@@ -80,7 +80,7 @@ final class GatewayPart: Sendable {
 
     static func console(_ api: RESTService) -> GatewayPart {
         let (settings, access) = (api.settings, api.access)
-        return GatewayPart(owns: ConsoleResponder.owns, isShared: !access.hasLogins) { user, path in
+        return GatewayPart(owns: ConsoleResponder.owns, isShared: !access.authenticatesUsers) { user, path in
             // Requests without credentials act as the gateway, which may use its own worker.
             guard user.login != nil, ConsoleResponder.isForConnectors(path) else { return }
             try await user.check(.alterCluster)
@@ -94,18 +94,18 @@ final class GatewayPart: Sendable {
     }
 
     /// Returns whether Kafka has not rejected the credentials; true while it is unreachable.
-    private static func isStillValid(_ login: Login?, _ users: Users) async -> Bool {
+    private static func isStillValid(_ login: BasicCredentials?, _ users: Users) async -> Bool {
         do { return try await users.acting(for: login) { _ in true } } catch {
             return RESTService.refusal(error).status != 401
         }
     }
 
     /// How long a console request waits for schemas to load. Until then, data is shown as bytes.
-    private static let schemaPatience = Duration.seconds(5)
+    private static let schemaTimeout = Duration.seconds(5)
 
     /// Returns a schema source backed by the registry part.
-    private static func schemaSource(for login: Login?, _ api: RESTService) -> SchemaSource {
-        SchemaSource(topic: RegistrySettings.usualTopic) {
+    private static func schemaSource(for login: BasicCredentials?, _ api: RESTService) -> SchemaSource {
+        SchemaSource(topic: RegistrySettings.defaultTopic) {
             let registry: RegistryResponder
             do {
                 registry = try await api.users.acting(for: login) {
@@ -115,7 +115,7 @@ final class GatewayPart: Sendable {
                 // A user who may not read schemas sees raw bytes.
                 return nil
             }
-            guard await registry.isReady(within: schemaPatience) else {
+            guard await registry.isReady(within: schemaTimeout) else {
                 api.log.warning(
                     "Showing raw records until the schema registry has loaded")
                 return nil
@@ -130,7 +130,7 @@ final class GatewayPart: Sendable {
     }
 
     /// Returns the responder of the registry part.
-    func registryResponder(for login: Login?) throws -> RegistryResponder {
+    func registryResponder(for login: BasicCredentials?) throws -> RegistryResponder {
         guard let responder = try responder(for: login) as? RegistryResponder else {
             preconditionFailure("the registry part must have a registry responder")
         }
@@ -138,7 +138,7 @@ final class GatewayPart: Sendable {
     }
 
     /// - Parameter login: credentials that the cluster has accepted; nil for the gateway's own.
-    func responder(for login: Login?) throws -> any PartResponder {
+    func responder(for login: BasicCredentials?) throws -> any PartResponder {
         let login = isShared ? nil : login
         let user = login.map { UTF8Key($0.user) }
         return try made.withLock { made in
@@ -153,7 +153,7 @@ final class GatewayPart: Sendable {
     }
 
     /// Closes the responder of credentials that Kafka has rejected, and with it its connections.
-    func closeResponder(for login: Login) {
+    func closeResponder(for login: BasicCredentials) {
         let user = UTF8Key(login.user)
         let responder = made.withLock { made in
             made[user]?.login == login ? made.removeValue(forKey: user)?.responder : nil

@@ -34,7 +34,7 @@ final class GatewayResponder: HTTPResponder {
             } else {
                 response = await api.respond(to: request)
             }
-        } catch { response = Answer(error).response }
+        } catch { response = RESTResponse(error).response }
         // Browsers must never interpret a record's value as a page or script.
         response.headers[.xContentTypeOptions] = "nosniff"
         if let origin, rules.allows(origin) {
@@ -105,7 +105,7 @@ final class GatewayResponder: HTTPResponder {
         let path = try request.pathParts()
         let isOwned = parts.contains { $0.owns(request.uri.path) }
         let methods = isOwned ? ["GET", "POST", "PUT", "DELETE"] : Route.methods(of: path)
-        guard !methods.isEmpty else { throw .noRoute }
+        guard !methods.isEmpty else { throw .routeNotFound }
         var headers: HTTPFields = [.allow: methods.joined(separator: ", ")]
         if let origin = request.headers[.origin], rules.allows(origin) {
             headers[.accessControlAllowMethods] = methods.joined(separator: ", ")

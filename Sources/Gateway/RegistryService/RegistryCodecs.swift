@@ -105,8 +105,8 @@ extension RegistryResponder {
     }
 
     private func id(_ request: RegistryRequest) async throws(RegistryError) -> Int32 {
-        let answer = try await decide(request).body ?? []
-        let json = try? JSONValue(parsing: answer)
+        let response = try await decide(request).body ?? []
+        let json = try? JSONValue(parsing: response)
         guard let id = json?["id"]?.integer.flatMap({ Int32(exactly: $0) }) else {
             throw RegistryError(50001, "The schema registry's response has no schema ID")
         }

@@ -38,7 +38,7 @@ final class RegistryLog: Sendable {
     }
 
     /// The maximum number of cached responses.
-    private static let mostAnswers = 1000
+    private static let maxResponses = 1000
 
     /// Returns the cached response to a lookup, if the state has not changed since.
     func answer(to uri: String) -> [UInt8]? { contents.withLock { $0.answers[uri] } }
@@ -50,7 +50,7 @@ final class RegistryLog: Sendable {
         guard decision.status == 200, let body = decision.body else { return decision }
         contents.withLock {
             guard $0.isReady, $0.position == position else { return }
-            if $0.answers.count >= Self.mostAnswers { $0.answers.removeAll() }
+            if $0.answers.count >= Self.maxResponses { $0.answers.removeAll() }
             $0.answers[uri] = body
         }
         return decision

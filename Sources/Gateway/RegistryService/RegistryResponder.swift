@@ -81,21 +81,21 @@ package final class RegistryResponder: HTTPResponder {
                     413, "The request body is incomplete or larger than \(Self.bodyLimit) bytes")
             }
         }
-        let asked = RegistryRequest(
+        let requested = RegistryRequest(
             method: request.method == .head ? "GET" : request.method.rawValue,
             path: Self.parts(of: request.uri.path),
             query: request.uri.queryParameters.map { (String($0.key), String($0.value)) },
             body: body)
-        guard request.method == .get else { return try await decide(asked) }
+        guard request.method == .get else { return try await decide(requested) }
         try await waitUntilReady()
-        return try contents.lookUp(asked, uri: request.uri.string)
+        return try contents.lookUp(requested, uri: request.uri.string)
     }
 
-    func decide(_ asked: RegistryRequest) async throws(RegistryError) -> RegistryDecision {
+    func decide(_ requested: RegistryRequest) async throws(RegistryError) -> RegistryDecision {
         try await waitUntilReady()
-        let decision = try contents.decide(asked)
+        let decision = try contents.decide(requested)
         // The decision may be stale if another registry is writing, so the writer repeats it.
-        return decision.records.isEmpty ? decision : try await writer.write(asked)
+        return decision.records.isEmpty ? decision : try await writer.write(requested)
     }
 
     /// Waits up to `timeout` for all schemas to load. Returns whether they have.

@@ -4,9 +4,9 @@ package import MartletClient
 package struct RegistrySettings: Sendable {
     package var network: NetworkSettings
     /// `kafkastore.topic`: the topic that stores the registry's state.
-    package var topic = usualTopic
+    package var topic = defaultTopic
     /// The conventional topic name of schema registries.
-    package static let usualTopic = "_schemas"
+    package static let defaultTopic = "_schemas"
     /// `kafkastore.topic.replication.factor`, used when creating the topic and capped at the broker
     /// count.
     package var replicationFactor = 3

@@ -86,7 +86,7 @@ final class RegistryWriter: Sendable {
             // result.
             if let old = producer.take() { Task { try? await old.close() } }
             attempt += 1
-            guard Self.mayPass(failure), .now < deadline else {
+            guard Self.isTransient(failure), .now < deadline else {
                 return .failure(Self.refusal(failure))
             }
             log.debug("Retrying a write to \(settings.topic): \(failure)")
@@ -104,7 +104,7 @@ final class RegistryWriter: Sendable {
     }
 
     /// Returns whether a new producer may recover from the error.
-    private static func mayPass(_ error: ClientError) -> Bool {
+    private static func isTransient(_ error: ClientError) -> Bool {
         switch error {
         case .fenced, .transactionAborted: true
         case .broker(.invalidProducerEpoch, _), .broker(.producerFenced, _),

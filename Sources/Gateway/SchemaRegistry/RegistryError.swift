@@ -19,23 +19,23 @@ package struct RegistryError: Error, Sendable, Equatable {
         JSONValue.members(["error_code": .integer(code), "message": .string(message)]).bytes
     }
 
-    static func noSubject(_ subject: SubjectName) -> RegistryError {
+    static func subjectNotFound(_ subject: SubjectName) -> RegistryError {
         RegistryError(40401, "Subject '\(subject)' not found.")
     }
-    static func noVersion(_ version: String) -> RegistryError {
+    static func versionNotFound(_ version: String) -> RegistryError {
         RegistryError(40402, "Version \(version) not found.")
     }
-    static func noSchema(_ name: String = "") -> RegistryError {
+    static func schemaNotFound(_ name: String = "") -> RegistryError {
         RegistryError(40403, name.isEmpty ? "Schema not found" : "Schema \(name) not found")
     }
     static func invalidSchema(_ reason: String) -> RegistryError {
         RegistryError(42201, "Invalid schema: \(reason)")
     }
     static func notPermitted(_ reason: String) -> RegistryError { RegistryError(42205, reason) }
-    static func isReferenced(_ place: SchemaPlace, by other: RegisteredSchema) -> RegistryError {
+    static func isReferenced(_ location: SubjectVersion, by other: RegisteredSchema) -> RegistryError {
         RegistryError(
             42206,
-            "One or more references exist to the schema \(place.subject) version \(place.version): "
+            "One or more references exist to the schema \(location.subject) version \(location.version): "
                 + "delete \(other.subject) version \(other.version) first.")
     }
 }

@@ -288,11 +288,11 @@ import Testing
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2, 3]])
         let shrink = cluster.controller.alterPartition(
             try alter("t", isr: [1, 2], by: 1, in: cluster), context: cluster.context(3))
-        let answer = try #require(try cluster.apply(shrink).topics.first?.partitions.first)
-        #expect(answer.errorCode == 0)
-        #expect(answer.isr == [1, 2])
-        #expect(answer.partitionEpoch == 1)
-        #expect(answer.leaderEpoch == 0)
+        let reply = try #require(try cluster.apply(shrink).topics.first?.partitions.first)
+        #expect(reply.errorCode == 0)
+        #expect(reply.isr == [1, 2])
+        #expect(reply.partitionEpoch == 1)
+        #expect(reply.leaderEpoch == 0)
         #expect(try cluster.partition("t").isr == [1, 2])
         try cluster.apply(
             cluster.controller.alterPartition(
@@ -407,8 +407,8 @@ import Testing
                         partitions: [.init(partitionIndex: 0), .init(partitionIndex: 1)])
                 ])
         ]
-        let answer = try cluster.apply(cluster.controller.assignReplicasToDirs(assign))
-        let codes = answer.directories[0].topics[0].partitions.map(\.errorCode)
+        let reply = try cluster.apply(cluster.controller.assignReplicasToDirs(assign))
+        let codes = reply.directories[0].topics[0].partitions.map(\.errorCode)
         #expect(codes.map { KafkaError(rawValue: $0) } == [.some(.none), .notLeaderOrFollower])
         let left = try cluster.partition("t")
         #expect(left.isr == [2] && left.leader == 2)
@@ -490,8 +490,8 @@ import Testing
         try cluster.apply(cluster.controller.registerController(request))
         #expect(cluster.image.controllers[5]?.endpoints.first?.listener == "CONTROLLER")
         let old = try TestCluster(version: try #require(MetadataVersion(rawValue: 14)))
-        let refused = old.controller.registerController(request)
-        #expect(refused.response.errorCode == KafkaError.unsupportedVersion.rawValue)
+        let rejected = old.controller.registerController(request)
+        #expect(rejected.response.errorCode == KafkaError.unsupportedVersion.rawValue)
     }
 
     @Test func controllersAreForgotten() throws {
@@ -508,9 +508,9 @@ import Testing
         #expect(cluster.image.controllers[5] == nil)
         var old = try TestCluster(version: .latestProduction)
         try old.append([record])
-        let refused = old.controller.unregisterController(request)
-        #expect(refused.response.errorCode == KafkaError.unsupportedVersion.rawValue)
-        #expect(refused.records == [])
+        let rejected = old.controller.unregisterController(request)
+        #expect(rejected.response.errorCode == KafkaError.unsupportedVersion.rawValue)
+        #expect(rejected.records == [])
     }
 
     /// The only broker, which has 5000 topics, crashes and restarts. Every partition gets a leader

@@ -193,10 +193,10 @@ import Testing
     @Test func changesAreChecked() throws {
         var cluster = try TestCluster()
         try cluster.create("t")
-        for refusal in Self.refusals {
-            let result = try change(&cluster, refusal.resource, refusal.changes)
+        for rejection in Self.refusals {
+            let result = try change(&cluster, rejection.resource, rejection.changes)
             expectError(
-                result.errorCode, result.errorMessage, is: refusal.error, refusal.message)
+                result.errorCode, result.errorMessage, is: rejection.error, rejection.message)
             #expect(cluster.delta.isEmpty)
         }
     }

@@ -45,13 +45,13 @@ import Testing
     /// The remaining partitions are left for the next round.
     @Test func leadershipMovesForAThousandPartitionsAtOnce() throws {
         var cluster = try TestCluster(brokers: 2)
-        let most = Controller.maxElectionsAtOnce
+        let maximum = Controller.maxElectionsAtOnce
         try cluster.create(
             "t", partitions: -1, replicas: -1,
-            assignments: Array(repeating: [1, 2], count: most + 1))
+            assignments: Array(repeating: [1, 2], count: maximum + 1))
         let id = try #require(cluster.image.topics.id(of: "t"))
         try cluster.append(
-            (0...Int32(most)).map { index in
+            (0...Int32(maximum)).map { index in
                 var change = PartitionChangeRecord()
                 change.topicID = id
                 change.partitionID = index
@@ -63,7 +63,7 @@ import Testing
             let moved = try #require(cluster.image.topics["t"]).partitions.filter {
                 $0.leader == 1
             }
-            #expect(moved.count == most + 1 - left)
+            #expect(moved.count == maximum + 1 - left)
         }
         #expect(cluster.controller.balanceLeaders().records.isEmpty)
     }
@@ -168,9 +168,9 @@ import Testing
     @Test func aReassignmentRunsThroughItsStages() throws {
         var cluster = try TestCluster(brokers: 3)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2]])
-        let answer = try reassign(&cluster, "t", to: [2, 3])
-        #expect(answer.errorCode == 0)
-        #expect(answer.errorMessage == nil)
+        let reply = try reassign(&cluster, "t", to: [2, 3])
+        #expect(reply.errorCode == 0)
+        #expect(reply.errorMessage == nil)
         let moving = try cluster.partition("t")
         #expect(moving.replicas == [2, 3, 1])
         #expect(moving.addingReplicas == [3])

@@ -42,7 +42,7 @@ import Testing
         #expect(try cluster.replicaCounts() == [3])
         try cluster.join(4)
         #expect(try cluster.grow() == [])
-        #expect(cluster.image.configs[.allBrokers][InternalTopicNotes.key] == nil)
+        #expect(cluster.image.configs[.allBrokers][InternalTopicMarkers.key] == nil)
     }
 
     @Test func replicasAreSpreadAsThoseOfNewTopics() throws {
@@ -82,7 +82,7 @@ import Testing
         try cluster.catchUp()
         #expect(try cluster.grow() == [])
         #expect(cluster.minimum(of: .groups) == nil && cluster.minimum(of: .transactions) == "2")
-        #expect(cluster.image.configs[.allBrokers][InternalTopicNotes.key] == nil)
+        #expect(cluster.image.configs[.allBrokers][InternalTopicMarkers.key] == nil)
     }
 
     @Test func nothingChangesWhileABrokerIsAway() throws {
@@ -111,8 +111,8 @@ import Testing
         var cluster = try TestCluster()
         cluster.controller.settings.staticConfigs["offsets.topic.replication.factor"] = "2"
         let request = CreateTopicsRequest(topics: [cluster.controller.creation(of: .groups)])
-        let refused = try cluster.createTopics(request)
-        #expect(refused.topics.map(\.errorCode) == [KafkaError.invalidReplicationFactor.rawValue])
+        let rejected = try cluster.createTopics(request)
+        #expect(rejected.topics.map(\.errorCode) == [KafkaError.invalidReplicationFactor.rawValue])
         try cluster.join(2)
         #expect(try cluster.createTopics(request).topics.map(\.errorCode) == [0])
     }
@@ -127,11 +127,11 @@ import Testing
         #expect(try cluster.grow() == [])
         #expect(try cluster.partition("__consumer_offsets").replicas == [2])
         #expect(
-            cluster.image.configs[.allBrokers][InternalTopicNotes.key]
+            cluster.image.configs[.allBrokers][InternalTopicMarkers.key]
                 == "__consumer_offsets:manual-replicas")
         // Once the entry is removed, the controller manages the topic again.
         try cluster.append([
-            .configRecord(ConfigRecord(.allBrokers, InternalTopicNotes.key, nil))
+            .configRecord(ConfigRecord(.allBrokers, InternalTopicMarkers.key, nil))
         ])
         #expect(try cluster.grow() == [.groups])
     }

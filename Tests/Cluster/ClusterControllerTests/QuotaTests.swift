@@ -105,11 +105,11 @@ import Testing
         let entry = AlterClientQuotasRequest.EntryData(
             entity: [.init(entityType: "user", entityName: "a")],
             ops: [.init(key: "consumer_byte_rate", value: 5, remove: false)])
-        let answer = try cluster.apply(
+        let reply = try cluster.apply(
             cluster.controller.alterClientQuotas(.init(entries: [entry, entry])))
-        #expect(answer.entries[0].errorCode == 0)
+        #expect(reply.entries[0].errorCode == 0)
         expectError(
-            answer.entries[1].errorCode, answer.entries[1].errorMessage, is: .invalidRequest,
+            reply.entries[1].errorCode, reply.entries[1].errorMessage, is: .invalidRequest,
             "Ignoring duplicate entity")
         #expect(cluster.image.quotas.entities.count == 1)
     }

@@ -25,9 +25,9 @@ import Testing
 
     @Test func whatIsKeptChecksThePassword() throws {
         var cluster = try TestCluster()
-        let answers = try alter(&cluster, set: [("alice", 1, 4096), ("bob", 2, 16_384)])
-        #expect(answers.map(\.user) == ["alice", "bob"])
-        #expect(answers.allSatisfy { $0.errorCode == 0 && $0.errorMessage == nil })
+        let responses = try alter(&cluster, set: [("alice", 1, 4096), ("bob", 2, 16_384)])
+        #expect(responses.map(\.user) == ["alice", "bob"])
+        #expect(responses.allSatisfy { $0.errorCode == 0 && $0.errorMessage == nil })
         let kept = cluster.image.security.scram[ScramCredentialKey(user: "bob", .sha512)]
         let expected = ScramHash.sha512.credential(
             saltedPassword: [2], salt: [1], iterations: 16_384)
@@ -38,14 +38,14 @@ import Testing
 
     @Test func eachUserIsRefusedByItself() throws {
         var cluster = try TestCluster()
-        let answers = try alter(
+        let responses = try alter(
             &cluster,
             set: [
                 ("", 1, 4096), ("few", 1, 4095), ("many", 1, 16_385), ("none", 3, 4096),
                 ("twice", 1, 4096), ("twice", 2, 4096), ("good", 1, 4096),
             ], delete: [("gone", 1)])
         let errors = Dictionary(
-            uniqueKeysWithValues: answers.map { ($0.user, KafkaError(code: $0.errorCode)) })
+            uniqueKeysWithValues: responses.map { ($0.user, KafkaError(code: $0.errorCode)) })
         #expect(
             errors == [
                 "": .unacceptableCredential, "few": .unacceptableCredential,

@@ -33,7 +33,7 @@ import Testing
     @Test func namesAreChecked() throws {
         var cluster = try TestCluster()
         let long = String(repeating: "a", count: 250)
-        for (name, flaw) in [
+        for (name, problem) in [
             ("", "the empty string is not allowed"), (".", "'.' is not allowed"),
             ("..", "'..' is not allowed"),
             (long, "the length of '\(long)' is longer than the max allowed length 249"),
@@ -51,7 +51,7 @@ import Testing
             let result = try cluster.create(name)
             expectError(
                 result.errorCode, result.errorMessage, is: .invalidTopicException,
-                "Topic name is invalid: \(flaw)")
+                "Topic name is invalid: \(problem)")
         }
         #expect(try cluster.create(String(repeating: "a", count: 249)).errorCode == 0)
     }
@@ -164,9 +164,9 @@ import Testing
         var gap = CreateTopicsRequest.CreatableTopic(
             name: "t", numPartitions: -1, replicationFactor: -1)
         gap.assignments = [.init(partitionIndex: 1, brokerIDs: [1])]
-        let answer = try cluster.createTopics(.init(topics: [gap])).topics[0]
+        let reply = try cluster.createTopics(.init(topics: [gap])).topics[0]
         expectError(
-            answer.errorCode, answer.errorMessage, is: .invalidReplicaAssignment,
+            reply.errorCode, reply.errorMessage, is: .invalidReplicaAssignment,
             "partitions should be a consecutive 0-based integer sequence")
         gap.assignments.append(.init(partitionIndex: 1, brokerIDs: [1]))
         let twice = try cluster.createTopics(.init(topics: [gap])).topics[0]
@@ -318,13 +318,13 @@ import Testing
         var request = CreatePartitionsRequest()
         request.topics = ["t", "u", "t"].map { .init(name: $0, count: 2, assignments: nil) }
         var generator = SplitMix64(seed: 5)
-        let answer = try cluster.apply(
+        let reply = try cluster.apply(
             cluster.controller.createPartitions(request, using: &generator))
-        #expect(answer.results.map(\.name) == ["t", "u"])
+        #expect(reply.results.map(\.name) == ["t", "u"])
         expectError(
-            answer.results[0].errorCode, answer.results[0].errorMessage, is: .invalidRequest,
+            reply.results[0].errorCode, reply.results[0].errorMessage, is: .invalidRequest,
             "Duplicate topic name.")
-        #expect(answer.results[1].errorCode == 0)
+        #expect(reply.results[1].errorCode == 0)
         #expect(cluster.image.topics["t"]?.partitions.count == 1)
         #expect(cluster.image.topics["u"]?.partitions.count == 2)
     }

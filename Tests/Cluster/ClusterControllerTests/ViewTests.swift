@@ -96,10 +96,10 @@ import Testing
         let view = view(try cluster())
         let all = view.metadata(request(nil), version: 9, mayDescribe: { $0 == "a" })
         #expect(all.topics.map(\.name) == ["a"])
-        let asked = view.metadata(
+        let requested = view.metadata(
             request(["b", "zz"]), version: 9, mayDescribe: { $0 == "a" })
         #expect(
-            asked.topics.allSatisfy {
+            requested.topics.allSatisfy {
                 $0.errorCode == KafkaError.topicAuthorizationFailed.rawValue
             })
     }
@@ -171,9 +171,9 @@ import Testing
         #expect(found.brokers.map(\.host) == ["h7", "h8"])
         #expect(found.controllerID == 8 && found.endpointType == 2 && found.clusterID == "c")
         request.endpointType = 1
-        let refused = view.describeControllers(request, version: 1, active: 8)
-        #expect(refused.errorCode == KafkaError.mismatchedEndpointType.rawValue)
-        #expect(refused.errorMessage?.contains("of type CONTROLLER, but we wanted") == true)
+        let rejected = view.describeControllers(request, version: 1, active: 8)
+        #expect(rejected.errorCode == KafkaError.mismatchedEndpointType.rawValue)
+        #expect(rejected.errorMessage?.contains("of type CONTROLLER, but we wanted") == true)
     }
 
     @Test func partitionsAreDescribedInPages() throws {
@@ -218,13 +218,13 @@ import Testing
         let view = view(try cluster())
         var request = DescribeTopicPartitionsRequest()
         request.topics = ["a", "b"].map { .init(name: $0) }
-        let asked = view.describeTopicPartitions(request, mayDescribe: { $0 == "a" })
-        #expect(asked.topics.map(\.name) == ["a", "b"])
+        let requested = view.describeTopicPartitions(request, mayDescribe: { $0 == "a" })
+        #expect(requested.topics.map(\.name) == ["a", "b"])
         #expect(
-            asked.topics.map { KafkaError(rawValue: $0.errorCode) } == [
+            requested.topics.map { KafkaError(rawValue: $0.errorCode) } == [
                 .some(.none), .topicAuthorizationFailed,
             ])
-        #expect(asked.topics[1].partitions == [])
+        #expect(requested.topics[1].partitions == [])
         request.topics = []
         let all = view.describeTopicPartitions(request, mayDescribe: { $0 == "a" })
         #expect(all.topics.map(\.name) == ["a"])
@@ -280,8 +280,8 @@ import Testing
         #expect(list([32, 2], 1) == ["32/g", "2/__consumer_offsets", "2/a", "2/b"])
         #expect(list([4], 1) == ["4/1", "4/2", "4/3"])
         #expect(list([], 1).count == 11)
-        let refused = view(cluster).listConfigResources(.init(resourceTypes: [2]), version: 0)
-        #expect(refused.errorCode == KafkaError.unsupportedVersion.rawValue)
+        let rejected = view(cluster).listConfigResources(.init(resourceTypes: [2]), version: 0)
+        #expect(rejected.errorCode == KafkaError.unsupportedVersion.rawValue)
     }
 
     @Test func scramUsersAreDescribedWithoutSecrets() throws {
@@ -295,10 +295,10 @@ import Testing
         let all = cluster.image.describeUserScramCredentials(.init(users: nil))
         #expect(all.results.map(\.user) == ["u"])
         #expect(all.results[0].credentialInfos == [.init(mechanism: 2, iterations: 4096)])
-        let asked = cluster.image.describeUserScramCredentials(
+        let requested = cluster.image.describeUserScramCredentials(
             .init(users: [.init(name: "u"), .init(name: "u"), .init(name: "x")]))
         #expect(
-            asked.results.map { KafkaError(rawValue: $0.errorCode) } == [
+            requested.results.map { KafkaError(rawValue: $0.errorCode) } == [
                 .duplicateResource, .resourceNotFound,
             ])
     }

@@ -62,8 +62,8 @@ import Testing
         activate()
         log.refusal = .invalidProducerEpoch
         let writer = RecordWriter.producer(ProducerID(9), epoch: 1)
-        let refused = run { $0.add([5], for: Caller(loop: 0, request: 1), as: writer) }
-        #expect(errors(refused) == [.invalidProducerEpoch])
+        let rejected = run { $0.add([5], for: Caller(loop: 0, request: 1), as: writer) }
+        #expect(errors(rejected) == [.invalidProducerEpoch])
         log.refusal = nil
         log.highWatermark = Offset(10)
         #expect(sums(run { $0.add([1], for: Caller(loop: 0, request: 2)) }) == [1])

@@ -34,9 +34,9 @@ struct GoldenGroupsTests {
                     })
             }
         }
-        let wanted = try golden.groups()
-        #expect(found.keys.sorted() == wanted.map(\.group).sorted())
-        for group in wanted {
+        let requested = try golden.groups()
+        #expect(found.keys.sorted() == requested.map(\.group).sorted())
+        for group in requested {
             let one = try #require(found[group.group])
             #expect(one.state == group.state && one.type == group.type, "\(group.group)")
             #expect(Set(one.committed) == Set(group.committed), "\(group.group)")

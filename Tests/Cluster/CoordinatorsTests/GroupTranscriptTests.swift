@@ -17,10 +17,10 @@ import Testing
     @Test(arguments: names)
     func whatHappensIsWhatIsWritten(_ name: String) throws {
         let file = Self.folder.appending(path: name)
-        let wanted = try String(contentsOf: file, encoding: .utf8)
+        let requested = try String(contentsOf: file, encoding: .utf8)
         let transcript = GroupTranscript()
         var got: [String] = []
-        for line in wanted.split(separator: "\n", omittingEmptySubsequences: false) {
+        for line in requested.split(separator: "\n", omittingEmptySubsequences: false) {
             if line.hasPrefix("> ") {
                 got.append(String(line))
                 got += transcript.run(String(line.dropFirst(2))).map { "  " + $0 }
@@ -32,7 +32,7 @@ import Testing
         if ProcessInfo.processInfo.environment["REWRITE"] != nil {
             try text.write(to: file, atomically: true, encoding: .utf8)
         } else {
-            #expect(text == wanted)
+            #expect(text == requested)
         }
     }
 

@@ -22,10 +22,10 @@ import Testing
                     name: "t",
                     partitions: (0..<count).map { .init(partitionIndex: $0, committedOffset: 1) })
             ])
-        let answer: OffsetCommitResponse? = harness.run {
+        let response: OffsetCommitResponse? = harness.run {
             $0.commitOffsets(request, version: 9, $1, harness.now)
         }
-        #expect(answer?.topics.first?.partitions.allSatisfy { $0.errorCode == 0 } == true)
+        #expect(response?.topics.first?.partitions.allSatisfy { $0.errorCode == 0 } == true)
         let start = harness.log.endOffset
         harness.settings.offsetsRetentionMs = 1000
         harness.advance(harness.settings.offsetsRetentionCheckIntervalMs)

@@ -13,8 +13,8 @@ struct QuorumChecks {
     private var history: [Offset: (last: Offset, epoch: LeaderEpoch, names: [String])] = [:]
     private(set) var end = Offset.zero
 
-    private mutating func violated(_ what: String) {
-        if violations.count < 20 { violations.append(what) }
+    private mutating func violated(_ subject: String) {
+        if violations.count < 20 { violations.append(subject) }
     }
 
     /// At most one leader in an epoch.
@@ -28,9 +28,9 @@ struct QuorumChecks {
     /// Checks that a committed batch is the same on every node, at the same offset and without
     /// gaps.
     mutating func committed(_ batch: MetadataBatch, on node: SimulatedQuorum.Node) {
-        let who = "node \(node.id.rawValue)"
+        let nodeName = "node \(node.id.rawValue)"
         if batch.baseOffset != node.appliedEnd {
-            violated("\(who) received offset \(batch.baseOffset.rawValue) after \(node.appliedEnd)")
+            violated("\(nodeName) received offset \(batch.baseOffset.rawValue) after \(node.appliedEnd)")
         }
         node.appliedEnd = batch.lastOffset + 1
         let names = batch.records.compactMap {
@@ -39,7 +39,7 @@ struct QuorumChecks {
         node.applied += names.map { (batch.baseOffset, $0) }
         if let known = history[batch.baseOffset] {
             if known != (batch.lastOffset, batch.epoch, names) {
-                violated("\(who) has a diverging batch at \(batch.baseOffset.rawValue)")
+                violated("\(nodeName) has a diverging batch at \(batch.baseOffset.rawValue)")
             }
         } else {
             history[batch.baseOffset] = (batch.lastOffset, batch.epoch, names)

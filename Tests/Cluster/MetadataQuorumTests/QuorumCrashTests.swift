@@ -23,7 +23,7 @@ import Testing
     func aPowerCutAtAnyCallIsRecoveredFrom(_ script: Script) throws {
         var (calls, cases, complete) = (0, 0, 0)
         while true {
-            let life = try QuorumLife()
+            let life = try QuorumScenario()
             life.files.fail(.init(after: calls, isPermanent: true, partialBytes: .max))
             var isWhole = false
             do {
@@ -54,7 +54,7 @@ import Testing
 }
 
 /// A scripted workload of a member, and the states that recovery may yield.
-private final class QuorumLife {
+private final class QuorumScenario {
     let files = MemoryFileSystem()
     /// The topic lists that recovery may yield. The last is the requested one; earlier ones remain
     /// possible until it is durable.

@@ -28,7 +28,7 @@ import Testing
         _: Response.Type = Response.self
     ) throws -> Response {
         let ticket = try quorum.ask(message, version: version, of: node)
-        return try #require(quorum.clientAnswers[ticket] as? Response)
+        return try #require(quorum.clientResponses[ticket] as? Response)
     }
 
     // MARK: Vote
@@ -50,9 +50,9 @@ import Testing
                     ])
             ])
         change(&request)
-        let answer: VoteResponse = try ask(.vote(request), version: 2, of: node)
-        let partition = answer.topics.first?.partitions.first
-        return (partition?.errorCode ?? answer.errorCode, partition?.voteGranted)
+        let response: VoteResponse = try ask(.vote(request), version: 2, of: node)
+        let partition = response.topics.first?.partitions.first
+        return (partition?.errorCode ?? response.errorCode, partition?.voteGranted)
     }
 
     @Test func votesOfOthersAreRefused() throws {
@@ -156,8 +156,8 @@ import Testing
             _ error: KafkaError, of node: SimulatedQuorum.Node? = nil,
             _ change: (inout FetchRequest) -> Void
         ) throws {
-            let answer = try fetch(change, of: node ?? leader)
-            let code = answer.responses.first?.partitions.first?.errorCode ?? answer.errorCode
+            let response = try fetch(change, of: node ?? leader)
+            let code = response.responses.first?.partitions.first?.errorCode ?? response.errorCode
             #expect(KafkaError(rawValue: code) == error)
         }
         try expect(.inconsistentClusterID) { $0.clusterID = "other" }
@@ -177,24 +177,24 @@ import Testing
 
     @Test func whoHasOtherRecordsIsToldWhereTheyPart() throws {
         let end = try #require(leader.member?.endOffset)
-        let answer = try fetch(
+        let response = try fetch(
             {
                 $0.topics[0].partitions[0].fetchOffset = end.rawValue + 10
                 $0.topics[0].partitions[0].lastFetchedEpoch = epoch
             }, of: leader)
-        let diverging = answer.responses[0].partitions[0].divergingEpoch
+        let diverging = response.responses[0].partitions[0].divergingEpoch
         #expect(diverging == .init(epoch: epoch, endOffset: end.rawValue))
     }
 
     @Test func whoDoesNotWaitIsAnsweredAtOnce() throws {
         let end = try #require(leader.member?.endOffset)
-        let answer = try fetch(
+        let response = try fetch(
             {
                 $0.topics[0].partitions[0].fetchOffset = end.rawValue
                 $0.topics[0].partitions[0].lastFetchedEpoch = epoch
                 $0.maxWaitMs = 0
             }, of: leader)
-        let partition = answer.responses[0].partitions[0]
+        let partition = response.responses[0].partitions[0]
         #expect(partition.errorCode == 0 && partition.records == .bytes([]))
         #expect(partition.highWatermark == end.rawValue)
     }
@@ -215,9 +215,9 @@ import Testing
                     ])
             ])
         for node in [follower, third] {
-            let answer: EndQuorumEpochResponse = try ask(
+            let response: EndQuorumEpochResponse = try ask(
                 .endQuorumEpoch(request), version: 0, of: node)
-            #expect(answer.errorCode == 0)
+            #expect(response.errorCode == 0)
         }
         guard case .prospective = follower.member?.role else {
             Issue.record("\(quorum.summary)")
@@ -240,13 +240,13 @@ import Testing
                 currentLeaderEpoch: epoch,
                 snapshotID: .init(endOffset: id.endOffset.rawValue, epoch: id.epoch.rawValue),
                 position: position)
-            let answer: FetchSnapshotResponse = try self.ask(
+            let response: FetchSnapshotResponse = try self.ask(
                 .fetchSnapshot(
                     FetchSnapshotRequest(
                         clusterID: nil, replicaID: 50, maxBytes: 1 << 20,
                         topics: [.init(name: topic, partitions: [partition])])),
                 version: 1, of: leader)
-            return try #require(answer.topics.first?.partitions.first)
+            return try #require(response.topics.first?.partitions.first)
         }
         let whole = try ask(0)
         #expect(whole.errorCode == 0 && whole.size > 0)
@@ -270,13 +270,13 @@ import Testing
                 ], KafkaError.snapshotNotFound
             ), ([], .invalidRequest),
         ] {
-            let answer: FetchSnapshotResponse = try ask(
+            let response: FetchSnapshotResponse = try ask(
                 .fetchSnapshot(
                     FetchSnapshotRequest(
                         clusterID: nil, replicaID: 50,
                         topics: [.init(name: "__cluster_metadata", partitions: partitions)])),
                 version: 1, of: leader)
-            let code = answer.topics.first?.partitions.first?.errorCode ?? answer.errorCode
+            let code = response.topics.first?.partitions.first?.errorCode ?? response.errorCode
             #expect(KafkaError(rawValue: code) == error)
         }
     }
@@ -285,12 +285,12 @@ import Testing
         func remove(_ id: Int32, _ directory: KafkaUUID, of node: SimulatedQuorum.Node) throws
             -> KafkaError?
         {
-            let answer: RemoveRaftVoterResponse = try ask(
+            let response: RemoveRaftVoterResponse = try ask(
                 .removeRaftVoter(
                     RemoveRaftVoterRequest(
                         clusterID: nil, voterID: id, voterDirectoryID: directory)),
                 version: 0, of: node)
-            return KafkaError(rawValue: answer.errorCode)
+            return KafkaError(rawValue: response.errorCode)
         }
         #expect(try remove(1, KafkaUUID(high: 7, low: 1), of: follower) == .notLeaderOrFollower)
         #expect(try remove(1, .zero, of: leader) == .invalidRequest)
@@ -337,9 +337,9 @@ import Testing
                         .init(name: "CONTROLLER", host: node.endpoint.host, port: 9093)
                     ])), version: 1, of: leader)
         try quorum.run(ms: 1_000)
-        let answer = try #require(quorum.clientAnswers[ticket] as? AddRaftVoterResponse)
-        #expect(KafkaError(rawValue: answer.errorCode) == .invalidRequest)
-        #expect(answer.errorMessage == "The new voter does not support kraft.version 1.")
+        let response = try #require(quorum.clientResponses[ticket] as? AddRaftVoterResponse)
+        #expect(KafkaError(rawValue: response.errorCode) == .invalidRequest)
+        #expect(response.errorMessage == "The new voter does not support kraft.version 1.")
         #expect(leader.member?.voters.count == 3)
     }
 
@@ -348,7 +348,7 @@ import Testing
             [("t", [0])], [("__cluster_metadata", [1])], [("__cluster_metadata", [0, 0])],
             [("__cluster_metadata", [0]), ("t", [2, 3])],
         ] as [[(String, [Int32])]] {
-            let answer: DescribeQuorumResponse = try ask(
+            let response: DescribeQuorumResponse = try ask(
                 .describeQuorum(
                     DescribeQuorumRequest(
                         topics: topics.map { topic in
@@ -356,10 +356,10 @@ import Testing
                                 topicName: topic.0,
                                 partitions: topic.1.map { .init(partitionIndex: $0) })
                         })), version: 2, of: leader)
-            #expect(answer.topics.map(\.topicName) == topics.map(\.0))
-            #expect(answer.topics.map { $0.partitions.map(\.partitionIndex) } == topics.map(\.1))
+            #expect(response.topics.map(\.topicName) == topics.map(\.0))
+            #expect(response.topics.map { $0.partitions.map(\.partitionIndex) } == topics.map(\.1))
             #expect(
-                answer.topics.flatMap(\.partitions).allSatisfy {
+                response.topics.flatMap(\.partitions).allSatisfy {
                     $0.errorCode == KafkaError.unknownTopicOrPartition.rawValue
                 })
         }
@@ -368,16 +368,16 @@ import Testing
     @Test func theLeaderDescribesTheQuorum() throws {
         let request = DescribeQuorumRequest(
             topics: [.init(topicName: "__cluster_metadata", partitions: [.init()])])
-        let answer: DescribeQuorumResponse = try ask(
+        let response: DescribeQuorumResponse = try ask(
             .describeQuorum(request), version: 2, of: leader)
-        let partition = try #require(answer.topics.first?.partitions.first)
+        let partition = try #require(response.topics.first?.partitions.first)
         #expect(partition.leaderID == leader.id.rawValue && partition.leaderEpoch == epoch)
         #expect(partition.currentVoters.map(\.replicaID) == [1, 2, 3])
         #expect(Set(partition.currentVoters.map(\.logEndOffset)).count == 1)
-        #expect(answer.nodes.map(\.nodeID) == [1, 2, 3])
-        let refused: DescribeQuorumResponse = try ask(
+        #expect(response.nodes.map(\.nodeID) == [1, 2, 3])
+        let rejected: DescribeQuorumResponse = try ask(
             .describeQuorum(request), version: 2, of: follower)
         #expect(
-            refused.topics[0].partitions[0].errorCode == KafkaError.notLeaderOrFollower.rawValue)
+            rejected.topics[0].partitions[0].errorCode == KafkaError.notLeaderOrFollower.rawValue)
     }
 }

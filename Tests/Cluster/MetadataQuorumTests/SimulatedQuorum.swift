@@ -66,7 +66,7 @@ final class SimulatedQuorum {
     private var origins: [QuorumTicket: Origin] = [:]
     private var nextTicket: UInt64 = 1
     /// The responses to client requests.
-    private(set) var clientAnswers: [QuorumTicket: any KafkaResponse] = [:]
+    private(set) var clientResponses: [QuorumTicket: any KafkaResponse] = [:]
     /// Probability in percent that a message is lost.
     var lossPercent = 0
     /// The maximum message delay in ms.
@@ -245,7 +245,7 @@ final class SimulatedQuorum {
         _ answer: any KafkaResponse, to ticket: QuorumTicket, from node: Node
     ) throws {
         guard let origin = origins.removeValue(forKey: ticket) else {
-            clientAnswers[ticket] = answer
+            clientResponses[ticket] = answer
             return
         }
         let body = try answer.encoded(version: origin.version)
@@ -303,7 +303,7 @@ final class SimulatedQuorum {
         return QuorumTicket(nextTicket)
     }
 
-    /// Sends a client request to a node. The response appears in `clientAnswers`.
+    /// Sends a client request to a node. The response appears in `clientResponses`.
     func ask(_ message: QuorumMessage, version: Int16, of node: Node) throws -> QuorumTicket {
         let ticket = newTicket()
         node.member?.receive(message, version: version, ticket: ticket, now: time)

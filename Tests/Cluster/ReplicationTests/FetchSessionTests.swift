@@ -21,8 +21,8 @@ import Testing
         _ cache: inout FetchSessionCache, now: Int64 = 0, usesTopicIDs: Bool = true
     ) throws -> FetchSession {
         var generator = self.generator
-        let made = cache.create(usesTopicIDs: usesTopicIDs, now: now, using: &generator)
-        return try #require(made)
+        let created = cache.create(usesTopicIDs: usesTopicIDs, now: now, using: &generator)
+        return try #require(created)
     }
 
     @Test func everyRequestCarriesTheNextEpoch() throws {
@@ -76,18 +76,18 @@ import Testing
 
     @Test func partitionsAreAddedUpdatedAndForgotten() throws {
         let session = FetchSession.sessionless([interest(0), interest(1)], usesTopicIDs: true)
-        let place = try #require(session.inOrder.first { _ in true })
-        session.told(place, highWatermark: Offset(5), logStartOffset: Offset(2), error: true)
-        #expect(session[place].toldHighWatermark == Offset(5) && session[place].toldError)
+        let position = try #require(session.inOrder.first { _ in true })
+        session.told(position, highWatermark: Offset(5), logStartOffset: Offset(2), error: true)
+        #expect(session[position].toldHighWatermark == Offset(5) && session[position].toldError)
         session.update(with: [interest(0, from: 9), interest(2)], forgetting: [interest(1).key])
         #expect(session.interests.map(\.partition) == [0, 2])
-        #expect(session[place].fetchOffset == Offset(9))
+        #expect(session[position].fetchOffset == Offset(9))
         // A partition that a request lists again is reported in full again.
-        #expect(session[place].toldHighWatermark == Offset(-1) && !session[place].toldError)
+        #expect(session[position].toldHighWatermark == Offset(-1) && !session[position].toldError)
         session.update(with: [], forgetting: [interest(7).key])
         #expect(session.interests.map(\.partition) == [0, 2])
         session.update(with: [], forgetting: [interest(0).key, interest(2).key])
-        #expect(session.isEmpty && !session.has(place))
+        #expect(session.isEmpty && !session.has(position))
         session.update(with: [interest(3), interest(4), interest(5)], forgetting: [])
         #expect(session.interests.map(\.partition) == [3, 4, 5])
     }

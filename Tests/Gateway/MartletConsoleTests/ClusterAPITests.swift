@@ -31,16 +31,16 @@ import Testing
             #expect(try await page.get("users").rows.isEmpty)
             var other = alice
             other["mechanism"] = "MD5"
-            let refused = try await page.send("POST", "/console/api/users", other)
-            #expect(refused.status == 400)
+            let rejected = try await page.send("POST", "/console/api/users", other)
+            #expect(rejected.status == 400)
         }
     }
 
     @Test func aClusterWithoutAuthorizerSaysSo() async throws {
         try await ConsolePage.with { page in
-            let answer = try await page.get("acls").json
-            #expect(answer["lacks"]?.string?.contains("SECURITY_DISABLED") == true)
-            #expect(answer["remedy"]?.string?.contains("authorizer.class.name") == true)
+            let response = try await page.get("acls").json
+            #expect(response["lacks"]?.string?.contains("SECURITY_DISABLED") == true)
+            #expect(response["remedy"]?.string?.contains("authorizer.class.name") == true)
         }
     }
 }

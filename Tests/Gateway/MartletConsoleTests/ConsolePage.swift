@@ -11,7 +11,7 @@ import Testing
 
 /// A console on the test's node, with a client that sends requests as the console's page does.
 final class ConsolePage: Sendable {
-    struct Answer {
+    struct PageResponse {
         let status: Int
         let headers: [String: String]
         let text: String
@@ -60,7 +60,7 @@ final class ConsolePage: Sendable {
     func send(
         _ method: String, _ path: String, _ body: JSONObject? = nil,
         headers: [String: String?] = [:]
-    ) async throws -> Answer {
+    ) async throws -> PageResponse {
         var request = URLRequest(url: try #require(URL(string: origin + path)))
         request.httpMethod = method
         if method != "GET" {
@@ -72,23 +72,23 @@ final class ConsolePage: Sendable {
         return try await Self.send(request)
     }
 
-    func get(_ path: String) async throws -> Answer {
+    func get(_ path: String) async throws -> PageResponse {
         try await send("GET", "/console/api/\(path)")
     }
 
     /// Sends a POST request and expects success.
     @discardableResult
     func post(_ path: String, _ body: JSONObject) async throws -> JSONObject {
-        let answer = try await send("POST", "/console/api/\(path)", body)
-        #expect(answer.status == 200, "\(path): \(answer.text)")
-        return answer.json
+        let reply = try await send("POST", "/console/api/\(path)", body)
+        #expect(reply.status == 200, "\(path): \(reply.text)")
+        return reply.json
     }
 
-    private static func send(_ request: URLRequest) async throws -> Answer {
+    private static func send(_ request: URLRequest) async throws -> PageResponse {
         let (data, response) = try await URLSession.shared.data(for: request)
         let http = try #require(response as? HTTPURLResponse)
         let headers = http.allHeaderFields.map { ("\($0)".lowercased(), "\($1)") }
-        return Answer(
+        return PageResponse(
             status: http.statusCode, headers: Dictionary(headers, uniquingKeysWith: { $1 }),
             text: String(decoding: data, as: UTF8.self))
     }

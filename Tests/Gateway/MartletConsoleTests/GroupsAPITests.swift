@@ -75,15 +75,15 @@ import Testing
             let members = try await page.get("groups/watchers%2F1/members").rows
             #expect(members.first?["partitions"]?.int64 == 2)
             let path = "/console/api/groups/watchers%2F1"
-            let refused = try await page.send(
+            let rejected = try await page.send(
                 "POST", path + "/offsets",
                 [
                     "offsets": .array([
                         .object(["topic": "birds", "partition": .integer(0), "offset": .integer(0)])
                     ])
                 ])
-            #expect(refused.status == 409, "\(refused.text)")
-            #expect(refused.json["remedy"]?.string?.contains("Stop the members") == true)
+            #expect(rejected.status == 409, "\(rejected.text)")
+            #expect(rejected.json["remedy"]?.string?.contains("Stop the members") == true)
             #expect(try await page.send("DELETE", path).status == 409)
             await consumer.close()
             #expect(try await page.send("DELETE", path).status == 200)

@@ -17,9 +17,9 @@ import Testing
                 ["Sec-Fetch-Site": "cross-site"], ["Sec-Fetch-Site": "same-site"],
             ]
             for headers in wrong {
-                let refused = try await page.send(
+                let rejected = try await page.send(
                     "POST", "/console/api/topics", change, headers: headers)
-                #expect(refused.status == 403, "\(headers): \(refused.text)")
+                #expect(rejected.status == 403, "\(headers): \(rejected.text)")
             }
             #expect(try await page.get("topics").rows.isEmpty)
             try await page.post("topics", change)
@@ -29,9 +29,9 @@ import Testing
 
     @Test func otherSitesReadNothing() async throws {
         try await ConsolePage.with { page in
-            let refused = try await page.send(
+            let rejected = try await page.send(
                 "GET", "/console/api/topics", headers: ["Sec-Fetch-Site": "cross-site"])
-            #expect(refused.status == 403)
+            #expect(rejected.status == 403)
         }
     }
 
@@ -49,12 +49,12 @@ import Testing
     }
 
     @Test func aNameOfAnotherSiteDoesNotLeadHere() throws {
-        let guardian = RequestGuard(hosts: ["kafka.example.com"])
+        let requestGuard = RequestGuard(hosts: ["kafka.example.com"])
         for name in ["localhost:8082", "127.0.0.1:8082", "[::1]:8082", "Kafka.example.com"] {
-            #expect(throws: Never.self, "\(name)") { try guardian.checkHost(name) }
+            #expect(throws: Never.self, "\(name)") { try requestGuard.checkHost(name) }
         }
         for name in ["evil.example:8082", "localhost.evil.example", "1.2.3.4.evil.example"] {
-            #expect(throws: ConsoleError.self, "\(name)") { try guardian.checkHost(name) }
+            #expect(throws: ConsoleError.self, "\(name)") { try requestGuard.checkHost(name) }
         }
         #expect(throws: Never.self) { try RequestGuard().checkHost("any.example") }
     }
@@ -74,12 +74,12 @@ import Testing
             var seen: Set<String> = []
             while let path = open.popLast() {
                 guard seen.insert(path).inserted else { continue }
-                let answer = try await page.send("GET", path)
-                #expect(answer.status == 200, "\(path)")
-                for match in answer.text.matches(of: /(?:src|href)="(\/console\/files\/[^"]+)"/) {
+                let response = try await page.send("GET", path)
+                #expect(response.status == 200, "\(path)")
+                for match in response.text.matches(of: /(?:src|href)="(\/console\/files\/[^"]+)"/) {
                     open.append(String(match.1))
                 }
-                for match in answer.text.matches(of: /from '\.\/([^']+)'/) {
+                for match in response.text.matches(of: /from '\.\/([^']+)'/) {
                     open.append("/console/files/\(match.1)")
                 }
             }

@@ -25,12 +25,12 @@ import Testing
 
     @Test func aTermThatSaysNothingIsRefused() {
         #expect(throws: ConsoleError.self) { try RecordFilter("key:") }
-        let most = RecordFilter.mostTerms
+        let maxCount = RecordFilter.maxTerms
         #expect(throws: Never.self) {
-            try RecordFilter(Array(repeating: "a", count: most).joined(separator: " "))
+            try RecordFilter(Array(repeating: "a", count: maxCount).joined(separator: " "))
         }
         #expect(throws: ConsoleError.self) {
-            try RecordFilter(Array(repeating: "a", count: most + 1).joined(separator: " "))
+            try RecordFilter(Array(repeating: "a", count: maxCount + 1).joined(separator: " "))
         }
     }
 

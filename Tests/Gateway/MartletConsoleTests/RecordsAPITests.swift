@@ -11,8 +11,8 @@ import Testing
         rows.map { $0[part]?.object?["text"]?.string ?? "" }
     }
 
-    private func rows(_ answer: JSONObject) -> [JSONObject] {
-        answer["rows"]?.array?.compactMap(\.object) ?? []
+    private func rows(_ response: JSONObject) -> [JSONObject] {
+        response["rows"]?.array?.compactMap(\.object) ?? []
     }
 
     private func fill(_ page: ConsolePage, partitions: Int32 = 1, count: Int) async throws {
@@ -32,7 +32,7 @@ import Testing
     @Test func extremeRangesDoNotOverflow() async throws {
         try await ConsolePage.with { page in
             try await fill(page, partitions: 2, count: 200)
-            func search(from start: Int64) async throws -> ConsolePage.Answer {
+            func search(from start: Int64) async throws -> ConsolePage.PageResponse {
                 let rest = (0..<2).map {
                     JSONValue.object([
                         "partition": .integer($0), "from": .integer(start),
@@ -59,9 +59,9 @@ import Testing
                 try await producer.enqueue(record)
             }
             try await producer.close()
-            let answer = try await page.post(
+            let response = try await page.post(
                 "topics/birds/search", ["filter": "dodo", "limit": .integer(400)])
-            #expect(texts(rows(answer), "key") == (800..<1200).reversed().map { "k\($0)" })
+            #expect(texts(rows(response), "key") == (800..<1200).reversed().map { "k\($0)" })
         }
     }
 
@@ -83,10 +83,10 @@ import Testing
             var found: [String] = []
             var rest = JSONValue.null
             repeat {
-                let answer = try await page.post(
+                let response = try await page.post(
                     "topics/birds/search", ["limit": .integer(7), "rest": rest])
-                found += texts(rows(answer), "key")
-                rest = answer["rest"] ?? .null
+                found += texts(rows(response), "key")
+                rest = response["rest"] ?? .null
             } while rest.array?.isEmpty == false
             #expect(found == (0..<100).reversed().map { "k\($0)" })
         }
@@ -102,8 +102,8 @@ import Testing
     ) async throws {
         try await ConsolePage.with { page in
             try await fill(page, count: 100)
-            let answer = try await page.post("topics/birds/search", start)
-            #expect(texts(rows(answer), "key") == (first..<first + count).map { "k\($0)" })
+            let response = try await page.post("topics/birds/search", start)
+            #expect(texts(rows(response), "key") == (first..<first + count).map { "k\($0)" })
         }
     }
 
@@ -115,9 +115,9 @@ import Testing
     func filtersFindWhatTheySay(_ filter: String, _ count: Int) async throws {
         try await ConsolePage.with { page in
             try await fill(page, count: 100)
-            let answer = try await page.post(
+            let response = try await page.post(
                 "topics/birds/search", ["filter": .string(filter), "limit": .integer(50)])
-            #expect(rows(answer).count == count, "\(texts(rows(answer), "key"))")
+            #expect(rows(response).count == count, "\(texts(rows(response), "key"))")
         }
     }
 
@@ -149,11 +149,11 @@ import Testing
     @Test func anOffsetBeyondTheEndIsNamedWithTheLast() async throws {
         try await ConsolePage.with { page in
             try await fill(page, count: 10)
-            let refused = try await page.send(
+            let rejected = try await page.send(
                 "POST", "/console/api/topics/birds/search",
                 ["from": "offset", "at": .integer(10), "partition": .integer(0)])
-            #expect(refused.status == 400)
-            #expect(refused.json["remedy"]?.string == "Its last record is at 9.")
+            #expect(rejected.status == 400)
+            #expect(rejected.json["remedy"]?.string == "Its last record is at 9.")
         }
     }
 

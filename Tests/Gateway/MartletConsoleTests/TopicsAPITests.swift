@@ -5,8 +5,8 @@ import Testing
 @testable import MartletConsole
 
 @Suite(.martlet, .serialized) struct TopicsAPITests {
-    private func names(_ answer: ConsolePage.Answer) -> [String] {
-        answer.rows.compactMap { $0["name"]?.string }
+    private func names(_ response: ConsolePage.PageResponse) -> [String] {
+        response.rows.compactMap { $0["name"]?.string }
     }
 
     @Test func topicsAreMadeFoundChangedAndDeleted() async throws {
@@ -66,14 +66,14 @@ import Testing
     func whatIsWrongIsNamed(_ path: String, _ status: Int, _ part: String) async throws {
         try await ConsolePage.with { page in
             try await page.post("topics", ["name": "birds"])
-            let refused = try await page.send(
+            let rejected = try await page.send(
                 "POST", "/console/api/\(path)",
                 [
                     "name": "birds", "count": .integer(3),
                     "set": .object(["retention.ms": "for ever"]),
                 ])
-            #expect(refused.status == status, "\(refused.text)")
-            #expect(refused.json["error"]?.string?.contains(part) == true, "\(refused.text)")
+            #expect(rejected.status == status, "\(rejected.text)")
+            #expect(rejected.json["error"]?.string?.contains(part) == true, "\(rejected.text)")
         }
     }
 
@@ -88,8 +88,8 @@ import Testing
                 [:], ["name": .integer(3)], ["name": "a", "partitions": "x"],
             ]
             for body in wrong {
-                let refused = try await page.send("POST", "/console/api/topics", body)
-                #expect(refused.status == 400, "\(refused.text)")
+                let rejected = try await page.send("POST", "/console/api/topics", body)
+                #expect(rejected.status == 400, "\(rejected.text)")
             }
         }
     }

@@ -145,10 +145,10 @@ import Testing
         #expect(lines.suffix(2).map { $0?["error_code"]?.integer } == [400, 400])
         let batch =
             #"{"entries":[{"id":"x","value":{"type":"STRING","data":"é"}},{"id":"y","value":1}]}"#
-        let answer = try await ask(.post, "\(path):batch", batch)
-        #expect(answer.status == 207, "\(answer)")
-        #expect(answer["successes"]?.array?.first?.object?["id"]?.string == "x")
-        #expect(answer["failures"]?.array?.first?.object?["id"]?.string == "y")
+        let result = try await ask(.post, "\(path):batch", batch)
+        #expect(result.status == 207, "\(result)")
+        #expect(result["successes"]?.array?.first?.object?["id"]?.string == "x")
+        #expect(result["failures"]?.array?.first?.object?["id"]?.string == "y")
     }
 
     @Test func canonicallyEquivalentGroupsAndInstancesAreDistinct() async throws {

@@ -83,7 +83,7 @@ import Testing
         let memory = budget.reservation()
         memory.resize(to: MemoryBudget.smallRequestBytes + 1)
         let error = await #expect(throws: RESTError.self) {
-            try await BodyPieces(body, timeout: .milliseconds(1)).next(holding: memory)
+            try await BodyChunks(body, timeout: .milliseconds(1)).next(holding: memory)
         }
         #expect(error?.status == 408)
         source.finish()
@@ -91,7 +91,7 @@ import Testing
 
     @Test func largeResponseStaysReservedUntilItIsWritten() async throws {
         let bytes = (0..<200_000).map { UInt8(truncatingIfNeeded: $0 / 7) }
-        var response = Answer(body: .bytes(bytes)).response
+        var response = RESTResponse(body: .bytes(bytes)).response
         response.retain(budget.reservation())
         #expect(budget.reservedBytes == bytes.count)
         #expect(response.headers[.contentLength] == "\(bytes.count)")

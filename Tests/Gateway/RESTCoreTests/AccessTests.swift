@@ -5,18 +5,18 @@ import Testing
 
 @Suite struct AccessTests {
     @Test func credentialsAreRead() throws {
-        let login = try Login(header: "Basic YWxpY2U6YTpi")
+        let login = try BasicCredentials(header: "Basic YWxpY2U6YTpi")
         #expect(login.user == "alice" && login.password.text == "a:b")
-        #expect(try login == Login(header: "basic YWxpY2U6YTpi"))
-        #expect(try login != Login(header: "Basic YWxpY2U6YTpj"))
+        #expect(try login == BasicCredentials(header: "basic YWxpY2U6YTpi"))
+        #expect(try login != BasicCredentials(header: "Basic YWxpY2U6YTpj"))
         for header in ["Bearer x", "Basic", "Basic @@", "Basic YWxpY2U="] {
-            let error = #expect(throws: RESTError.self) { try Login(header: header) }
+            let error = #expect(throws: RESTError.self) { try BasicCredentials(header: header) }
             #expect(error?.code == 40101)
         }
     }
 
-    private func login(_ text: String) throws -> Login {
-        try Login(header: "Basic \(Base64.encode(Array(text.utf8)))")
+    private func login(_ text: String) throws -> BasicCredentials {
+        try BasicCredentials(header: "Basic \(Base64.encode(Array(text.utf8)))")
     }
 
     @Test func canonicallyEquivalentCredentialsAreDistinct() throws {

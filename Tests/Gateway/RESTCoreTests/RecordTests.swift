@@ -80,8 +80,8 @@ private func text(_ bytes: [UInt8]?) -> String? {
     }
 
     @Test func placesAreTold() {
-        let place = RecordMetadata(topic: "t", partition: 1, offset: Offset(42), timestamp: 0)
-        let reply = ProduceReply.offsets([.success(place), .failure(.timedOut("x"))])
+        let position = RecordMetadata(topic: "t", partition: 1, offset: Offset(42), timestamp: 0)
+        let reply = ProduceReply.offsets([.success(position), .failure(.timedOut("x"))])
         #expect(
             text(reply) == """
                 {"offsets":[{"partition":1,"offset":42,"error_code":null,"error":null},\
@@ -167,9 +167,9 @@ private func text(_ bytes: [UInt8]?) -> String? {
 
     @Test func answersName() throws {
         let document = try Self.read(#"{"value":{"type":"JSON","data":[1]}}"#)
-        let place = RecordMetadata(topic: "t", partition: 0, offset: Offset(7), timestamp: 1500)
+        let position = RecordMetadata(topic: "t", partition: 0, offset: Offset(7), timestamp: 1500)
         var bytes: [UInt8] = []
-        ProduceReply.append(document, at: place, cluster: "c", to: &bytes)
+        ProduceReply.append(document, at: position, cluster: "c", to: &bytes)
         #expect(
             text(bytes) == """
                 {"error_code":200,"cluster_id":"c","topic_name":"t","partition_id":0,"offset":7,\

@@ -102,9 +102,9 @@ import Testing
         (.messageTooLarge, 413, 413),
     ])
     func errorsOfKafkaHaveTheirNumbers(_ error: KafkaError, _ status: Int, _ code: Int) {
-        let refusal = RESTError(.broker(error, message: "why"))
-        #expect(refusal.status == status && refusal.code == code)
-        #expect(refusal.message.contains("why") && refusal.message.contains(error.name))
+        let rejection = RESTError(.broker(error, message: "why"))
+        #expect(rejection.status == status && rejection.code == code)
+        #expect(rejection.message.contains("why") && rejection.message.contains(error.name))
     }
 
     @Test func otherFailuresHaveTheirNumbers() {
@@ -112,7 +112,7 @@ import Testing
         #expect(RESTError(.security(.noCredentials("x"))).status == 401)
         #expect(RESTError(.invalidState("x")).code == 40903)
         #expect(RESTError(.closed).status == 500)
-        let body = RESTError.noTopic("birds").body.object
+        let body = RESTError.topicNotFound("birds").body.object
         #expect(body?["error_code"]?.integer == 40401)
         #expect(body?["message"]?.string?.hasPrefix("Topic birds not found") == true)
     }

@@ -33,9 +33,9 @@ private final class RunningRegistry: Sendable {
 
     func register(_ type: String, under subject: String) async throws -> Int {
         let text = #"{\"type\":\"fixed\",\"name\":\"\#(type)\",\"size\":1}"#
-        let answer = try await call("POST /subjects/\(subject)/versions", #"{"schema":"\#(text)"}"#)
-        #expect(answer.status == 200, "\(answer.body)")
-        let id = answer.body.firstMatch(of: /"id":(\d+)/).flatMap { Int($0.output.1) }
+        let reply = try await call("POST /subjects/\(subject)/versions", #"{"schema":"\#(text)"}"#)
+        #expect(reply.status == 200, "\(reply.body)")
+        let id = reply.body.firstMatch(of: /"id":(\d+)/).flatMap { Int($0.output.1) }
         return try #require(id)
     }
 
@@ -69,8 +69,8 @@ private final class RunningRegistry: Sendable {
         registry = try RunningRegistry(martlet.bootstrap)
         #expect(try await registry.call("GET /subjects/s%2F1/versions").body == "[1]")
         #expect(try await registry.register("B", under: "t") == 2)
-        let refusal = try await registry.call("GET /subjects/u/versions")
-        #expect(refusal.status == 404 && refusal.body.contains("40401"))
+        let rejection = try await registry.call("GET /subjects/u/versions")
+        #expect(rejection.status == 404 && rejection.body.contains("40401"))
         let tooLarge = try await registry.call(
             "POST /subjects/u/versions", String(repeating: " ", count: 5 << 20))
         #expect(tooLarge.status == 413)

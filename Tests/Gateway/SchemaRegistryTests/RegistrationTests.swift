@@ -88,9 +88,9 @@ import Testing
             (schemaBody(#""int""#, #","id":7"#), "not in IMPORT mode"),
             (schemaBody(#""int""#, #","version":7"#), "which is 1"),
         ] {
-            let answer = try registry.call("POST /subjects/s/versions", body)
-            #expect(answer.status == (body == "{" ? 400 : 422))
-            #expect(answer.body.contains(words), "\(answer.body)")
+            let response = try registry.call("POST /subjects/s/versions", body)
+            #expect(response.status == (body == "{" ? 400 : 422))
+            #expect(response.body.contains(words), "\(response.body)")
         }
         #expect(registry.topic.isEmpty)
     }

@@ -43,23 +43,23 @@ struct TestRegistry {
     /// `…`.
     mutating func expect(
         _ line: String, _ body: String, _ expected: String, status: Int = 200,
-        at place: SourceLocation = #_sourceLocation
+        at location: SourceLocation = #_sourceLocation
     ) throws {
-        let answer = try call(line, body)
-        #expect(answer.status == status, "\(answer.body)", sourceLocation: place)
+        let response = try call(line, body)
+        #expect(response.status == status, "\(response.body)", sourceLocation: location)
         if expected.hasPrefix("…") {
             let words = expected.dropFirst()
-            #expect(answer.body.contains(words), "\(answer.body)", sourceLocation: place)
+            #expect(response.body.contains(words), "\(response.body)", sourceLocation: location)
         } else {
-            #expect(answer.body == expected, sourceLocation: place)
+            #expect(response.body == expected, sourceLocation: location)
         }
     }
 
     /// The same for a request without a body.
     mutating func expect(
         _ line: String, _ expected: String, status: Int = 200,
-        at place: SourceLocation = #_sourceLocation
-    ) throws { try expect(line, "", expected, status: status, at: place) }
+        at location: SourceLocation = #_sourceLocation
+    ) throws { try expect(line, "", expected, status: status, at: location) }
 
     /// Returns a new registry that has replayed the topic, optionally after compaction.
     func reread(isCompacted: Bool) throws -> TestRegistry {

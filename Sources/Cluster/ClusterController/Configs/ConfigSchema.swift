@@ -194,8 +194,8 @@ extension Controller {
     private func brokerBound(_ bound: String, of key: String) -> Int64? {
         let parts = key.split(separator: ".", maxSplits: 1)
         guard parts.count == 2 else { return nil }
-        let what = parts[1].hasPrefix("num.") ? parts[1].dropFirst(4) : parts[1]
-        let name = "group.\(parts[0]).\(bound).\(what)"
+        let subject = parts[1].hasPrefix("num.") ? parts[1].dropFirst(4) : parts[1]
+        let name = "group.\(parts[0]).\(bound).\(subject)"
         return brokerConfigs.numberIfSet(name)
     }
 }

@@ -31,38 +31,38 @@ extension Controller {
     }
 
     private func checked(
-        _ asked: CreateAclsRequest.AclCreation
+        _ requested: CreateAclsRequest.AclCreation
     ) throws(DecisionFailure) -> ACL {
-        func invalid(_ what: String) -> DecisionFailure { .init(.invalidRequest, what) }
-        guard let resource = ACLResource(rawValue: asked.resourceType) else {
-            throw invalid("Invalid resource type \(asked.resourceType) in ACL.")
+        func invalid(_ subject: String) -> DecisionFailure { .init(.invalidRequest, subject) }
+        guard let resource = ACLResource(rawValue: requested.resourceType) else {
+            throw invalid("Invalid resource type \(requested.resourceType) in ACL.")
         }
-        guard let pattern = ACLPattern(rawValue: asked.resourcePatternType) else {
+        guard let pattern = ACLPattern(rawValue: requested.resourcePatternType) else {
             throw invalid(
-                "Invalid pattern type \(asked.resourcePatternType) in ACL; expected LITERAL or "
+                "Invalid pattern type \(requested.resourcePatternType) in ACL; expected LITERAL or "
                     + "PREFIXED.")
         }
-        guard let operation = ACLOperation(rawValue: asked.operation) else {
-            throw invalid("Invalid operation \(asked.operation) in ACL.")
+        guard let operation = ACLOperation(rawValue: requested.operation) else {
+            throw invalid("Invalid operation \(requested.operation) in ACL.")
         }
-        guard let permission = ACLPermission(rawValue: asked.permissionType) else {
+        guard let permission = ACLPermission(rawValue: requested.permissionType) else {
             throw invalid(
-                "Invalid permission type \(asked.permissionType) in ACL; expected ALLOW or DENY.")
+                "Invalid permission type \(requested.permissionType) in ACL; expected ALLOW or DENY.")
         }
-        if asked.resourceName.isEmpty {
+        if requested.resourceName.isEmpty {
             throw invalid("The resource name of an ACL must not be empty.")
         }
-        if resource == .cluster, asked.resourceName != ACLResource.clusterName {
+        if resource == .cluster, requested.resourceName != ACLResource.clusterName {
             throw invalid("The resource name of a cluster ACL must be \(ACLResource.clusterName).")
         }
-        guard Principal(asked.principal) != nil else {
+        guard Principal(requested.principal) != nil else {
             throw invalid(
-                "Invalid principal '\(asked.principal)'; expected TYPE:NAME, such as User:alice.")
+                "Invalid principal '\(requested.principal)'; expected TYPE:NAME, such as User:alice.")
         }
-        try checkHost(asked.host)
+        try checkHost(requested.host)
         return ACL(
-            permission, asked.principal, operation, resource, asked.resourceName, pattern,
-            host: asked.host)
+            permission, requested.principal, operation, resource, requested.resourceName, pattern,
+            host: requested.host)
     }
 
     private func checkHost(_ host: String) throws(DecisionFailure) {
@@ -94,14 +94,14 @@ extension Controller {
             image.security.acls[id]?.acl.map { (id: id, acl: $0) }
         }
         var removed: Set<KafkaUUID> = []
-        for asked in request.filters {
+        for requested in request.filters {
             var result = DeleteAclsResponse.DeleteAclsFilterResult(errorMessage: nil)
             do throws(DecisionFailure) {
                 let filter = try ACLFilter(
-                    resource: asked.resourceTypeFilter, name: asked.resourceNameFilter,
-                    pattern: asked.patternTypeFilter, principal: asked.principalFilter,
-                    host: asked.hostFilter, operation: asked.operation,
-                    permission: asked.permissionType)
+                    resource: requested.resourceTypeFilter, name: requested.resourceNameFilter,
+                    pattern: requested.patternTypeFilter, principal: requested.principalFilter,
+                    host: requested.hostFilter, operation: requested.operation,
+                    permission: requested.permissionType)
                 for (id, acl) in rules where filter.matches(acl) {
                     result.matchingAcls.append(.init(acl))
                     guard removed.insert(id).inserted else { continue }
@@ -153,7 +153,7 @@ extension MetadataImage {
                     )
             }
         let byResource = Dictionary(grouping: found) {
-            RuledResource(
+            ACLResourcePattern(
                 type: $0.resource.rawValue, name: UTF8Key($0.name), pattern: $0.pattern.rawValue)
         }
         return DescribeAclsResponse(
@@ -167,7 +167,7 @@ extension MetadataImage {
     }
 }
 
-private struct RuledResource: Hashable, Comparable {
+private struct ACLResourcePattern: Hashable, Comparable {
     let type: Int8
     let name: UTF8Key
     let pattern: Int8
@@ -186,11 +186,11 @@ extension ACLFilter {
         operation: Int8, permission: Int8
     ) throws(DecisionFailure) {
         func known<T: RawRepresentable>(
-            _: T.Type, _ number: Int8, _ what: String
+            _: T.Type, _ number: Int8, _ subject: String
         ) throws(DecisionFailure) -> T? where T.RawValue == Int8 {
             if number == 1 { return nil }
             guard let value = T(rawValue: number) else {
-                throw .init(.invalidRequest, "Unknown \(what) \(number) in ACL filter.")
+                throw .init(.invalidRequest, "Unknown \(subject) \(number) in ACL filter.")
             }
             return value
         }

@@ -32,15 +32,15 @@ extension Controller {
         var decision = Decision(AlterConfigsResponse())
         let resources = request.resources.map { Self.resource($0.resourceType, $0.resourceName) }
         var minimums: Set<String> = []
-        for (resource, wanted) in zip(resources, request.resources) {
+        for (resource, requested) in zip(resources, request.resources) {
             var result = AlterConfigsResponse.AlterConfigsResourceResponse()
             result.errorMessage = nil
-            result.resourceType = wanted.resourceType
-            result.resourceName = wanted.resourceName
+            result.resourceType = requested.resourceType
+            result.resourceName = requested.resourceName
             do throws(DecisionFailure) {
                 try Self.checkOnce(resource, in: resources)
                 try resource.checkAlteration(allows)
-                let changes = wanted.configs.map {
+                let changes = requested.configs.map {
                     ConfigChange(key: $0.name, operation: .set, value: $0.value)
                 }
                 let found = try records(of: changes, to: resource, replacing: true)
@@ -52,7 +52,7 @@ extension Controller {
             }
             decision.response.responses.append(result)
         }
-        decision.records += recordsNoting(manualMinimum: minimums)
+        decision.records += recordsMarking(manualMinimum: minimums)
         decision.records = request.validateOnly ? [] : withClearedELR(decision.records)
         return decision
     }
@@ -68,15 +68,15 @@ extension Controller {
         var decision = Decision(IncrementalAlterConfigsResponse())
         let resources = request.resources.map { Self.resource($0.resourceType, $0.resourceName) }
         var minimums: Set<String> = []
-        for (resource, wanted) in zip(resources, request.resources) {
+        for (resource, requested) in zip(resources, request.resources) {
             var result = IncrementalAlterConfigsResponse.AlterConfigsResourceResponse()
             result.errorMessage = nil
-            result.resourceType = wanted.resourceType
-            result.resourceName = wanted.resourceName
+            result.resourceType = requested.resourceType
+            result.resourceName = requested.resourceName
             do throws(DecisionFailure) {
                 try Self.checkOnce(resource, in: resources)
                 try resource.checkAlteration(allows)
-                let changes = try Self.changes(wanted)
+                let changes = try Self.changes(requested)
                 let found = try records(of: changes, to: resource, replacing: false)
                 decision.records += found
                 if Self.setsMinimum(changes, found, of: resource) { minimums.insert(resource.name) }
@@ -86,7 +86,7 @@ extension Controller {
             }
             decision.response.responses.append(result)
         }
-        decision.records += recordsNoting(manualMinimum: minimums)
+        decision.records += recordsMarking(manualMinimum: minimums)
         decision.records = request.validateOnly ? [] : withClearedELR(decision.records)
         return decision
     }
@@ -104,10 +104,10 @@ extension Controller {
     }
 
     private static func changes(
-        _ wanted: IncrementalAlterConfigsRequest.AlterConfigsResource
+        _ requested: IncrementalAlterConfigsRequest.AlterConfigsResource
     ) throws(DecisionFailure) -> [ConfigChange] {
         var changes: [ConfigChange] = []
-        for config in wanted.configs {
+        for config in requested.configs {
             guard let operation = ConfigChange.Operation(rawValue: config.configOperation) else {
                 throw .init(
                     .invalidRequest, "Unknown operations type \(config.configOperation)")

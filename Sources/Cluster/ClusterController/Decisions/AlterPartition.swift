@@ -21,12 +21,12 @@ extension Controller {
         for topic in request.topics {
             var results = AlterPartitionResponse.TopicData()
             results.topicID = topic.topicID
-            for wanted in topic.partitions {
+            for requested in topic.partitions {
                 var result = AlterPartitionResponse.PartitionData()
-                result.partitionIndex = wanted.partitionIndex
+                result.partitionIndex = requested.partitionIndex
                 do throws(DecisionFailure) {
                     let (changed, record) = try alter(
-                        topic.topicID, wanted, leader: broker.id)
+                        topic.topicID, requested, leader: broker.id)
                     if let record { decision.records.append(.partitionChangeRecord(record)) }
                     if changed.leader == broker.id {
                         result.leaderID = changed.leader
@@ -49,25 +49,25 @@ extension Controller {
     }
 
     private func alter(
-        _ topicID: KafkaUUID, _ wanted: AlterPartitionRequest.PartitionData, leader: Int32
+        _ topicID: KafkaUUID, _ requested: AlterPartitionRequest.PartitionData, leader: Int32
     ) throws(DecisionFailure) -> (PartitionImage, PartitionChangeRecord?) {
         guard let topic = image.topics[topicID] else { throw .init(.unknownTopicID) }
-        guard let partition = topic[wanted.partitionIndex] else {
+        guard let partition = topic[requested.partitionIndex] else {
             throw .init(.unknownTopicOrPartition)
         }
         // Version 2 has no broker epochs; -1 skips the epoch check.
         let isr =
-            wanted.newIsrWithEpochs.isEmpty
-            ? wanted.newIsr.map { (id: $0, epoch: Int64(-1)) }
-            : wanted.newIsrWithEpochs.map { (id: $0.brokerID, epoch: $0.brokerEpoch) }
-        try validate(wanted, isr: isr.map(\.id), of: partition, leader: leader)
+            requested.newIsrWithEpochs.isEmpty
+            ? requested.newIsr.map { (id: $0, epoch: Int64(-1)) }
+            : requested.newIsrWithEpochs.map { (id: $0.brokerID, epoch: $0.brokerEpoch) }
+        try validate(requested, isr: isr.map(\.id), of: partition, leader: leader)
         guard isr.allSatisfy({ isEligible($0.id, epoch: $0.epoch) }) else {
             sometimes(.isrWithAbsentBroker)
             throw .init(.ineligibleReplica)
         }
         var change = ElectionRules(self).changes(in: topic)(partition)
         change.isr = isr.map(\.id)
-        change.isRecovering = wanted.leaderRecoveryState == 1
+        change.isRecovering = requested.leaderRecoveryState == 1
         guard let record = change.record() else { return (partition, nil) }
         var changed = partition
         do throws(ReplayError) {
@@ -86,27 +86,27 @@ extension Controller {
     }
 
     private func validate(
-        _ wanted: AlterPartitionRequest.PartitionData, isr: [Int32],
+        _ requested: AlterPartitionRequest.PartitionData, isr: [Int32],
         of partition: PartitionImage, leader: Int32
     ) throws(DecisionFailure) {
-        if wanted.leaderEpoch > partition.leaderEpoch
-            || wanted.partitionEpoch > partition.partitionEpoch
+        if requested.leaderEpoch > partition.leaderEpoch
+            || requested.partitionEpoch > partition.partitionEpoch
         {
             throw .init(.notController)
         }
-        if wanted.leaderEpoch < partition.leaderEpoch {
+        if requested.leaderEpoch < partition.leaderEpoch {
             sometimes(.isrOfOldLeader)
             throw .init(.fencedLeaderEpoch)
         }
         if leader != partition.leader { throw .init(.invalidRequest) }
-        if wanted.partitionEpoch < partition.partitionEpoch, !PlantedBug.staleIsr.isPlanted {
+        if requested.partitionEpoch < partition.partitionEpoch, !PlantedBug.staleIsr.isPlanted {
             sometimes(.isrOfOldMetadata)
             throw .init(.invalidUpdateVersion)
         }
-        let isRecovering = wanted.leaderRecoveryState == 1
+        let isRecovering = requested.leaderRecoveryState == 1
         guard !isr.isEmpty, Set(isr).count == isr.count, isr.contains(leader),
             isr.allSatisfy(partition.replicas.contains),
-            0...1 ~= wanted.leaderRecoveryState, !isRecovering || isr.count == 1,
+            0...1 ~= requested.leaderRecoveryState, !isRecovering || isr.count == 1,
             !isRecovering || partition.isRecovering
         else { throw .init(.invalidRequest) }
     }

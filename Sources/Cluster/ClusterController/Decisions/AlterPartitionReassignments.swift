@@ -25,7 +25,7 @@ extension Controller {
                     let record = try reassign(
                         topic.name, target, mayResize: request.allowReplicationFactorChange)
                     if let record { decision.records.append(.partitionChangeRecord(record)) }
-                    if isSmallByChoice(target, of: topic.name) { chosen.insert(topic.name) }
+                    if isDeliberatelyUnderReplicated(target, of: topic.name) { chosen.insert(topic.name) }
                 } catch {
                     result.errorCode = error.error.rawValue
                     result.errorMessage = error.message ?? error.error.message
@@ -34,13 +34,13 @@ extension Controller {
             }
             decision.response.responses.append(results)
         }
-        decision.records += recordsNoting(manualReplicas: chosen)
+        decision.records += recordsMarking(manualReplicas: chosen)
         return decision
     }
 
     /// Returns whether an operator leaves a partition of an internal topic with fewer replicas than
     /// the controller would eventually give it.
-    private func isSmallByChoice(
+    private func isDeliberatelyUnderReplicated(
         _ target: AlterPartitionReassignmentsRequest.ReassignablePartition, of name: String
     ) -> Bool {
         guard let topic = InternalTopic(named: name),
@@ -57,10 +57,10 @@ extension Controller {
     ) -> ListPartitionReassignmentsResponse {
         var response = ListPartitionReassignmentsResponse()
         response.errorMessage = nil
-        let wanted =
+        let requested =
             request.topics?.map { ($0.name, $0.partitionIndexes as [Int32]?) }
             ?? image.topics.names.map { ($0, nil) }
-        for (name, indexes) in wanted {
+        for (name, indexes) in requested {
             guard let topic = image.topics[name] else { continue }
             let partitions = topic.partitions.filter { partition in
                 partition.isReassigning && (indexes?.contains(partition.id) ?? true)

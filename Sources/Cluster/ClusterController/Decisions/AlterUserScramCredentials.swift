@@ -64,9 +64,9 @@ extension Controller {
         let hash = try hash(of: upsertion.name, upsertion.mechanism)
         let iterations = Int(upsertion.iterations)
         guard ScramHash.iterations.contains(iterations) else {
-            let isFew = iterations < ScramHash.iterations.lowerBound
+            let isTooFew = iterations < ScramHash.iterations.lowerBound
             throw .init(
-                .unacceptableCredential, isFew ? "Too few iterations" : "Too many iterations")
+                .unacceptableCredential, isTooFew ? "Too few iterations" : "Too many iterations")
         }
         let kept = hash.credential(
             saltedPassword: upsertion.saltedPassword, salt: upsertion.salt, iterations: iterations)

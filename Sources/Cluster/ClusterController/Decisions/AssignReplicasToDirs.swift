@@ -66,7 +66,7 @@ extension Controller {
             if let old = partition.directory(of: broker.id), !DirectoryID.isReserved(old),
                 !broker.isOnline(old), !failed.contains(old)
             {
-                change.bareReplica = broker.id
+                change.emptyReplica = broker.id
             }
             return change.record()
         }

@@ -60,9 +60,9 @@ extension Controller {
         }
         if broker.inControlledShutdown {
             let others = image.sortedBrokers.filter { $0.isActive && $0.id != broker.id }
-            let mayGo =
+            let mayShutDown =
                 !leadsAny(broker.id) && sessions.mayStop(broker.id, active: others.map(\.id))
-            return (.controlledShutdown, mayGo ? .shutdownNow : .controlledShutdown)
+            return (.controlledShutdown, mayShutDown ? .shutdownNow : .controlledShutdown)
         }
         if request.wantFence {
             return (.unfenced, request.wantShutDown ? .shutdownNow : .fenced)

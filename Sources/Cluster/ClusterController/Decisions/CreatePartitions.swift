@@ -81,17 +81,17 @@ extension Controller {
         _ request: CreatePartitionsRequest.CreatePartitionsTopic, of topic: TopicImage
     ) throws(DecisionFailure) -> Int {
         let existing = topic.partitions.count
-        let wanted = Int(request.count)
-        if wanted == existing {
+        let requested = Int(request.count)
+        if requested == existing {
             throw .init(.invalidPartitions, "Topic already has \(existing) partition(s).")
         }
-        if wanted < existing {
+        if requested < existing {
             throw .init(
                 .invalidPartitions,
-                "The topic \(topic.name) currently has \(existing) partition(s); \(wanted) would "
+                "The topic \(topic.name) currently has \(existing) partition(s); \(requested) would "
                     + "not be an increase.")
         }
-        let additional = wanted - existing
+        let additional = requested - existing
         if let given = request.assignments?.count, given != additional {
             throw .init(
                 .invalidReplicaAssignment,

@@ -19,7 +19,7 @@ extension Controller {
         using generator: inout some RandomNumberGenerator
     ) -> Decision<CreateTopicsResponse> {
         var decision = Decision(CreateTopicsResponse())
-        let tooMany = asksForTooManyPartitions(request)
+        let tooMany = requestsTooManyPartitions(request)
         let duplicates = Self.duplicates(request.topics.map(\.name))
         let mayCreateAll = context.allows(.create, .cluster, ACLResource.clusterName, false)
         for topic in request.topics where !duplicates.containsBytes(of: topic.name) {
@@ -68,7 +68,7 @@ extension Controller {
         return result
     }
 
-    private func asksForTooManyPartitions(_ request: CreateTopicsRequest) -> DecisionFailure? {
+    private func requestsTooManyPartitions(_ request: CreateTopicsRequest) -> DecisionFailure? {
         var total = 0
         for topic in request.topics {
             if !topic.assignments.isEmpty {

@@ -74,12 +74,12 @@ extension Controller {
                 throw .init(.invalidPrincipalType)
             }
             let limit = settings.maxLifetimeMs
-            let asked = request.maxLifetimeMs > 0 ? min(limit, request.maxLifetimeMs) : limit
+            let requested = request.maxLifetimeMs > 0 ? min(limit, request.maxLifetimeMs) : limit
             let token = DelegationTokenRecord(
                 owner: owner.description, requester: context.principal.description,
                 renewers: renewers.map(\.description), issueTimestamp: context.now,
-                maxTimestamp: context.now.saturatingSum(asked),
-                expirationTimestamp: context.now.saturatingSum(min(asked, settings.expiryMs)),
+                maxTimestamp: context.now.saturatingSum(requested),
+                expirationTimestamp: context.now.saturatingSum(min(requested, settings.expiryMs)),
                 tokenID: KafkaUUID.random(using: &generator).description)
             response.issueTimestampMs = token.issueTimestamp
             response.maxTimestampMs = token.maxTimestamp
@@ -178,10 +178,10 @@ extension Controller {
         return found
     }
 
-    /// Returns the requested tokens for which `maySee` is true.
+    /// Returns the requested tokens for which `mayView` is true.
     public func describeDelegationTokens(
         _ request: DescribeDelegationTokenRequest,
-        maySee: (DelegationTokenRecord) -> Bool
+        mayView: (DelegationTokenRecord) -> Bool
     ) -> DescribeDelegationTokenResponse {
         guard let settings = settings.delegationTokens else {
             return DescribeDelegationTokenResponse(
@@ -192,7 +192,7 @@ extension Controller {
         }
         let tokens = image.security.delegationTokens
         let found = tokens.sortedKeys.compactMap { tokens[$0] }.filter {
-            owners?.contains($0.owner) ?? true && maySee($0)
+            owners?.contains($0.owner) ?? true && mayView($0)
         }
         return DescribeDelegationTokenResponse(
             tokens: found.map { .init($0, code: settings.code(ofToken: $0.tokenID)) })

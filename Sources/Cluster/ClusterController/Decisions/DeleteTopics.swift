@@ -17,15 +17,15 @@ extension Controller {
         context: DecisionContext = .node
     ) -> Decision<DeleteTopicsResponse> {
         var decision = Decision(DeleteTopicsResponse())
-        var wanted = request.topics
+        var requested = request.topics
         for name in request.topicNames {
             var topic = DeleteTopicsRequest.DeleteTopicState()
             topic.name = name
-            wanted.append(topic)
+            requested.append(topic)
         }
         // A topic that is listed twice, by name or by id, is not deleted.
         var uses: [KafkaUUID: Int] = [:]
-        for topic in wanted {
+        for topic in requested {
             if let id = resolvedID(of: topic) { uses[id, default: 0] += 1 }
         }
         let mayDeleteAll = context.allows(.delete, .cluster, ACLResource.clusterName, false)
@@ -33,12 +33,12 @@ extension Controller {
             mayDeleteAll || context.allows(operation, .topic, topic, isAsked)
         }
         var answered: UTF8Set = []
-        for topic in wanted {
+        for topic in requested {
             // Duplicate entries share one result.
             let key = "\(topic.name ?? "")/\(topic.topicID)"
             let isNew = answered.insert(key).inserted
             if !isNew, topic.name != nil || topic.topicID != .zero { continue }
-            let repeated = wanted.count {
+            let repeated = requested.count {
                 $0.name.hasSameBytes(as: topic.name) && $0.topicID == topic.topicID
             }
             do throws(DecisionFailure) {

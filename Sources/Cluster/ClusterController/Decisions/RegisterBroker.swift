@@ -40,11 +40,11 @@ extension Controller {
                 // uncleanly.
                 let isClean =
                     context.requestVersion >= 3
-                    && existing?.hasAllSince(request.previousBrokerEpoch) == true
+                    && existing?.hasAllDataSince(request.previousBrokerEpoch) == true
                 sometimes(
                     .registrationUnheard,
                     when: isClean && existing?.epoch != request.previousBrokerEpoch)
-                decision.records += recordsOfShutdown(request.brokerID, isClean: isClean)
+                decision.records += shutdownRecords(request.brokerID, isClean: isClean)
             }
             decision.records.append(.registerBrokerRecord(record))
             decision.response.brokerEpoch = record.brokerEpoch
@@ -54,7 +54,7 @@ extension Controller {
         return decision
     }
 
-    private func recordsOfShutdown(_ broker: Int32, isClean: Bool) -> [MetadataRecord] {
+    private func shutdownRecords(_ broker: Int32, isClean: Bool) -> [MetadataRecord] {
         if image.features.keepsEligibleLeaders, !isClean {
             sometimes(.uncleanRestart)
             return partitionChanges(after: .lostUnflushedData(broker))

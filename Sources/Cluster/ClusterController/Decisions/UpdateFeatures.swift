@@ -123,12 +123,12 @@ extension Controller {
 
     /// Returns a message naming a node that does not support `level`, or `nil` if all do.
     private func reasonNotSupported(_ name: String, _ level: Int16) -> String? {
-        func reason(_ who: String, _ range: VersionRange?) -> String? {
+        func reason(_ nodeName: String, _ range: VersionRange?) -> String? {
             let range = range ?? .disabled
             if range.contains(level) { return nil }
             return range.max == 0
-                ? "\(who) does not support this feature."
-                : "\(who) only supports versions \(range)"
+                ? "\(nodeName) does not support this feature."
+                : "\(nodeName) only supports versions \(range)"
         }
         let own = "Local controller \(settings.nodeID)"
         if let found = reason(own, settings.supportedFeatures[name]) { return found }

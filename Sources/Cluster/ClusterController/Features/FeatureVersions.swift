@@ -32,7 +32,7 @@ public enum Feature: String, CaseIterable, Sendable {
 
     /// Whether this build implements the feature. Nodes register its levels regardless, so that
     /// they can join an Apache Kafka cluster that has it enabled.
-    private var isServed: Bool {
+    private var isImplemented: Bool {
         switch self {
         case .share: false
         default: true
@@ -47,7 +47,7 @@ public enum Feature: String, CaseIterable, Sendable {
     /// Returns the default level for a new cluster at `metadataVersion`: Kafka's, or 0 if the
     /// feature is not implemented.
     public func defaultLevel(at metadataVersion: MetadataVersion) -> Int16 {
-        isServed ? kafkaLevel(at: metadataVersion) : 0
+        isImplemented ? kafkaLevel(at: metadataVersion) : 0
     }
 
     /// Returns the `metadata.version` that `level` requires, or `nil` if it has no requirement.

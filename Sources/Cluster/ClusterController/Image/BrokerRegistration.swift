@@ -36,7 +36,7 @@ public struct BrokerRegistration: Equatable, Sendable {
     public var isFenced: Bool { didSet { if !isFenced { servedEpoch.value = epoch } } }
     /// The epoch of the last registration under which the broker was unfenced. Snapshots do not
     /// store it, so after loading one it is the current epoch.
-    private(set) var servedEpoch: BesidesSnapshots<Int64>
+    private(set) var servedEpoch: ReplayOnly<Int64>
     /// Whether the broker has requested shutdown and is handing over its leaderships.
     public var inControlledShutdown: Bool
     public var isMigratingZkBroker: Bool
@@ -60,7 +60,7 @@ public struct BrokerRegistration: Equatable, Sendable {
     /// an ISR.
     ///
     /// `epoch` can be older than the latest registration if that registration's response was lost.
-    func hasAllSince(_ epoch: Int64) -> Bool {
+    func hasAllDataSince(_ epoch: Int64) -> Bool {
         epoch >= servedEpoch.value && epoch <= self.epoch
     }
 
@@ -89,7 +89,7 @@ public struct BrokerRegistration: Equatable, Sendable {
 }
 
 /// A value derived by replay that snapshots do not store. It is ignored when comparing images.
-struct BesidesSnapshots<Value: Sendable>: Equatable, Sendable {
+struct ReplayOnly<Value: Sendable>: Equatable, Sendable {
     var value: Value
 
     static func == (_: Self, _: Self) -> Bool { true }

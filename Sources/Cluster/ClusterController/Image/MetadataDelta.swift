@@ -45,11 +45,11 @@ public struct MetadataDelta: Equatable, Sendable {
     /// Resources with changed configs, sorted.
     public var sortedConfigs: [ConfigResource] { configs.sorted() }
 
-    mutating func noteChange(of partition: Int32, topicID: KafkaUUID) {
+    mutating func recordChange(of partition: Int32, topicID: KafkaUUID) {
         changedPartitions[topicID, default: []].insert(partition)
     }
 
-    mutating func noteRemoval(of topic: TopicImage) {
+    mutating func recordRemoval(of topic: TopicImage) {
         changedPartitions[topic.id] = nil
         if createdTopics.remove(topic.id) == nil { deletedTopics[topic.id] = topic }
     }
@@ -87,7 +87,7 @@ extension MetadataDelta {
     private mutating func note(_ topic: TopicImage, before: TopicImage?) {
         if before == nil { createdTopics.insert(topic.id) }
         for partition in topic.partitions where partition != before?[partition.id] {
-            noteChange(of: partition.id, topicID: topic.id)
+            recordChange(of: partition.id, topicID: topic.id)
         }
     }
 }

@@ -69,13 +69,13 @@ extension MetadataImage {
             delta.createdTopics.insert(record.topicID)
         case .partitionRecord(let record):
             try topics.put(record)
-            delta.noteChange(of: record.partitionID, topicID: record.topicID)
+            delta.recordChange(of: record.partitionID, topicID: record.topicID)
         case .partitionChangeRecord(let record):
             try topics.apply(record)
-            delta.noteChange(of: record.partitionID, topicID: record.topicID)
+            delta.recordChange(of: record.partitionID, topicID: record.topicID)
         case .removeTopicRecord(let record):
             let topic = try topics.remove(record.topicID)
-            delta.noteRemoval(of: topic)
+            delta.recordRemoval(of: topic)
             if configs.remove(.topic(topic.name)) { delta.configs.insert(.topic(topic.name)) }
         case .clearElrRecord(let record):
             let cleared = try topics.clearEligibleLeaders(of: record.topicName)

@@ -12,13 +12,13 @@ public enum ReplayError: Error, Equatable, Sendable {
 extension ReplayError: CustomStringConvertible {
     public var description: String {
         switch self {
-        case .inconsistent(let what):
-            "metadata log is inconsistent: \(what)"
+        case .inconsistent(let subject):
+            "metadata log is inconsistent: \(subject)"
         case .unknownMetadataVersion(let level):
             "metadata.version \(level) is not supported; the supported levels are "
                 + "\(MetadataVersion.minimum.rawValue) to \(MetadataVersion.latest.rawValue)"
-        case .misplacedTransaction(let what):
-            "invalid metadata transaction: \(what)"
+        case .misplacedTransaction(let subject):
+            "invalid metadata transaction: \(subject)"
         }
     }
 }

@@ -32,8 +32,8 @@ public struct TopicImage: Equatable, Sendable {
             if let index = index(of: partition.id) {
                 partitions[index] = partition
             } else {
-                let place = partitions.firstIndex { $0.id > partition.id } ?? partitions.endIndex
-                partitions.insert(partition, at: place)
+                let position = partitions.firstIndex { $0.id > partition.id } ?? partitions.endIndex
+                partitions.insert(partition, at: position)
             }
         } else {
             partitions.append(partition)

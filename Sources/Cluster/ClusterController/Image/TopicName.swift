@@ -23,12 +23,12 @@ public enum TopicName {
             switch name {
             case "": "the empty string is not allowed"
             case ".", "..": "'\(name)' is not allowed"
-            default: flawInCharacters(of: name)
+            default: invalidCharacterReason(of: name)
             }
         return reason.map { "Topic name is invalid: " + $0 }
     }
 
-    private static func flawInCharacters(of name: String) -> String? {
+    private static func invalidCharacterReason(of name: String) -> String? {
         if name.utf16.count > maxLength {
             return "the length of '\(name)' is longer than the max allowed length \(maxLength)"
         }

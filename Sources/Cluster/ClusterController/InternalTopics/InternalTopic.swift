@@ -85,8 +85,8 @@ extension Controller {
         ]
         if topic == .transactions { configs.append(("unclean.leader.election.enable", "false")) }
         if topic == .shareGroups { configs.append(("retention.ms", "-1")) }
-        if let least = minInSyncReplicas(of: topic, replicas: factor) {
-            configs.append(("min.insync.replicas", "\(least)"))
+        if let minimum = minInSyncReplicas(of: topic, replicas: factor) {
+            configs.append(("min.insync.replicas", "\(minimum)"))
         }
         return .init(
             name: topic.name, numPartitions: partitionCount(of: topic),

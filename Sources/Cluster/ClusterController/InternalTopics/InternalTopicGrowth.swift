@@ -19,7 +19,7 @@ extension Controller {
     ) -> Decision<[InternalTopic]> {
         var decision = Decision<[InternalTopic]>([], isAtomic: false)
         guard image.brokers.values.allSatisfy(\.isActive) else { return decision }
-        var notes = InternalTopicNotes(image)
+        var notes = InternalTopicMarkers(image)
         for topic in InternalTopic.allCases where !isReplicationConfigured(of: topic) {
             guard let found = image.topics[topic.name] else {
                 notes.remove(.growing, of: topic)
@@ -88,7 +88,7 @@ extension Controller {
     /// Returns the records that keep a topic writable until its new replicas are in sync. They
     /// count as replicas immediately, which would otherwise raise the effective minimum ISR.
     private func minimumWhileGrowing(
-        of topic: InternalTopic, _ found: TopicImage, _ notes: inout InternalTopicNotes
+        of topic: InternalTopic, _ found: TopicImage, _ notes: inout InternalTopicMarkers
     ) -> [MetadataRecord] {
         let resource = ConfigResource.topic(topic.name)
         guard !notes.has(.manualMinimum, of: topic) else { return [] }
@@ -99,9 +99,9 @@ extension Controller {
             return []
         }
         notes.add(.growing, of: topic)
-        let least = found.partitions.map(\.replicas.count).min() ?? 1
-        guard topicConfigs(of: topic.name).number(Self.minInSyncKey) > least else { return [] }
-        return [.configRecord(ConfigRecord(resource, Self.minInSyncKey, "\(least)"))]
+        let minimum = found.partitions.map(\.replicas.count).min() ?? 1
+        guard topicConfigs(of: topic.name).number(Self.minInSyncKey) > minimum else { return [] }
+        return [.configRecord(ConfigRecord(resource, Self.minInSyncKey, "\(minimum)"))]
     }
 
     /// Returns the records that give a topic the `min.insync.replicas` it would get if created now.

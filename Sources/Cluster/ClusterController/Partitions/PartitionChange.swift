@@ -35,7 +35,7 @@ struct PartitionChange {
     var uncleanShutdown: [Int32] = []
     /// A replica that restarts empty because its directory was lost. It is not elected as the last
     /// known leader while another replica may have the records.
-    var bareReplica: Int32?
+    var emptyReplica: Int32?
     /// Directories that differ from the recorded ones, by broker.
     var directories: [Int32: KafkaUUID] = [:]
     private var elr: [Int32]
@@ -53,16 +53,16 @@ struct PartitionChange {
         elr = partition.eligibleLeaderReplicas
     }
 
-    /// Reassigns the partition to `wanted`, the preferred leader first. This replaces any
+    /// Reassigns the partition to `requested`, the preferred leader first. This replaces any
     /// reassignment in progress, so a replica being removed may stay and one being added may be
     /// removed.
-    mutating func reassign(to wanted: [Int32]) {
+    mutating func reassign(to requested: [Int32]) {
         election = .online
-        removing = partition.replicas.filter { !wanted.contains($0) }.sorted()
-        adding = wanted.filter {
+        removing = partition.replicas.filter { !requested.contains($0) }.sorted()
+        adding = requested.filter {
             !partition.replicas.contains($0) || partition.addingReplicas.contains($0)
         }.sorted()
-        replicas = wanted + removing
+        replicas = requested + removing
     }
 
     /// Returns the change record, or `nil` if nothing changes.
@@ -170,15 +170,15 @@ extension PartitionChange {
     /// The last known leader, if it is available again and both the ISR and the ELR are empty.
     private var electableLastLeader: Int32? {
         guard rules.options.eligibleLeaderReplicas, elr.isEmpty, isr.isEmpty,
-            partition.lastKnownELR.count == 1, !isLastLeaderBare,
+            partition.lastKnownELR.count == 1, !isLastLeaderEmpty,
             replicas.contains(partition.lastKnownELR[0]), isAcceptable(partition.lastKnownELR[0])
         else { return nil }
         return partition.lastKnownELR[0]
     }
 
-    private var isLastLeaderBare: Bool {
-        guard let bareReplica, replicas.count > 1 else { return false }
-        return partition.lastKnownELR == [bareReplica]
+    private var isLastLeaderEmpty: Bool {
+        guard let emptyReplica, replicas.count > 1 else { return false }
+        return partition.lastKnownELR == [emptyReplica]
     }
 
     private func bumpEpochIfReplicasLeft(_ record: inout PartitionChangeRecord) {
@@ -206,7 +206,7 @@ extension PartitionChange {
         guard rules.options.eligibleLeaderReplicas else { return }
         if record.leader == PartitionImage.noLeader, partition.lastKnownELR.isEmpty {
             record.lastKnownElr = [partition.leader]
-        } else if record.leader >= 0 || isLastLeaderBare, !partition.lastKnownELR.isEmpty {
+        } else if record.leader >= 0 || isLastLeaderEmpty, !partition.lastKnownELR.isEmpty {
             record.lastKnownElr = []
         }
     }
@@ -214,11 +214,11 @@ extension PartitionChange {
     private func recordAssignment(_ record: inout PartitionChangeRecord) {
         if !replicas.isEmpty {
             if rules.options.version.supportsDirectories {
-                let wanted = replicas.map { broker in
+                let requested = replicas.map { broker in
                     directories[broker] ?? partition.directory(of: broker)
                         ?? rules.defaultDirectory(of: broker)
                 }
-                if wanted != partition.directories { record.directories = wanted }
+                if requested != partition.directories { record.directories = requested }
             }
             if replicas != partition.replicas { record.replicas = replicas }
         }

@@ -60,12 +60,12 @@ extension DescribeClusterResponse {
     fileprivate mutating func refuse(
         _ request: DescribeClusterRequest, _ version: Int16, at here: EndpointType
     ) {
-        let wanted = EndpointType(rawValue: request.endpointType)
+        let requested = EndpointType(rawValue: request.endpointType)
         let error: KafkaError =
-            wanted == nil ? .unsupportedEndpointType : .mismatchedEndpointType
+            requested == nil ? .unsupportedEndpointType : .mismatchedEndpointType
         errorCode = (version == 0 ? KafkaError.invalidRequest : error).rawValue
         errorMessage =
-            wanted.map {
+            requested.map {
                 "The request was sent to an endpoint of type \(here.name), but we wanted an "
                     + "endpoint of type \($0.name)"
             } ?? "Unsupported endpoint type \(request.endpointType)"

@@ -73,7 +73,7 @@ extension Controller {
             return entries(
                 GroupConfigs.all, of: resource, source: .group,
                 brokerKey: GroupConfigs.brokerSynonym,
-                values: GroupConfigsInForce(own: image.configs[resource], broker: brokerConfigs))
+                values: EffectiveGroupConfigs(own: image.configs[resource], broker: brokerConfigs))
         case .brokerLogger:
             throw .init(
                 .invalidRequest,
@@ -87,7 +87,7 @@ extension Controller {
 }
 
 /// The effective configs of a group: its overrides, or else the broker's values.
-private struct GroupConfigsInForce: ConfigValues {
+private struct EffectiveGroupConfigs: ConfigValues {
     let own: ConfigSet
     let broker: BrokerConfigsInForce
 

@@ -14,12 +14,12 @@ extension MetadataImage {
                 byUser[key.user, default: []].append(credential)
             }
         }
-        var asked = request.users?.map(\.name) ?? []
-        if asked.isEmpty { asked = byUser.keys }
-        let duplicates = Controller.duplicates(asked)
+        var requested = request.users?.map(\.name) ?? []
+        if requested.isEmpty { requested = byUser.keys }
+        let duplicates = Controller.duplicates(requested)
         var response = DescribeUserScramCredentialsResponse()
         response.errorMessage = nil
-        for user in UTF8Set(asked).sortedByBytes() {
+        for user in UTF8Set(requested).sortedByBytes() {
             var result = DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult()
             result.user = user
             result.errorMessage = nil

@@ -18,14 +18,14 @@ extension ClusterView {
         var response = DescribeTopicPartitionsResponse()
         let names: [String]
         do throws(DecisionFailure) {
-            names = try wantedNames(request)
+            names = try requestedNames(request)
         } catch {
             response.topics = request.topics.map {
                 .init(errorCode: error.error.rawValue, name: $0.name)
             }
             return response
         }
-        let wantsAll = request.topics.isEmpty
+        let requestsAllTopics = request.topics.isEmpty
         var remaining = max(min(limit, request.responsePartitionLimit), 1)
         for name in names where mayDescribe(name) {
             if remaining == 0 {
@@ -35,7 +35,7 @@ extension ClusterView {
             let isCursor = request.cursor?.topicName.hasSameBytes(as: name) == true
             let start = isCursor ? request.cursor?.partitionIndex ?? 0 : 0
             guard let topic = image.topics[name] else {
-                if !wantsAll { response.topics.append(Self.missing(name)) }
+                if !requestsAllTopics { response.topics.append(Self.missing(name)) }
                 continue
             }
             let end = Int32(min(topic.partitions.count, Int(start) + Int(remaining)))
@@ -46,7 +46,7 @@ extension ClusterView {
             }
             remaining -= max(end - start, 0)
         }
-        if !wantsAll {
+        if !requestsAllTopics {
             response.topics += names.filter { !mayDescribe($0) }.map {
                 .init(errorCode: KafkaError.topicAuthorizationFailed.rawValue, name: $0)
             }
@@ -54,13 +54,13 @@ extension ClusterView {
         return response
     }
 
-    private func wantedNames(
+    private func requestedNames(
         _ request: DescribeTopicPartitionsRequest
     ) throws(DecisionFailure) -> [String] {
         let first = request.cursor?.topicName ?? ""
         let named = UTF8Set(request.topics.map(\.name))
         let names = named.isEmpty ? image.topics.names : named.sortedByBytes()
-        let wanted = names.filter { UTF8Key($0) >= UTF8Key(first) }
+        let requested = names.filter { UTF8Key($0) >= UTF8Key(first) }
         if let cursor = request.cursor {
             if !named.isEmpty, !named.contains(cursor.topicName) {
                 throw .init(
@@ -74,7 +74,7 @@ extension ClusterView {
                     "DescribeTopicPartitionsRequest cursor partition must be valid")
             }
         }
-        return wanted
+        return requested
     }
 
     private static func missing(

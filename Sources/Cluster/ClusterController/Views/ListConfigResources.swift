@@ -14,13 +14,13 @@ extension ClusterView {
     ) -> ListConfigResourcesResponse {
         var response = ListConfigResourcesResponse()
         let supported = version == 0 ? [.clientMetrics] : ConfigResourceType.all
-        var wanted = Set(request.resourceTypes.map(ConfigResourceType.init(rawValue:)))
-        if wanted.isEmpty { wanted = Set(supported) }
-        guard wanted.isSubset(of: supported) else {
+        var requested = Set(request.resourceTypes.map(ConfigResourceType.init(rawValue:)))
+        if requested.isEmpty { requested = Set(supported) }
+        guard requested.isSubset(of: supported) else {
             response.errorCode = KafkaError.unsupportedVersion.rawValue
             return response
         }
-        for type in supported.reversed() where wanted.contains(type) {
+        for type in supported.reversed() where requested.contains(type) {
             response.configResources += names(of: type).map {
                 .init(resourceName: $0, resourceType: type.rawValue)
             }

@@ -25,32 +25,32 @@ extension ClusterView {
                 nodeID: broker.id, host: endpoint.host, port: Int32(endpoint.port),
                 rack: broker.rack)
         }
-        guard let asked = Self.askedTopics(request, version: version) else {
+        guard let requested = Self.requestedTopics(request, version: version) else {
             response.topics = image.topics.names.filter(mayDescribe).compactMap { name in
                 image.topics[name].map { describe($0, version: version) }
             }
             return response
         }
-        let usesIDs = asked.contains { $0.topicID != .zero }
-        if version < 12, usesIDs || asked.contains(where: { $0.name == nil }) {
+        let usesIDs = requested.contains { $0.topicID != .zero }
+        if version < 12, usesIDs || requested.contains(where: { $0.name == nil }) {
             // Topic ids require version 12. Versions 10 and 11 have the field, but no server
             // supported it.
-            response.topics = asked.map {
+            response.topics = requested.map {
                 .init(errorCode: KafkaError.invalidRequest.rawValue, name: $0.name ?? "")
             }
             return response
         }
         if usesIDs {
-            response.topics = topicsByID(asked, version: version, mayDescribe: mayDescribe)
+            response.topics = topicsByID(requested, version: version, mayDescribe: mayDescribe)
         } else {
-            response.topics = topicsByName(asked, version: version, mayDescribe: mayDescribe)
+            response.topics = topicsByName(requested, version: version, mayDescribe: mayDescribe)
         }
         return response
     }
 
     /// Returns the requested topics, or `nil` for all topics, which version 0 encodes as an empty
     /// list.
-    private static func askedTopics(
+    private static func requestedTopics(
         _ request: MetadataRequest, version: Int16
     ) -> [MetadataRequest.MetadataRequestTopic]? {
         guard let topics = request.topics else { return nil }
@@ -67,11 +67,11 @@ extension ClusterView {
     }
 
     private func topicsByID(
-        _ asked: [MetadataRequest.MetadataRequestTopic], version: Int16,
+        _ requested: [MetadataRequest.MetadataRequestTopic], version: Int16,
         mayDescribe: (String) -> Bool
     ) -> [MetadataResponse.MetadataResponseTopic] {
         var seen: Set<KafkaUUID> = [.zero]
-        return asked.filter { seen.insert($0.topicID).inserted }.map { topic in
+        return requested.filter { seen.insert($0.topicID).inserted }.map { topic in
             guard let found = image.topics[topic.topicID] else {
                 return .init(
                     errorCode: KafkaError.unknownTopicID.rawValue, name: nil,
@@ -85,11 +85,11 @@ extension ClusterView {
     }
 
     private func topicsByName(
-        _ asked: [MetadataRequest.MetadataRequestTopic], version: Int16,
+        _ requested: [MetadataRequest.MetadataRequestTopic], version: Int16,
         mayDescribe: (String) -> Bool
     ) -> [MetadataResponse.MetadataResponseTopic] {
         var seen: UTF8Set = []
-        return asked.compactMap(\.name).filter { seen.insert($0).inserted }.map { name in
+        return requested.compactMap(\.name).filter { seen.insert($0).inserted }.map { name in
             if !mayDescribe(name) {
                 return .init(
                     errorCode: KafkaError.topicAuthorizationFailed.rawValue, name: name)

@@ -40,9 +40,9 @@ protocol CoordinatedGroup: AnyObject {
     var isEmpty: Bool { get }
 
     /// Validates the sender of an offset commit.
-    func commitFault(_ committer: OffsetCommitter) -> KafkaError
-    /// Validates one partition of a commit that `commitFault` has accepted (KIP-1251).
-    func partitionCommitFault(
+    func commitError(_ committer: OffsetCommitter) -> KafkaError
+    /// Validates one partition of a commit that `commitError` has accepted (KIP-1251).
+    func partitionCommitError(
         _ committer: OffsetCommitter, _ topic: CommitTarget, partition: Int32
     ) -> KafkaError
     /// Validates the sender of an offset fetch.
@@ -50,12 +50,12 @@ protocol CoordinatedGroup: AnyObject {
     /// - Parameters:
     ///   - memberID: `nil` for a client outside the group.
     ///   - memberEpoch: -1 for a client outside the group.
-    func fetchFault(memberID: String?, memberEpoch: Int32) -> KafkaError
+    func fetchError(memberID: String?, memberEpoch: Int32) -> KafkaError
     /// The error that rejects a whole OffsetDelete request, or `none` if each topic is checked
     /// individually.
-    var offsetDeletionFault: KafkaError { get }
+    var offsetDeletionError: KafkaError { get }
     /// The error that prevents deleting the group (`nonEmptyGroup`, `groupIDNotFound`), or `none`.
-    var deletionFault: KafkaError { get }
+    var deletionError: KafkaError { get }
     /// Returns whether a member might be consuming the topic, in which case its offsets must be
     /// kept.
     func isSubscribed(to topic: String) -> Bool
@@ -67,7 +67,7 @@ protocol CoordinatedGroup: AnyObject {
 }
 
 /// The reason that a group operation is rejected.
-struct GroupFault: Error, Equatable {
+struct GroupError: Error, Equatable {
     var code: KafkaError
     var message: String
     init(_ code: KafkaError, _ message: String) {

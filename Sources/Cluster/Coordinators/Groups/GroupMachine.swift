@@ -86,13 +86,13 @@ public final class GroupMachine: CoordinatorMachine {
     public func timersDue(_ now: Moment) {
         while let timer = timers.popDue(by: now.monotonicMs) {
             switch timer.kind {
-            case .classicSession: classicSessionOver(timer, now)
-            case .classicJoin: classicJoinOver(timer, now)
-            case .classicSync: classicSyncOver(timer, now)
+            case .classicSession: classicSessionExpired(timer, now)
+            case .classicJoin: classicJoinExpired(timer, now)
+            case .classicSync: classicSyncExpired(timer, now)
             case .offsetExpiry: expireOffsets(now)
             case .memberSession, .memberRevocation, .consumerJoin, .consumerSync:
                 memberTimerExpired(timer, now)
-            case .streamsDelay: streamsDelayOver(timer.group, now)
+            case .streamsDelay: streamsDelayExpired(timer.group, now)
             }
         }
     }

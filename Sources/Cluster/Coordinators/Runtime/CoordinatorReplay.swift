@@ -86,8 +86,8 @@ public struct CoordinatorReplay {
         }
     }
 
-    private mutating func note(_ fault: String, _ record: Record) {
+    private mutating func note(_ problem: String, _ record: Record) {
         skipped += 1
-        firstFault = firstFault ?? "offset \(record.offset): \(fault)"
+        firstFault = firstFault ?? "offset \(record.offset): \(problem)"
     }
 }

@@ -33,7 +33,7 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
         public init() {}
     }
 
-    private enum Held {
+    private enum HeldEffect {
         case reply(CoordinatorReply)
         case command(Machine.Command)
     }
@@ -42,7 +42,7 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
     /// The compression for appended records (`offsets.topic.compression.codec`).
     public var compression = CompressionType.none
     private var machine: Machine?
-    private var held: [(required: Offset, item: Held)] = []
+    private var held: [(required: Offset, item: HeldEffect)] = []
     private var heldStart = 0
 
     public init() {}
@@ -111,9 +111,9 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
         operation(machine)
         var output = Output()
         let items = machine.outbox.takeItems()
-        var refused: KafkaError?
+        var rejected: KafkaError?
         for index in 0..<items.count {
-            guard let error = take(items[index], machine, &log, now, &refused) else { continue }
+            guard let error = take(items[index], machine, &log, now, &rejected) else { continue }
             sometimes(.coordinatorCannotAppend)
             machine.unload(.notCoordinator)
             lose(.notCoordinator, items[index...] + machine.outbox.takeItems(), &output)
@@ -136,11 +136,11 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
     /// Appends or holds one item. Returns an error if the machine's state no longer matches the
     /// log.
     ///
-    /// - Parameter refused: The error with which the log rejected a producer's last write. It
+    /// - Parameter rejected: The error with which the log rejected a producer's last write. It
     ///   replaces the next response.
     private func take(
         _ item: CoordinatorOutbox<Machine.Record, Machine.Command>.Item, _ machine: Machine,
-        _ log: inout some CoordinatorLog, _ now: Moment, _ refused: inout KafkaError?
+        _ log: inout some CoordinatorLog, _ now: Moment, _ rejected: inout KafkaError?
     ) -> KafkaError? {
         do {
             switch item {
@@ -158,16 +158,16 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
                     for (index, record) in records.enumerated() {
                         machine.replay(record, at: base + Int64(index), by: writer)
                     }
-                case .failure(let error): refused = error
+                case .failure(let error): rejected = error
                 }
             case .appendMarker(let marker):
                 switch log.append(
                     marker.batch(now: now.wallMs), transactionVersion: marker.transactionVersion)
                 {
                 case .success: machine.replay(marker)
-                case .failure(let error): refused = error
+                case .failure(let error): rejected = error
                 }
-            case .reply(let reply): hold(reply, at: log.endOffset, &refused)
+            case .reply(let reply): hold(reply, at: log.endOffset, &rejected)
             case .perform(let command): held.append((log.endOffset, .command(command)))
             }
             return nil
@@ -177,10 +177,10 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
     }
 
     private func hold(
-        _ reply: CoordinatorReply, at offset: Offset, _ refused: inout KafkaError?
+        _ reply: CoordinatorReply, at offset: Offset, _ rejected: inout KafkaError?
     ) {
-        guard let error = refused else { return held.append((offset, .reply(reply))) }
-        refused = nil
+        guard let error = rejected else { return held.append((offset, .reply(reply))) }
+        rejected = nil
         held.append(
             (
                 offset,

@@ -48,10 +48,10 @@ public struct Transaction: Equatable, Sendable {
         lastUpdateMs = now
     }
 
-    var raisesEpochs: Bool { version >= 2 }
+    var bumpsEpochs: Bool { version >= 2 }
     /// The producer identity to use once the markers are written.
     var successor: ProducerIdentity {
-        raisesEpochs && nextID != .none ? ProducerIdentity(id: nextID, epoch: 0) : producer
+        bumpsEpochs && nextID != .none ? ProducerIdentity(id: nextID, epoch: 0) : producer
     }
     /// Returns whether the transaction has exceeded its timeout.
     func isTimedOut(_ now: Int64) -> Bool {

@@ -31,9 +31,9 @@ extension TransactionMachine {
         if let error = Self.refusal(of: addition.producer, present) {
             return outbox.reply(respondent.reply(.failure(error)))
         }
-        let isThere =
+        let exists =
             present.state == .ongoing && present.partitions.isSuperset(of: addition.partitions)
-        if !isThere {
+        if !exists {
             step(
                 id,
                 to: present.adding(
@@ -80,7 +80,7 @@ extension TransactionMachine {
         for one in ready { addPartitions(one.addition, one.respondent, now) }
     }
 
-    func giveUpParked(_ now: Moment) {
+    func expireParked(_ now: Moment) {
         while let first = parked.first, first.deadlineMs <= now.monotonicMs {
             parked.removeFirst()
             outbox.reply(first.respondent.reply(.failure(.concurrentTransactions)))

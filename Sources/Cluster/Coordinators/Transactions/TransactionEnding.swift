@@ -23,7 +23,7 @@ extension TransactionMachine {
         }
         let decision =
             outcome.version >= 2
-            ? Self.decideRaising(outcome, present) : Self.decideKeeping(outcome, present)
+            ? Self.decideBumpingEpoch(outcome, present) : Self.decideKeepingEpoch(outcome, present)
         switch decision {
         case .refuse(let error): outbox.reply(respondent.reply(.failure(error)))
         // Responses to older versions carry no producer identity.
@@ -57,7 +57,7 @@ extension TransactionMachine {
 
     /// Validates EndTxn for transaction versions 0 and 1. The epoch is unchanged, so only the state
     /// identifies a retry.
-    private static func decideKeeping(
+    private static func decideKeepingEpoch(
         _ outcome: TransactionOutcome, _ present: Transaction
     ) -> EndDecision {
         guard present.producer.id == outcome.producer.id else {
@@ -78,25 +78,25 @@ extension TransactionMachine {
 
     /// Validates EndTxn for transaction version 2 and later, where each end bumps the epoch. The
     /// current epoch means a new request, and the previous epoch a retry (KIP-890).
-    private static func decideRaising(
+    private static func decideBumpingEpoch(
         _ outcome: TransactionOutcome, _ present: Transaction
     ) -> EndDecision {
         if present.state.isPrepared {
             sometimes(.endOfCompleting)
             return .refuse(.concurrentTransactions)
         }
-        let asked = outcome.producer
+        let requested = outcome.producer
         let isEnded = present.state == .completeCommit || present.state == .completeAbort
-        let isRetryOverNewID =
-            asked.id == present.previousID && asked.id != present.producer.id
-            && asked.epoch == Int16.max - 1 && present.producer.epoch == 0
-        guard asked.id == present.producer.id || isRetryOverNewID && isEnded else {
+        let isRetryAfterIDRotation =
+            requested.id == present.previousID && requested.id != present.producer.id
+            && requested.epoch == Int16.max - 1 && present.producer.epoch == 0
+        guard requested.id == present.producer.id || isRetryAfterIDRotation && isEnded else {
             return .refuse(.invalidProducerIDMapping)
         }
         let isRetry =
             isEnded
-            && (isRetryOverNewID || Int32(asked.epoch) + 1 == Int32(present.producer.epoch))
-        guard isRetry || asked == present.producer || PlantedBug.lateEnd.isPlanted else {
+            && (isRetryAfterIDRotation || Int32(requested.epoch) + 1 == Int32(present.producer.epoch))
+        guard isRetry || requested == present.producer || PlantedBug.lateEnd.isPlanted else {
             sometimes(.lateEndRefused)
             return .refuse(.producerFenced)
         }

@@ -97,7 +97,7 @@ public final class TransactionMachine: CoordinatorMachine {
 
     public func timersDue(_ now: Moment) {
         if let due = markerRetryMs, due <= now.monotonicMs { retryMarkers() }
-        giveUpParked(now)
+        expireParked(now)
         if let due = abortCheckMs, due <= now.monotonicMs {
             abortCheckMs = nil
             abortTimedOut(now)

@@ -7,41 +7,41 @@ extension QuorumReplica {
 
     func vote(_ request: VoteRequest, _ version: Int16) throws(QuorumError) -> VoteResponse {
         guard request.topics.count == 1, request.topics[0].partitions.count == 1,
-            case let asked = request.topics[0].partitions[0],
-            Self.isMetadata(request.topics[0].topicName, asked.partitionIndex)
+            case let requested = request.topics[0].partitions[0],
+            Self.isMetadata(request.topics[0].topicName, requested.partitionIndex)
         else { return VoteResponse(errorCode: KafkaError.invalidRequest.rawValue) }
         // A candidate has just started its epoch, so its log cannot have a record of that epoch.
         let isImpossible =
-            asked.preVote
-            ? asked.lastOffsetEpoch > asked.replicaEpoch
-            : asked.lastOffsetEpoch >= asked.replicaEpoch
-        if asked.lastOffset < 0 || asked.lastOffsetEpoch < 0 || isImpossible {
-            return voteAnswer(.invalidRequest, false, version)
+            requested.preVote
+            ? requested.lastOffsetEpoch > requested.replicaEpoch
+            : requested.lastOffsetEpoch >= requested.replicaEpoch
+        if requested.lastOffset < 0 || requested.lastOffsetEpoch < 0 || isImpossible {
+            return voteResponse(.invalidRequest, false, version)
         }
-        if let refusal = refusal(of: asked.replicaID, in: asked.replicaEpoch) {
+        if let refusal = refusal(of: requested.replicaID, in: requested.replicaEpoch) {
             sometimes(.voteOfOldEpoch, when: refusal == .fencedLeaderEpoch)
-            return voteAnswer(refusal, false, version)
+            return voteResponse(refusal, false, version)
         }
-        if asked.replicaEpoch > state.leaderEpoch {
-            try becomeUnattached(in: LeaderEpoch(asked.replicaEpoch))
+        if requested.replicaEpoch > state.leaderEpoch {
+            try becomeUnattached(in: LeaderEpoch(requested.replicaEpoch))
         }
-        guard isAddressee(request.voterID, asked.voterDirectoryID) else {
+        guard isRecipient(request.voterID, requested.voterDirectoryID) else {
             sometimes(.voteForLostDisk)
-            return voteAnswer(.invalidVoterKey, false, version)
+            return voteResponse(.invalidVoterKey, false, version)
         }
-        let candidate = MemberKey(BrokerID(asked.replicaID), asked.replicaDirectoryID)
+        let candidate = MemberKey(BrokerID(requested.replicaID), requested.replicaDirectoryID)
         let isUpToDate =
-            (LeaderEpoch(asked.lastOffsetEpoch), Offset(asked.lastOffset))
+            (LeaderEpoch(requested.lastOffsetEpoch), Offset(requested.lastOffset))
             >= (log.lastEpoch, endOffset) || PlantedBug.staleCandidate.isPlanted
         sometimes(.candidateLacksRecords, when: !isUpToDate)
         let isGranted =
-            asked.preVote
+            requested.preVote
             ? grantsPreVote(isUpToDate) : try grantsVote(to: candidate, isUpToDate)
-        if asked.preVote, isGranted, candidate.id < nodeID, case .prospective(let role) = role {
+        if requested.preVote, isGranted, candidate.id < nodeID, case .prospective(let role) = role {
             role.hasYielded = true
         }
-        sometimes(.preVoteRefused, when: asked.preVote && !isGranted)
-        return voteAnswer(.none, isGranted, version)
+        sometimes(.preVoteRefused, when: requested.preVote && !isGranted)
+        return voteResponse(.none, isGranted, version)
     }
 
     private func grantsPreVote(_ isUpToDate: Bool) -> Bool {
@@ -76,12 +76,12 @@ extension QuorumReplica {
             try becomeProspective()
         } else {
             enter(
-                .unattached(UnattachedRole(electionDeadline: mayStand ? electionDeadline() : .max)))
+                .unattached(UnattachedRole(electionDeadline: mayStartElection ? electionDeadline() : .max)))
         }
         return true
     }
 
-    private func voteAnswer(
+    private func voteResponse(
         _ error: KafkaError, _ isGranted: Bool, _ version: Int16
     ) -> VoteResponse {
         let partition = VoteResponse.PartitionData(
@@ -101,22 +101,22 @@ extension QuorumReplica {
         _ request: BeginQuorumEpochRequest, _ version: Int16
     ) throws(QuorumError) -> BeginQuorumEpochResponse {
         guard request.topics.count == 1, request.topics[0].partitions.count == 1,
-            case let said = request.topics[0].partitions[0],
-            Self.isMetadata(request.topics[0].topicName, said.partitionIndex)
+            case let reported = request.topics[0].partitions[0],
+            Self.isMetadata(request.topics[0].topicName, reported.partitionIndex)
         else { return BeginQuorumEpochResponse(errorCode: KafkaError.invalidRequest.rawValue) }
         let listeners = request.leaderEndpoints.map {
             QuorumListener(name: $0.name, endpoint: .init(host: $0.host, port: $0.port))
         }
-        let error = try hear(of: said.leaderID, in: said.leaderEpoch, at: listeners)
-        guard error == .none else { return beginAnswer(error, version) }
-        guard isAddressee(request.voterID, said.voterDirectoryID) else {
-            return beginAnswer(.invalidVoterKey, version)
+        let error = try applyLeaderClaim(of: reported.leaderID, in: reported.leaderEpoch, at: listeners)
+        guard error == .none else { return beginEpochResponse(error, version) }
+        guard isRecipient(request.voterID, reported.voterDirectoryID) else {
+            return beginEpochResponse(.invalidVoterKey, version)
         }
-        return beginAnswer(.none, version)
+        return beginEpochResponse(.none, version)
     }
 
     /// Applies a leader's claim to an epoch. Returns the error for rejecting it, or `none`.
-    private func hear(
+    private func applyLeaderClaim(
         of id: Int32, in number: Int32, at listeners: [QuorumListener]
     ) throws(QuorumError) -> KafkaError {
         if let refusal = refusal(of: id, in: number) { return refusal }
@@ -134,7 +134,7 @@ extension QuorumReplica {
             ?? voters[leader]?.endpoint(settings.listenerName)
     }
 
-    private func beginAnswer(_ error: KafkaError, _ version: Int16) -> BeginQuorumEpochResponse {
+    private func beginEpochResponse(_ error: KafkaError, _ version: Int16) -> BeginQuorumEpochResponse {
         let partition = BeginQuorumEpochResponse.PartitionData(
             partitionIndex: Self.topicPartition.partition, errorCode: error.rawValue,
             leaderID: leaderID, leaderEpoch: state.leaderEpoch)
@@ -152,42 +152,42 @@ extension QuorumReplica {
         _ request: EndQuorumEpochRequest, _ version: Int16
     ) throws(QuorumError) -> EndQuorumEpochResponse {
         guard request.topics.count == 1, request.topics[0].partitions.count == 1,
-            case let said = request.topics[0].partitions[0],
-            Self.isMetadata(request.topics[0].topicName, said.partitionIndex)
+            case let reported = request.topics[0].partitions[0],
+            Self.isMetadata(request.topics[0].topicName, reported.partitionIndex)
         else { return EndQuorumEpochResponse(errorCode: KafkaError.invalidRequest.rawValue) }
         let listeners = request.leaderEndpoints.map {
             QuorumListener(name: $0.name, endpoint: .init(host: $0.host, port: $0.port))
         }
-        let error = try hear(of: said.leaderID, in: said.leaderEpoch, at: listeners)
-        guard error == .none else { return endAnswer(error, version) }
-        if let role = role.follower, role.leader == BrokerID(said.leaderID) {
-            var successors = said.preferredCandidates.map {
+        let error = try applyLeaderClaim(of: reported.leaderID, in: reported.leaderEpoch, at: listeners)
+        guard error == .none else { return endEpochResponse(error, version) }
+        if let role = role.follower, role.leader == BrokerID(reported.leaderID) {
+            var successors = reported.preferredCandidates.map {
                 MemberKey(BrokerID($0.candidateID), $0.candidateDirectoryID)
             }
             if version == 0 {
-                successors = said.preferredSuccessors.map { MemberKey(BrokerID($0)) }
+                successors = reported.preferredSuccessors.map { MemberKey(BrokerID($0)) }
             }
             role.fetchDeadline = now.monotonic + turn(among: successors)
         }
-        return endAnswer(.none, version)
+        return endEpochResponse(.none, version)
     }
 
     /// Returns this member's election backoff in milliseconds, by its rank among the preferred
     /// successors. The first does not wait, and the backoff doubles with each later rank.
     private func turn(among successors: [MemberKey]) -> Int64 {
-        guard let place = successors.firstIndex(where: { $0.matches(key) }) else {
+        guard let position = successors.firstIndex(where: { $0.matches(key) }) else {
             return settings.electionBackoffMaxMs
         }
-        if place == 0 {
+        if position == 0 {
             sometimes(.successorStands)
             return 0
         }
         let longest = settings.electionBackoffMaxMs
         let shift = min(successors.count - 1, 62)
-        return min(longest, max(1, longest >> shift) << min(place - 1, 16))
+        return min(longest, max(1, longest >> shift) << min(position - 1, 16))
     }
 
-    private func endAnswer(_ error: KafkaError, _ version: Int16) -> EndQuorumEpochResponse {
+    private func endEpochResponse(_ error: KafkaError, _ version: Int16) -> EndQuorumEpochResponse {
         let partition = EndQuorumEpochResponse.PartitionData(
             partitionIndex: Self.topicPartition.partition, errorCode: error.rawValue,
             leaderID: leaderID, leaderEpoch: state.leaderEpoch)

@@ -18,38 +18,38 @@ extension QuorumReplica {
     /// The maximum number of parked fetches. Further ones get an immediate response.
     static let parkedLimit = 4096
     /// The maximum time that a fetch is parked.
-    private static let longestWaitMs: Int32 = 60_000
+    private static let waitLimitMs: Int32 = 60_000
 
     /// Handles a Fetch request. Returns `nil` if the fetch is parked.
     func fetch(
         _ request: FetchRequest, _ version: Int16, _ ticket: QuorumTicket
     ) throws(QuorumError) -> FetchResponse? {
         guard request.topics.count == 1, request.topics[0].partitions.count == 1,
-            case let topic = request.topics[0], case let asked = topic.partitions[0],
-            asked.partition == Self.topicPartition.partition,
+            case let topic = request.topics[0], case let requested = topic.partitions[0],
+            requested.partition == Self.topicPartition.partition,
             version >= 13
                 ? topic.topicID == .metadataTopic : topic.topic == Self.topicPartition.topic
         else { return FetchResponse(errorCode: KafkaError.invalidRequest.rawValue) }
         let replica = version >= 15 ? request.replicaState.replicaID : request.replicaID
-        guard request.maxWaitMs >= 0, asked.fetchOffset >= 0, asked.lastFetchedEpoch >= 0,
-            asked.lastFetchedEpoch <= asked.currentLeaderEpoch, replica != nodeID.rawValue
-        else { return fetchAnswer(.invalidRequest, version) }
-        if let refusal = refusal(byLeaderOf: asked.currentLeaderEpoch) {
-            return fetchAnswer(refusal, version)
+        guard request.maxWaitMs >= 0, requested.fetchOffset >= 0, requested.lastFetchedEpoch >= 0,
+            requested.lastFetchedEpoch <= requested.currentLeaderEpoch, replica != nodeID.rawValue
+        else { return fetchResponse(.invalidRequest, version) }
+        if let refusal = refusal(byLeaderOf: requested.currentLeaderEpoch) {
+            return fetchResponse(refusal, version)
         }
-        guard let role = role.leader else { return fetchAnswer(.notLeaderOrFollower, version) }
+        guard let role = role.leader else { return fetchResponse(.notLeaderOrFollower, version) }
         let position = log.position(
-            of: Offset(asked.fetchOffset), LeaderEpoch(asked.lastFetchedEpoch))
+            of: Offset(requested.fetchOffset), LeaderEpoch(requested.lastFetchedEpoch))
         if position == .valid, replica >= 0 {
-            let key = MemberKey(BrokerID(replica), asked.replicaDirectoryID)
-            role.noteFetch(
-                key, Offset(asked.fetchOffset), leaderEnd: endOffset, now: now.monotonic)
-            noteAlive(key, role)
+            let key = MemberKey(BrokerID(replica), requested.replicaDirectoryID)
+            role.recordFetch(
+                key, Offset(requested.fetchOffset), leaderEnd: endOffset, now: now.monotonic)
+            recordContact(key, role)
             try advance(role)
         }
         let parked = ParkedFetch(
-            ticket: ticket, version: version, partition: asked, maxBytes: request.maxBytes,
-            deadline: now.monotonic + Int64(min(request.maxWaitMs, Self.longestWaitMs)),
+            ticket: ticket, version: version, partition: requested, maxBytes: request.maxBytes,
+            deadline: now.monotonic + Int64(min(request.maxWaitMs, Self.waitLimitMs)),
             highWatermark: role.highWatermark)
         if let answer = try news(for: parked, role) { return answer }
         guard request.maxWaitMs > 0, role.parked.count < Self.parkedLimit else {
@@ -59,8 +59,8 @@ extension QuorumReplica {
         return nil
     }
 
-    func noteAlive(_ key: MemberKey, _ role: LeaderRole) {
-        if role.noteAlive(key) { role.quorumDeadline = now.monotonic + checkQuorumMs }
+    func recordContact(_ key: MemberKey, _ role: LeaderRole) {
+        if role.recordContact(key) { role.quorumDeadline = now.monotonic + checkQuorumMs }
     }
 
     /// Responds to the parked fetches that have new data or have timed out.
@@ -99,13 +99,13 @@ extension QuorumReplica {
             answer.responses[0].partitions[0].records = .bytes(
                 try log.read(from: offset, maxBytes: limit))
         case .valid:
-            guard isHighWatermarkNews(fetch, role) else { return nil }
+            guard hasStaleHighWatermark(fetch, role) else { return nil }
         }
         return answer
     }
 
     /// Returns whether the follower's high watermark is out of date (KIP-1166).
-    private func isHighWatermarkNews(_ fetch: ParkedFetch, _ role: LeaderRole) -> Bool {
+    private func hasStaleHighWatermark(_ fetch: ParkedFetch, _ role: LeaderRole) -> Bool {
         guard let highWatermark = role.highWatermark else { return false }
         let known = fetch.partition.highWatermark
         if fetch.version >= 18, known < .max { return known < highWatermark.rawValue }
@@ -113,12 +113,12 @@ extension QuorumReplica {
     }
 
     private func nothing(for fetch: ParkedFetch, _ role: LeaderRole) -> FetchResponse {
-        var answer = fetchAnswer(.none, fetch.version)
+        var answer = fetchResponse(.none, fetch.version)
         answer.responses[0].partitions[0].highWatermark = role.highWatermark?.rawValue ?? -1
         return answer
     }
 
-    func fetchAnswer(_ error: KafkaError, _ version: Int16) -> FetchResponse {
+    func fetchResponse(_ error: KafkaError, _ version: Int16) -> FetchResponse {
         var partition = FetchResponse.PartitionData()
         partition.partitionIndex = Self.topicPartition.partition
         partition.errorCode = error.rawValue

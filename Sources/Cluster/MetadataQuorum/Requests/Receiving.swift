@@ -72,7 +72,7 @@ extension QuorumReplica {
 
     /// Returns whether a request is addressed to this member. Old versions name no voter and always
     /// match.
-    func isAddressee(_ id: Int32, _ directoryID: KafkaUUID) -> Bool {
+    func isRecipient(_ id: Int32, _ directoryID: KafkaUUID) -> Bool {
         id < 0 || MemberKey(BrokerID(id), directoryID).matches(key)
     }
 

@@ -31,17 +31,17 @@ extension QuorumReplica {
         var isGood = false
         switch outcome {
         case .answered(let version, let body):
-            isGood = try takeAnswer(body, version, of: ended)
+            isGood = try handleResponse(body, version, of: ended)
         case .unsupportedVersion:
             if case .vote(_, isPreVote: true) = ended.purpose, case .prospective = role {
                 // The voter does not support pre-vote, so start a real election.
                 return try becomeCandidate()
             }
-        case .disconnected: noteDisconnected(ended)
+        case .disconnected: handleDisconnect(ended)
         case .failed: break
         }
         guard !isGood else { return }
-        if case .apiVersions(let key) = ended.purpose { newVoterIsSilent(key) }
+        if case .apiVersions(let key) = ended.purpose { newVoterDidNotRespond(key) }
         // A new role starts without backoff.
         guard transitions == before else { return }
         requests.pause(
@@ -49,7 +49,7 @@ extension QuorumReplica {
     }
 
     /// Decodes and handles a response. Returns `false` if the endpoint should go into backoff.
-    private func takeAnswer(
+    private func handleResponse(
         _ body: [UInt8], _ version: Int16, of ended: OutgoingRequests.Pending
     ) throws(QuorumError) -> Bool {
         func decoded<Response: KafkaResponse>(_ type: Response.Type) -> Response? {
@@ -63,32 +63,32 @@ extension QuorumReplica {
         }
         switch ended.purpose {
         case .vote(let voter, let isPreVote):
-            guard let answer = decoded(VoteResponse.self) else { return false }
-            return try take(answer, from: voter, isPreVote: isPreVote)
+            guard let response = decoded(VoteResponse.self) else { return false }
+            return try take(response, from: voter, isPreVote: isPreVote)
         case .beginQuorumEpoch:
-            guard let answer = decoded(BeginQuorumEpochResponse.self) else { return false }
-            return try take(answer)
+            guard let response = decoded(BeginQuorumEpochResponse.self) else { return false }
+            return try take(response)
         case .endQuorumEpoch(let voter):
-            guard let answer = decoded(EndQuorumEpochResponse.self) else { return false }
-            return try take(answer, from: voter)
+            guard let response = decoded(EndQuorumEpochResponse.self) else { return false }
+            return try take(response, from: voter)
         case .fetch:
-            guard let answer = decoded(FetchResponse.self) else { return false }
-            return try take(answer, in: body)
+            guard let response = decoded(FetchResponse.self) else { return false }
+            return try take(response, in: body)
         case .fetchSnapshot:
-            guard let answer = decoded(FetchSnapshotResponse.self) else { return false }
-            return try take(answer, in: body)
+            guard let response = decoded(FetchSnapshotResponse.self) else { return false }
+            return try take(response, in: body)
         case .apiVersions(let key):
-            guard let answer = decoded(ApiVersionsResponse.self) else { return false }
-            return try take(answer, of: key)
+            guard let response = decoded(ApiVersionsResponse.self) else { return false }
+            return try take(response, of: key)
         case .addVoter:
-            guard let answer = decoded(AddRaftVoterResponse.self) else { return false }
-            return takeVoterAnswer(answer.errorCode, besides: .duplicateVoter)
+            guard let response = decoded(AddRaftVoterResponse.self) else { return false }
+            return handleVoterResponse(response.errorCode, besides: .duplicateVoter)
         case .removeVoter:
-            guard let answer = decoded(RemoveRaftVoterResponse.self) else { return false }
-            return takeVoterAnswer(answer.errorCode, besides: .voterNotFound)
+            guard let response = decoded(RemoveRaftVoterResponse.self) else { return false }
+            return handleVoterResponse(response.errorCode, besides: .voterNotFound)
         case .updateVoter:
-            guard let answer = decoded(UpdateRaftVoterResponse.self) else { return false }
-            return try take(answer)
+            guard let response = decoded(UpdateRaftVoterResponse.self) else { return false }
+            return try take(response)
         }
     }
 
@@ -98,7 +98,7 @@ extension QuorumReplica {
     ///
     /// - Returns: `nil` if the caller should process the rest of the response; otherwise whether
     ///   the response was handled successfully.
-    func takeCommon(
+    func applyLeaderAndEpoch(
         _ errorCode: Int16, leader: Int32, epoch: Int32, _ endpoints: [(Int32, QuorumEndpoint)]
     ) throws(QuorumError) -> Bool? {
         let error = KafkaError(rawValue: errorCode) ?? .unknownServerError
@@ -161,20 +161,20 @@ extension QuorumReplica {
     /// The next time to call `tick`, in monotonic milliseconds, or `nil` if nothing is scheduled.
     public var nextDeadline: Int64? {
         guard failure == nil else { return nil }
-        let ofRole =
+        let roleDeadline =
             switch role {
-            case .unattached(let role): mayStand ? role.electionDeadline : .max
+            case .unattached(let role): mayStartElection ? role.electionDeadline : .max
             case .prospective(let role), .candidate(let role): role.electionDeadline
             case .resigned(let role): role.electionDeadline
             case .follower(let role):
-                min(role.voterUpdateDue, mayStand ? role.fetchDeadline : .max)
+                min(role.voterUpdateDue, mayStartElection ? role.fetchDeadline : .max)
             case .leader(let role):
                 role.parked.lazy.map(\.deadline).reduce(
                     min(
                         role.announcementDue, role.isOnlyVoter ? .max : role.quorumDeadline,
                         role.change?.deadline ?? .max), min)
             }
-        let next = min(ofRole, requests.nextPauseEnd(after: now.monotonic) ?? .max)
+        let next = min(roleDeadline, requests.nextPauseEnd(after: now.monotonic) ?? .max)
         return next == .max ? nil : next
     }
 }

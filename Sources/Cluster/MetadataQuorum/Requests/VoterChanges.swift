@@ -38,7 +38,7 @@ extension QuorumReplica {
             return added(.duplicateVoter, "Node \(request.voterID) is already a voter.")
         }
         // First query the new voter's supported versions.
-        guard askVersions(of: voter, at: listener.endpoint) else {
+        guard requestAPIVersions(of: voter, at: listener.endpoint) else {
             return added(
                 .requestTimedOut, "The new voter is currently unreachable. Try again later.")
         }
@@ -112,7 +112,7 @@ extension QuorumReplica {
 
     /// Sends ApiVersions to the new voter. Only version 4 and later list features whose minimum
     /// level is 0, such as `kraft.version`.
-    private func askVersions(of voter: Voter, at endpoint: QuorumEndpoint) -> Bool {
+    private func requestAPIVersions(of voter: Voter, at endpoint: QuorumEndpoint) -> Bool {
         var request = ApiVersionsRequest()
         request.clientSoftwareName = "martlet"
         request.clientSoftwareVersion = "1"
@@ -155,7 +155,7 @@ extension QuorumReplica {
     }
 
     /// Fails the change because the new voter's ApiVersions request did not succeed.
-    func newVoterIsSilent(_ key: MemberKey) {
+    func newVoterDidNotRespond(_ key: MemberKey) {
         guard let role = role.leader, role.change?.voter?.key == key, role.change?.offset == nil
         else { return }
         sometimes(.newVoterSilent)

@@ -8,7 +8,7 @@ extension QuorumReplica {
 
     /// Reports changed listeners or versions to the leader, or joins the voters if auto-join is
     /// enabled.
-    func seeToOwnVoter(_ role: FollowerRole, _ leader: QuorumEndpoint) {
+    func maintainOwnVoterEntry(_ role: FollowerRole, _ leader: QuorumEndpoint) {
         var wasSent = true
         if isVoter {
             if needsUpdate(role) { wasSent = sendUpdate(role, leader) }
@@ -59,7 +59,7 @@ extension QuorumReplica {
 
     /// Handles an AddRaftVoter or RemoveRaftVoter response. A failed change is retried at the next
     /// voter update.
-    func takeVoterAnswer(_ errorCode: Int16, besides expected: KafkaError) -> Bool {
+    func handleVoterResponse(_ errorCode: Int16, besides expected: KafkaError) -> Bool {
         role.follower?.voterUpdateDue = now.monotonic + settings.fetchTimeoutMs
         switch KafkaError(rawValue: errorCode) {
         case .none?, .requestTimedOut?, expected?: return true
@@ -78,14 +78,14 @@ extension QuorumReplica {
                     QuorumEndpoint(host: leader.host, port: UInt16(clamping: leader.port))
                 )
             ]
-        let common = try takeCommon(
+        let common = try applyLeaderAndEpoch(
             response.errorCode, leader: leader.leaderID, epoch: leader.leaderEpoch, endpoints)
         if let common { return common }
         guard let role = role.follower else { return false }
         switch KafkaError(rawValue: response.errorCode) {
         case .none?, .unsupportedVersion?:
             role.hasUpdatedLeader = true
-            noteFetched(role)
+            recordSuccessfulFetch(role)
             return true
         default: return false
         }
@@ -125,7 +125,7 @@ extension QuorumReplica {
             else { return updated(.voterNotFound) }
             role.describedVoters = next
         }
-        noteAlive(voter.key, role)
+        recordContact(voter.key, role)
         return updated(.none)
     }
 

@@ -45,15 +45,15 @@ extension QuorumReplica {
     }
 
     func poll(_ role: FollowerRole) throws(QuorumError) {
-        if mayStand, now.monotonic >= role.fetchDeadline {
+        if mayStartElection, now.monotonic >= role.fetchDeadline {
             sometimes(.followerLosesLeader)
             return try becomeProspective()
         }
-        guard let leaderEndpoint else { return fetchFromAnyone() }
-        if now.monotonic >= role.voterUpdateDue { seeToOwnVoter(role, leaderEndpoint) }
+        guard let leaderEndpoint else { return fetchFromRandomEndpoint() }
+        if now.monotonic >= role.voterUpdateDue { maintainOwnVoterEntry(role, leaderEndpoint) }
         if requests.isPausing(leaderEndpoint, now: now.monotonic) {
             // The leader is in backoff, and another member may know of a newer one.
-            return fetchFromAnyone()
+            return fetchFromRandomEndpoint()
         }
         guard !requests.isBusy(.fetch) else { return }
         if let snapshot = role.snapshot {
@@ -68,7 +68,7 @@ extension QuorumReplica {
     // MARK: Requests
 
     /// Sends a fetch to a random known endpoint to discover the leader.
-    func fetchFromAnyone() {
+    func fetchFromRandomEndpoint() {
         guard !requests.isBusy(.fetch) else { return }
         let ready = discoveryEndpoints.filter {
             requests.isReady(.init(endpoint: $0.endpoint, lane: .fetch), now: now.monotonic)
@@ -119,25 +119,25 @@ extension QuorumReplica {
 
     func take(_ response: FetchResponse, in body: [UInt8]) throws(QuorumError) -> Bool {
         guard response.errorCode == KafkaError.none.rawValue,
-            let answer = response.responses.first?.partitions.first
+            let reply = response.responses.first?.partitions.first
         else { return false }
         let endpoints = response.nodeEndpoints.map {
             ($0.nodeID, QuorumEndpoint(host: $0.host, port: UInt16(clamping: $0.port)))
         }
-        let common = try takeCommon(
-            answer.errorCode, leader: answer.currentLeader.leaderID,
-            epoch: answer.currentLeader.leaderEpoch, endpoints)
+        let common = try applyLeaderAndEpoch(
+            reply.errorCode, leader: reply.currentLeader.leaderID,
+            epoch: reply.currentLeader.leaderEpoch, endpoints)
         if let common { return common }
-        guard answer.errorCode == KafkaError.none.rawValue, let role = role.follower else {
+        guard reply.errorCode == KafkaError.none.rawValue, let role = role.follower else {
             return false
         }
-        guard try takeLog(answer, in: body, role) else { return false }
-        noteFetched(role)
+        guard try handleFetchedLog(reply, in: body, role) else { return false }
+        recordSuccessfulFetch(role)
         return true
     }
 
     /// Shortens the fetch timeout after a disconnect from the leader, whose process may have died.
-    func noteDisconnected(_ ended: OutgoingRequests.Pending) {
+    func handleDisconnect(_ ended: OutgoingRequests.Pending) {
         guard case .fetch = ended.purpose, let role = role.follower, role.hasFetched,
             ended.target.endpoint == leaderEndpoint
         else { return }
@@ -147,16 +147,16 @@ extension QuorumReplica {
         role.fetchDeadline = min(role.fetchDeadline, now.monotonic + grace + extra)
     }
 
-    func noteFetched(_ role: FollowerRole) {
+    func recordSuccessfulFetch(_ role: FollowerRole) {
         role.hasFetched = true
         role.fetchDeadline = now.monotonic + settings.fetchTimeoutMs
     }
 
-    private func takeLog(
-        _ answer: FetchResponse.PartitionData, in body: [UInt8],
+    private func handleFetchedLog(
+        _ reply: FetchResponse.PartitionData, in body: [UInt8],
         _ role: FollowerRole
     ) throws(QuorumError) -> Bool {
-        let diverging = answer.divergingEpoch
+        let diverging = reply.divergingEpoch
         if diverging.epoch >= 0 || diverging.endOffset >= 0 {
             let cut = log.divergence(
                 from: LeaderEpoch(diverging.epoch), end: Offset(diverging.endOffset))
@@ -166,7 +166,7 @@ extension QuorumReplica {
             try truncate(to: cut)
             return true
         }
-        let snapshot = answer.snapshotID
+        let snapshot = reply.snapshotID
         if snapshot.epoch >= 0 || snapshot.endOffset >= 0 {
             guard snapshot.epoch >= 0, Offset(snapshot.endOffset) > highWatermark else {
                 return false
@@ -181,10 +181,10 @@ extension QuorumReplica {
             emit(.report(.fetchesSnapshot(id.fileName)))
             return true
         }
-        guard let records = answer.records.bytes(in: body), try appendFetched(records) else {
+        guard let records = reply.records.bytes(in: body), try appendFetched(records) else {
             return false
         }
-        commit(upTo: min(Offset(answer.highWatermark), endOffset))
+        commit(upTo: min(Offset(reply.highWatermark), endOffset))
         return true
     }
 

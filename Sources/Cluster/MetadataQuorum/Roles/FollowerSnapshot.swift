@@ -21,29 +21,29 @@ extension QuorumReplica {
         _ response: FetchSnapshotResponse, in body: [UInt8]
     ) throws(QuorumError) -> Bool {
         guard response.errorCode == KafkaError.none.rawValue,
-            let answer = response.topics.first?.partitions.first
+            let reply = response.topics.first?.partitions.first
         else { return false }
         let endpoints = response.nodeEndpoints.map {
             ($0.nodeID, QuorumEndpoint(host: $0.host, port: $0.port))
         }
-        let common = try takeCommon(
-            answer.errorCode, leader: answer.currentLeader.leaderID,
-            epoch: answer.currentLeader.leaderEpoch, endpoints)
+        let common = try applyLeaderAndEpoch(
+            reply.errorCode, leader: reply.currentLeader.leaderID,
+            epoch: reply.currentLeader.leaderEpoch, endpoints)
         if let common { return common }
         guard let role = role.follower, let partial = role.snapshot else { return false }
-        if answer.errorCode == KafkaError.snapshotNotFound.rawValue {
+        if reply.errorCode == KafkaError.snapshotNotFound.rawValue {
             // The leader now has a newer snapshot, which the next Fetch response will name.
             try drop(partial, role)
-            noteFetched(role)
+            recordSuccessfulFetch(role)
             return true
         }
-        guard answer.errorCode == KafkaError.none.rawValue,
-            try add(answer, in: body, to: partial, role)
+        guard reply.errorCode == KafkaError.none.rawValue,
+            try add(reply, in: body, to: partial, role)
         else {
             try drop(partial, role)
             return false
         }
-        noteFetched(role)
+        recordSuccessfulFetch(role)
         return true
     }
 
@@ -55,19 +55,19 @@ extension QuorumReplica {
     /// Appends a chunk, and installs the snapshot once it is complete. Returns whether the chunk
     /// was valid.
     private func add(
-        _ answer: FetchSnapshotResponse.PartitionSnapshot,
+        _ reply: FetchSnapshotResponse.PartitionSnapshot,
         in body: [UInt8], to partial: PartialSnapshot, _ role: FollowerRole
     ) throws(QuorumError) -> Bool {
         let id = SnapshotID(
-            endOffset: Offset(answer.snapshotID.endOffset),
-            epoch: LeaderEpoch(answer.snapshotID.epoch))
-        guard id == partial.id, answer.position == Int64(partial.size),
-            let bytes = answer.unalignedRecords.bytes(in: body), !bytes.isEmpty,
-            Int64(partial.size + bytes.count) <= answer.size,
-            answer.size <= Int64(MetadataLog.snapshotLimit)
+            endOffset: Offset(reply.snapshotID.endOffset),
+            epoch: LeaderEpoch(reply.snapshotID.epoch))
+        guard id == partial.id, reply.position == Int64(partial.size),
+            let bytes = reply.unalignedRecords.bytes(in: body), !bytes.isEmpty,
+            Int64(partial.size + bytes.count) <= reply.size,
+            reply.size <= Int64(MetadataLog.snapshotLimit)
         else { return false }
         try log.onDisk { () throws(FileError) in try partial.append(bytes) }
-        guard Int64(partial.size) == answer.size else { return true }
+        guard Int64(partial.size) == reply.size else { return true }
         let contents: SnapshotContents
         do throws(QuorumError) {
             contents = try partial.finish(in: log)

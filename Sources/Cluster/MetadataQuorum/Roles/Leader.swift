@@ -91,11 +91,11 @@ final class LeaderRole {
     }
 
     /// Records the leader's own durable log end.
-    func noteOwn(_ end: Offset) {
+    func recordOwnLogEnd(_ end: Offset) {
         if voters[own.id]?.key.matches(own) == true { voters[own.id]?.endOffset = end }
     }
 
-    func noteFetch(_ key: MemberKey, _ offset: Offset, leaderEnd: Offset, now: QuorumInstant) {
+    func recordFetch(_ key: MemberKey, _ offset: Offset, leaderEnd: Offset, now: QuorumInstant) {
         if voters[key.id]?.key.matches(key) == true {
             voters[key.id]?.fetched(offset, leaderEnd: leaderEnd, now: now)
             return
@@ -107,7 +107,7 @@ final class LeaderRole {
 
     /// Records contact from a voter. Returns whether a majority has made contact since this last
     /// returned `true`.
-    func noteAlive(_ key: MemberKey) -> Bool {
+    func recordContact(_ key: MemberKey) -> Bool {
         guard key.id != own.id, voters[key.id]?.key.matches(key) == true else { return false }
         fetched.insert(key.id)
         // The leader counts toward the majority while it is a voter.
@@ -125,7 +125,7 @@ final class LeaderRole {
     }
 
     /// Returns the voters that have not fetched since `since`, which need a BeginQuorumEpoch.
-    func silentVoters(since: QuorumInstant) -> [BrokerID] {
+    func inactiveVoters(since: QuorumInstant) -> [BrokerID] {
         voters.values.filter { $0.key.id != own.id && $0.lastFetch ?? .min < since }
             .map(\.key.id).sorted()
     }
@@ -137,8 +137,8 @@ final class LeaderRole {
     /// Advances the high watermark to the offset that a majority has reached. Returns whether it
     /// moved.
     fileprivate func advance() -> Bool {
-        let place = PlantedBug.lonelyCommit.isPlanted ? 0 : voters.count / 2
-        let majority = votersByProgress[place].endOffset ?? Offset(-1)
+        let position = PlantedBug.lonelyCommit.isPlanted ? 0 : voters.count / 2
+        let majority = votersByProgress[position].endOffset ?? Offset(-1)
         // Records of older epochs commit only together with one of the current epoch (Raft, section
         // 5.4.2).
         guard majority > epochStart || PlantedBug.oldEpochCommit.isPlanted,
@@ -212,7 +212,7 @@ extension QuorumReplica {
         role.adopt(voters)
         // A sole voter needed no fetches, so restart the check-quorum timer.
         if wasAlone { role.quorumDeadline = now.monotonic + checkQuorumMs }
-        role.noteOwn(endOffset)
+        role.recordOwnLogEnd(endOffset)
         try advance(role)
         try serveParked(role)
     }
@@ -240,7 +240,7 @@ extension QuorumReplica {
         try serveParked(role)
         guard now.monotonic >= role.announcementDue else { return }
         role.announcementDue = now.monotonic + announcementMs
-        for id in role.silentVoters(since: now.monotonic - announcementMs) { announce(to: id) }
+        for id in role.inactiveVoters(since: now.monotonic - announcementMs) { announce(to: id) }
     }
 
     /// Sends BeginQuorumEpoch to a voter.
@@ -269,7 +269,7 @@ extension QuorumReplica {
         let endpoints = response.nodeEndpoints.map {
             ($0.nodeID, QuorumEndpoint(host: $0.host, port: $0.port))
         }
-        let common = try takeCommon(
+        let common = try applyLeaderAndEpoch(
             answer.errorCode, leader: answer.leaderID, epoch: answer.leaderEpoch, endpoints)
         return common ?? (answer.errorCode == KafkaError.none.rawValue)
     }
@@ -280,7 +280,7 @@ extension QuorumReplica {
         let parked = role.parked
         role.parked = []
         for fetch in parked {
-            emit(.answer(fetch.ticket, fetchAnswer(.notLeaderOrFollower, fetch.version)))
+            emit(.answer(fetch.ticket, fetchResponse(.notLeaderOrFollower, fetch.version)))
         }
         endVoterChange(role, .notLeaderOrFollower, nil)
     }

@@ -15,7 +15,7 @@ extension QuorumReplica {
     }
 
     func becomeCandidate() throws(QuorumError) {
-        precondition(mayStand, "only a voter may become a candidate")
+        precondition(mayStartElection, "only a voter may become a candidate")
         try persist(
             QuorumState(
                 leaderEpoch: try nextEpoch().rawValue, votedID: nodeID.rawValue,
@@ -40,15 +40,15 @@ extension QuorumReplica {
     }
 
     func poll(prospective role: NomineeRole) throws(QuorumError) {
-        guard mayStand else { return try becomeUnattached(in: epoch) }
+        guard mayStartElection else { return try becomeUnattached(in: epoch) }
         if now.monotonic >= role.electionDeadline || role.votes.isLost {
-            return try leaveLostPreElection(role)
+            return try endLostPreVote(role)
         }
         requestVotes(role, isPreVote: true)
     }
 
     func poll(candidate role: NomineeRole) throws(QuorumError) {
-        guard mayStand else { return try becomeUnattached(in: epoch) }
+        guard mayStartElection else { return try becomeUnattached(in: epoch) }
         // After a lost election, the rest of the timeout serves as the backoff.
         if now.monotonic >= role.electionDeadline {
             sometimes(.candidateTimesOut)
@@ -57,7 +57,7 @@ extension QuorumReplica {
         if !role.votes.isLost { requestVotes(role, isPreVote: false) }
     }
 
-    private func leaveLostPreElection(_ role: NomineeRole) throws(QuorumError) {
+    private func endLostPreVote(_ role: NomineeRole) throws(QuorumError) {
         if let leader = role.formerLeader, let leaderEndpoint {
             sometimes(.leadershipResumed)
             return try becomeFollower(of: leader, at: leaderEndpoint, in: epoch)
@@ -92,21 +92,21 @@ extension QuorumReplica {
         _ response: VoteResponse, from voter: BrokerID, isPreVote: Bool
     ) throws(QuorumError) -> Bool {
         guard response.errorCode == KafkaError.none.rawValue,
-            let answer = response.topics.first?.partitions.first
+            let reply = response.topics.first?.partitions.first
         else { return false }
         let endpoints = response.nodeEndpoints.map {
             ($0.nodeID, QuorumEndpoint(host: $0.host, port: $0.port))
         }
-        let common = try takeCommon(
-            answer.errorCode, leader: answer.leaderID, epoch: answer.leaderEpoch, endpoints)
+        let common = try applyLeaderAndEpoch(
+            reply.errorCode, leader: reply.leaderID, epoch: reply.leaderEpoch, endpoints)
         if let common { return common }
-        guard answer.errorCode == KafkaError.none.rawValue else { return false }
+        guard reply.errorCode == KafkaError.none.rawValue else { return false }
         switch role {
         case .prospective(let role) where isPreVote:
-            role.votes.record(voter, granted: answer.voteGranted)
+            role.votes.record(voter, granted: reply.voteGranted)
             if role.votes.isWon, !role.hasYielded { try becomeCandidate() }
         case .candidate(let role) where !isPreVote:
-            role.votes.record(voter, granted: answer.voteGranted)
+            role.votes.record(voter, granted: reply.voteGranted)
             if role.votes.isWon { try becomeLeader(grantedBy: role.votes.granted) }
         default: break
         }

@@ -72,15 +72,15 @@ extension QuorumReplica {
     func take(_ response: EndQuorumEpochResponse, from voter: BrokerID) throws(QuorumError) -> Bool
     {
         guard response.errorCode == KafkaError.none.rawValue,
-            let answer = response.topics.first?.partitions.first
+            let reply = response.topics.first?.partitions.first
         else { return false }
         let endpoints = response.nodeEndpoints.map {
             ($0.nodeID, QuorumEndpoint(host: $0.host, port: $0.port))
         }
-        let common = try takeCommon(
-            answer.errorCode, leader: answer.leaderID, epoch: answer.leaderEpoch, endpoints)
+        let common = try applyLeaderAndEpoch(
+            reply.errorCode, leader: reply.leaderID, epoch: reply.leaderEpoch, endpoints)
         if let common { return common }
-        guard answer.errorCode == KafkaError.none.rawValue else { return false }
+        guard reply.errorCode == KafkaError.none.rawValue else { return false }
         if case .resigned(let role) = role { role.unacknowledged.remove(voter) }
         return true
     }

@@ -19,7 +19,7 @@ extension QuorumReplica {
         {
             return try becomeFollower(of: leader, at: endpoint, in: epoch)
         }
-        enter(.unattached(UnattachedRole(electionDeadline: mayStand ? electionDeadline() : .max)))
+        enter(.unattached(UnattachedRole(electionDeadline: mayStartElection ? electionDeadline() : .max)))
     }
 
     /// Becomes unattached in an epoch that has no known reachable leader.
@@ -40,7 +40,7 @@ extension QuorumReplica {
     /// Returns the election deadline, keeping a running one so that other members' epoch bumps
     /// cannot prevent this voter from ever starting an election.
     private func remainingElectionDeadline() -> QuorumInstant {
-        guard mayStand else { return .max }
+        guard mayStartElection else { return .max }
         switch role {
         case .candidate(let role): return role.electionDeadline
         case .prospective(let role) where !role.votes.isLost: return role.electionDeadline
@@ -52,7 +52,7 @@ extension QuorumReplica {
     }
 
     func poll(_ role: UnattachedRole) throws(QuorumError) {
-        if mayStand, now.monotonic >= role.electionDeadline { return try becomeProspective() }
-        fetchFromAnyone()
+        if mayStartElection, now.monotonic >= role.electionDeadline { return try becomeProspective() }
+        fetchFromRandomEndpoint()
     }
 }

@@ -43,7 +43,7 @@ extension ConsoleAPI {
                     ($0.name ?? "", $0.principal ?? "") < ($1.name ?? "", $1.principal ?? "")
                 },
             ])
-        return .object(page.answer(rows, of: found.count) { .object($0.json) })
+        return .object(page.responseBody(rows, of: found.count) { .object($0.json) })
     }
 
     private func users(_ call: ConsoleCall) async throws -> JSONValue {
@@ -55,7 +55,7 @@ extension ConsoleAPI {
         }
         let rows = try page.cut(found, ["name": { $0.name < $1.name }])
         return .object(
-            page.answer(rows, of: found.count) { user in
+            page.responseBody(rows, of: found.count) { user in
                 .object([
                     "name": .string(user.name),
                     "mechanisms": .array(

@@ -15,24 +15,24 @@ extension ConsoleAPI {
     // MARK: Reading
 
     private func brokers() async throws -> JSONValue {
-        let look = try await looks.current()
+        let snapshot = try await snapshots.current()
         var leaders: [BrokerID: Int] = [:]
         var replicas: [BrokerID: Int] = [:]
-        for part in look.topics.lazy.flatMap(\.partitions) {
+        for part in snapshot.topics.lazy.flatMap(\.partitions) {
             if let leader = part.leader { leaders[leader, default: 0] += 1 }
             for replica in part.replicas { replicas[replica, default: 0] += 1 }
         }
-        let rows = look.cluster.nodes.map { node -> JSONValue in
+        let rows = snapshot.cluster.nodes.map { node -> JSONValue in
             var row: JSONObject = [
                 "id": .integer(node.id.rawValue), "host": .string(node.address.host),
                 "port": .integer(node.address.port), "rack": .stringOrNull(node.rack),
                 "isFenced": .boolean(node.isFenced),
-                "isController": .boolean(node.id == look.cluster.controller),
+                "isController": .boolean(node.id == snapshot.cluster.controller),
                 "leaders": .integer(leaders[node.id] ?? 0),
                 "replicas": .integer(replicas[node.id] ?? 0),
-                "bytes": .integer(look.bytes[node.id]),
+                "bytes": .integer(snapshot.bytes[node.id]),
             ]
-            switch look.disks[node.id] {
+            switch snapshot.disks[node.id] {
             case .success(let disks)?: row["disks"] = .array(Self.rows(disks))
             case .failure(let error)?: row["problem"] = .string("\(error)")
             case nil: row["disks"] = .array([])
@@ -91,7 +91,7 @@ extension ConsoleAPI {
             }
         }
         return .object(
-            page.answer(ids, of: found.count) { id in
+            page.responseBody(ids, of: found.count) { id in
                 let move = moves[id]
                 func numbers(_ brokers: [BrokerID]?) -> JSONValue {
                     .array((brokers ?? []).map { .integer($0.rawValue) })

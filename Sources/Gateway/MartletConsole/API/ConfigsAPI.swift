@@ -9,7 +9,7 @@ extension ConsoleAPI {
         api.json(.get, "configs/:kind/:name") { try await configs($0) }
         api.json(.post, "configs/:kind/:name") { try await changeConfigs($0) }
         api.json(.get, "topic-keys") { _ in
-            .object(["rows": .array(TopicConfigs.all.filter { !$0.isInternal }.map(Self.meaning))])
+            .object(["rows": .array(TopicConfigs.all.filter { !$0.isInternal }.map(Self.keyDescription))])
         }
     }
 
@@ -41,7 +41,7 @@ extension ConsoleAPI {
 
     private static func row(_ entry: ConfigEntry, of kind: ConfigResource.Kind) -> JSONValue {
         var row = JSONObject()
-        if let definition = definition(entry.name, of: kind), let known = meaning(definition).object
+        if let definition = definition(entry.name, of: kind), let known = keyDescription(definition).object
         {
             row = known
         } else {
@@ -80,7 +80,7 @@ extension ConsoleAPI {
         }
     }
 
-    private static func meaning(_ definition: ConfigDefinition) -> JSONValue {
+    private static func keyDescription(_ definition: ConfigDefinition) -> JSONValue {
         .object([
             "name": .string(definition.name), "type": .string(definition.type.name.lowercased()),
             "default": .stringOrNull(definition.defaultValue),
@@ -124,9 +124,9 @@ extension ConsoleAPI {
         guard !changes.isEmpty else {
             throw ConsoleError(400, "the request changes no config; specify 'set' or 'reset'")
         }
-        let wanted = changes
+        let requested = changes
         return try await changed {
-            try await admin.alterConfigs([resource: wanted]).result(resource)
+            try await admin.alterConfigs([resource: requested]).result(resource)
         }
     }
 }

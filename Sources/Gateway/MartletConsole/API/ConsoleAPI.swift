@@ -5,7 +5,7 @@ import MartletClient
 /// The console's backend API, under `/console/api`.
 struct ConsoleAPI: Sendable {
     let clients: ClusterClients
-    let looks: ClusterLooks
+    let snapshots: ClusterSnapshotCache
     let rebalance: RebalanceRun
     /// Nil if no Connect worker is configured.
     let connect: ConnectClient?
@@ -21,7 +21,7 @@ struct ConsoleAPI: Sendable {
         self.clients = clients
         self.connect = connect
         self.schemas = schemas
-        looks = ClusterLooks(clients.admin, isSecured: clients.isSecured)
+        snapshots = ClusterSnapshotCache(clients.admin, isSecured: clients.isSecured)
         rebalance = RebalanceRun(clients.admin, isAuthenticated: isAuthenticated)
     }
 
@@ -39,19 +39,19 @@ struct ConsoleAPI: Sendable {
 
     /// Returns the cluster summary for the page header and the commands that the page displays.
     private func cluster() async throws -> JSONValue {
-        let look = try await looks.current()
+        let snapshot = try await snapshots.current()
         let settings = clients.settings
         return .object([
-            "clusterID": .string(look.cluster.clusterID),
+            "clusterID": .string(snapshot.cluster.clusterID),
             "bootstrap": .string(settings.bootstrap.map(\.description).joined(separator: ",")),
             "isSecured": .boolean(clients.isSecured),
             "connect": .stringOrNull(connect?.url),
-            "brokers": .integer(look.cluster.nodes.count { !$0.isFenced }),
-            "brokersAway": .integer(look.cluster.nodes.count(where: \.isFenced)),
-            "topics": .integer(look.topics.count { !$0.isInternal }),
-            "partitions": .integer(look.topics.reduce(0) { $0 + $1.partitions.count }),
-            "underReplicated": .integer(look.topics.reduce(0) { $0 + $1.underReplicated }),
-            "withoutLeader": .integer(look.topics.reduce(0) { $0 + $1.withoutLeader }),
+            "brokers": .integer(snapshot.cluster.nodes.count { !$0.isFenced }),
+            "brokersAway": .integer(snapshot.cluster.nodes.count(where: \.isFenced)),
+            "topics": .integer(snapshot.topics.count { !$0.isInternal }),
+            "partitions": .integer(snapshot.topics.reduce(0) { $0 + $1.partitions.count }),
+            "underReplicated": .integer(snapshot.topics.reduce(0) { $0 + $1.underReplicated }),
+            "withoutLeader": .integer(snapshot.topics.reduce(0) { $0 + $1.withoutLeader }),
         ])
     }
 }

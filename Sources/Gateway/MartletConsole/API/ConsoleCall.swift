@@ -147,11 +147,11 @@ extension RouterGroup<BasicRequestContext> {
             do { return Response(try await answer(call)) } catch {
                 // Reading a feature that the cluster lacks is not an error: the page displays a
                 // notice.
-                let refusal = ConsoleError(error)
-                guard method == .get, refusal.status == 501 else { throw refusal }
+                let rejection = ConsoleError(error)
+                guard method == .get, rejection.status == 501 else { throw rejection }
                 return Response(
                     .object([
-                        "lacks": .string(refusal.message), "remedy": .stringOrNull(refusal.remedy),
+                        "lacks": .string(rejection.message), "remedy": .stringOrNull(rejection.remedy),
                     ]))
             }
         }

@@ -5,7 +5,7 @@ import MartletClient
 /// Routes for the members, lag and offsets of all group types.
 extension ConsoleAPI {
     /// The maximum number of groups whose lag is queried at once for sorting.
-    private static let mostSummaries = 2_000
+    private static let maxSummaries = 2_000
 
     func addGroupRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "groups") { try await groups($0) }
@@ -44,11 +44,11 @@ extension ConsoleAPI {
         let lag = GroupLag(clients: clients)
         var summaries = UTF8Dictionary<GroupLag.Summary>()
         if ["lag", "members"].contains(page.sort) {
-            guard found.count <= Self.mostSummaries else {
+            guard found.count <= Self.maxSummaries else {
                 throw ConsoleError(
                     400,
                     "cannot sort \(found.count) groups by \(page.sort); the limit is "
-                        + "\(Self.mostSummaries)",
+                        + "\(Self.maxSummaries)",
                     remedy: "Narrow the list with a search first.")
             }
             summaries = await lag.summaries(found)
@@ -65,7 +65,7 @@ extension ConsoleAPI {
             ])
         if summaries.isEmpty { summaries = await lag.summaries(Array(rows)) }
         return .object(
-            page.answer(rows, of: found.count) { group in
+            page.responseBody(rows, of: found.count) { group in
                 let summary = summaries[group.id]
                 return .object([
                     "id": .string(group.id), "type": .string(group.type),
@@ -87,7 +87,7 @@ extension ConsoleAPI {
                 "partitions": { $0.assignment.count < $1.assignment.count },
             ])
         return .object(
-            page.answer(rows, of: found.count) { member in
+            page.responseBody(rows, of: found.count) { member in
                 .object([
                     "id": .string(member.id), "instance": .stringOrNull(member.instanceID),
                     "client": .string(member.clientID), "host": .string(member.host),
@@ -111,7 +111,7 @@ extension ConsoleAPI {
         let rows = try page.cut(
             found, ["partition": { $0.id < $1.id }, "lag": { ($0.lag ?? -1) < ($1.lag ?? -1) }])
         let ages = try await lag.ages(rows)
-        var answer = page.answer(rows, of: found.count) { row in
+        var responseBody = page.responseBody(rows, of: found.count) { row in
             .object([
                 "topic": .string(row.id.topic), "partition": .integer(row.id.partition),
                 "committed": .integer(row.committed), "start": .integer(row.start),
@@ -119,9 +119,9 @@ extension ConsoleAPI {
                 "age": .integer(ages[row.id]), "member": .stringOrNull(row.member),
             ])
         }
-        answer["lag"] = .integer(all.reduce(0) { $0 + ($1.lag ?? 0) })
-        answer["topics"] = .array(Set(all.map(\.id.topic)).sorted().map { .string($0) })
-        return .object(answer)
+        responseBody["lag"] = .integer(all.reduce(0) { $0 + ($1.lag ?? 0) })
+        responseBody["topics"] = .array(Set(all.map(\.id.topic)).sorted().map { .string($0) })
+        return .object(responseBody)
     }
 
     // MARK: Updates
@@ -153,13 +153,13 @@ extension ConsoleAPI {
         guard !offsets.isEmpty else {
             throw ConsoleError(400, "'offsets' must contain at least one partition")
         }
-        let wanted = offsets
+        let requested = offsets
         return try await changed {
             let results =
                 listing.type.lowercased() == "share"
-                ? try await admin.alterShareGroupOffsets(listing.id, wanted)
+                ? try await admin.alterShareGroupOffsets(listing.id, requested)
                 : try await admin.alterGroupOffsets(
-                    listing.id, wanted.mapValues { CommittedOffset($0) })
+                    listing.id, requested.mapValues { CommittedOffset($0) })
             for result in results.values { try result.get() }
         }
     }

@@ -4,7 +4,7 @@ import KafkaText
 /// only the rows that it displays.
 struct ListPage: Sendable {
     /// The maximum number of rows in a response.
-    static let most = 500
+    static let maxCount = 500
 
     /// The search string in lower case; empty matches all rows.
     let search: String
@@ -21,7 +21,7 @@ struct ListPage: Sendable {
         self.sort = query["sort"] ?? sort
         isDescending = query["order"] == "desc"
         from = try query.number("from", in: 0...Int(Int32.max)) ?? 0
-        count = try query.number("count", in: 1...Self.most) ?? 100
+        count = try query.number("count", in: 1...Self.maxCount) ?? 100
     }
 
     func finds(_ texts: String...) -> Bool {
@@ -49,7 +49,7 @@ struct ListPage: Sendable {
     }
 
     /// Returns the response body: the total row count and the rows of this page.
-    func answer<Row>(
+    func responseBody<Row>(
         _ rows: some Sequence<Row>, of total: Int, _ show: (Row) -> JSONValue
     ) -> JSONObject {
         ["total": .integer(total), "from": .integer(from), "rows": .array(rows.map(show))]

@@ -27,8 +27,8 @@ extension ConsoleAPI {
         let topic = call.name("topic")
         let filter = try RecordFilter(try call.body.optionalText("filter") ?? "")
         let limit = try call.body.optionalNumber("limit", as: Int.self) ?? 50
-        guard 1...ListPage.most ~= limit else {
-            throw ConsoleError(400, "limit must be between 1 and \(ListPage.most), got \(limit)")
+        guard 1...ListPage.maxCount ~= limit else {
+            throw ConsoleError(400, "limit must be between 1 and \(ListPage.maxCount), got \(limit)")
         }
         let start = try SearchStart(call.body)
         let rest = try call.body.rows("rest")
@@ -45,7 +45,7 @@ extension ConsoleAPI {
         var scan = RecordScan(
             topic, ranges, filter, try await schemaReader(), isBackward: start.isBackward)
         let consumer = try clients.consumer(bufferBytes: Self.readerBytes)
-        let found: [ShownRecord]
+        let found: [DisplayedRecord]
         do { found = try await scan.next(limit, RangeReader(consumer: consumer)) } catch {
             await consumer.close()
             throw error
@@ -74,17 +74,17 @@ extension ConsoleAPI {
         var ranges: [Int32: Range<Int64>] = [:]
         let starts = try await firsts
         var from = starts
-        if case .time(let time) = start.place {
+        if case .time(let time) = start.position {
             // If no record is that recent, the search starts at the end of the partition.
             from = ends.merging(try await offsets(partitions, .timestamp(time))) { $1 }
         }
         for id in partitions {
             guard let first = starts[id], let end = ends[id] else { continue }
             var low = max(first, from[id] ?? first)
-            if case .offset(let offset) = start.place { low = max(first, offset) }
+            if case .offset(let offset) = start.position { low = max(first, offset) }
             if low < end { ranges[id.partition] = low..<end }
         }
-        if case .offset(let offset) = start.place, ranges.isEmpty, let id = partitions.first {
+        if case .offset(let offset) = start.position, ranges.isEmpty, let id = partitions.first {
             let end = ends[id] ?? 0
             guard end > starts[id] ?? 0 else { return [:] }
             throw ConsoleError(
@@ -131,15 +131,15 @@ extension ConsoleAPI {
         else { throw ConsoleError(400, "the partition and offset must be integers") }
         let schemas = try await schemaReader()
         let consumer = try clients.consumer(bufferBytes: Self.readerBytes)
-        var found: ShownRecord?
+        var found: DisplayedRecord?
         let id = TopicPartition(topic: topic, partition: partition)
         do {
             let end = try await offsets([id], .latest)[id] ?? 0
             if 0..<end ~= offset {
                 try await RangeReader(consumer: consumer).read(
-                    [id: offset..<offset + 1], until: .now + ClusterClients.patience
+                    [id: offset..<offset + 1], until: .now + ClusterClients.timeout
                 ) { record in
-                    found = ShownRecord(record, limit: Self.wholeBytes, schemas)
+                    found = DisplayedRecord(record, limit: Self.wholeBytes, schemas)
                     return false
                 }
             }
@@ -182,18 +182,18 @@ extension ConsoleAPI {
             record.headers.append(
                 RecordHeader(key: try header.text("key"), value: try header.bytes("value")))
         }
-        let place = try await clients.send(record)
-        await looks.forget()
+        let position = try await clients.send(record)
+        await snapshots.forget()
         return .object([
-            "partition": .integer(place.partition), "offset": .integer(place.offset?.rawValue),
-            "timestamp": .integer(place.timestamp),
+            "partition": .integer(position.partition), "offset": .integer(position.offset?.rawValue),
+            "timestamp": .integer(position.timestamp),
         ])
     }
 }
 
 /// The start position of a search.
 private struct SearchStart {
-    enum Place {
+    enum Position {
         /// Searches backward from the newest record.
         case newest
         case oldest
@@ -201,19 +201,19 @@ private struct SearchStart {
         /// Milliseconds since the epoch.
         case time(Int64)
     }
-    let place: Place
+    let position: Position
     /// Nil for all partitions.
     let partition: Int32?
 
-    var isBackward: Bool { if case .newest = place { true } else { false } }
+    var isBackward: Bool { if case .newest = position { true } else { false } }
 
     init(_ body: BodyFields) throws(ConsoleError) {
         partition = try body.optionalNumber("partition")
         switch try body.optionalText("from") ?? "newest" {
-        case "newest": place = .newest
-        case "oldest": place = .oldest
-        case "offset": place = .offset(try body.number("at"))
-        case "time": place = .time(try body.number("at"))
+        case "newest": position = .newest
+        case "oldest": position = .oldest
+        case "offset": position = .offset(try body.number("at"))
+        case "time": position = .time(try body.number("at"))
         case let other:
             throw ConsoleError(400, "from must be newest, oldest, offset or time, got '\(other)'")
         }

@@ -25,7 +25,7 @@ extension ConsoleAPI {
     /// Runs a change to the cluster, then invalidates the cached snapshot.
     func changed(_ change: () async throws -> Void) async throws -> JSONValue {
         try await change()
-        await looks.forget()
+        await snapshots.forget()
         return .object(["done": .boolean(true)])
     }
 
@@ -34,7 +34,7 @@ extension ConsoleAPI {
     private func topics(_ call: ConsoleCall) async throws -> JSONValue {
         let page = try ListPage(call.query, sort: "name")
         let showsInternal = call.query["internal"] == "true"
-        let found = try await looks.current().topics.filter {
+        let found = try await snapshots.current().topics.filter {
             (showsInternal || !$0.isInternal) && page.finds($0.name)
         }
         let rows = try page.cut(
@@ -46,10 +46,10 @@ extension ConsoleAPI {
                 "bytes": { ($0.bytes ?? -1) < ($1.bytes ?? -1) },
                 "rate": { ($0.rate ?? -1) < ($1.rate ?? -1) },
             ])
-        return .object(page.answer(rows, of: found.count, Self.row))
+        return .object(page.responseBody(rows, of: found.count, Self.row))
     }
 
-    private static func row(_ topic: ClusterLook.Topic) -> JSONValue {
+    private static func row(_ topic: ClusterSnapshot.Topic) -> JSONValue {
         .object([
             "name": .string(topic.name), "isInternal": .boolean(topic.isInternal),
             "partitions": .integer(topic.partitions.count),
@@ -61,11 +61,11 @@ extension ConsoleAPI {
         ])
     }
 
-    private func known(_ name: String) async throws -> ClusterLook.Topic {
-        if let topic = try await looks.current().topic(name) { return topic }
+    private func known(_ name: String) async throws -> ClusterSnapshot.Topic {
+        if let topic = try await snapshots.current().topic(name) { return topic }
         // The topic may have been created after the last snapshot.
-        await looks.forget()
-        guard let topic = try await looks.current().topic(name) else {
+        await snapshots.forget()
+        guard let topic = try await snapshots.current().topic(name) else {
             throw ConsoleError(
                 404, "topic '\(name)' does not exist, or you are not authorized to describe it",
                 remedy: "Search for it on the Topics page.")
@@ -94,7 +94,7 @@ extension ConsoleAPI {
                 "rate": { ($0.rate ?? -1) < ($1.rate ?? -1) },
             ])
         return .object(
-            page.answer(rows, of: found.count) { part in
+            page.responseBody(rows, of: found.count) { part in
                 .object([
                     "partition": .integer(part.number), "leader": .integer(part.leader?.rawValue),
                     "replicas": .array(part.replicas.map { .integer($0.rawValue) }),
@@ -114,9 +114,9 @@ extension ConsoleAPI {
             name, partitions: try body.optionalNumber("partitions"),
             replicationFactor: try body.optionalNumber("replicationFactor"),
             configs: try body.properties("configs"))
-        let isTrial = try body.flag("validateOnly")
+        let isDryRun = try body.flag("validateOnly")
         return try await changed {
-            _ = try await admin.createTopics([topic], validateOnly: isTrial).result(name)
+            _ = try await admin.createTopics([topic], validateOnly: isDryRun).result(name)
         }
     }
 

@@ -6,7 +6,7 @@ import Synchronization
 /// The Kafka clients that serve one user's requests. All of the console's clients are created here.
 final class ClusterClients: Sendable {
     /// The timeout of a console request to the cluster.
-    static let patience = Duration.seconds(20)
+    static let timeout = Duration.seconds(20)
 
     let settings: NetworkSettings
     let admin: Admin
@@ -21,12 +21,12 @@ final class ClusterClients: Sendable {
         settings.clientID = "martlet-console"
         // Viewing a topic must not create it.
         settings.createsTopics = false
-        settings.requestTimeout = min(settings.requestTimeout, Self.patience)
+        settings.requestTimeout = min(settings.requestTimeout, Self.timeout)
         self.settings = settings
         self.log = log
         fetch = SharedFetch(log: log) { [settings] in ConsumerSettings(network: settings) }
         var administration = AdminSettings(network: settings)
-        administration.apiTimeout = Self.patience
+        administration.apiTimeout = Self.timeout
         administration.endsUnreachable = true
         admin = try Admin(administration, logger: log)
     }
@@ -44,7 +44,7 @@ final class ClusterClients: Sendable {
         settings.bufferBytes = bufferBytes
         settings.isolation = isolation
         settings.offsetReset = .earliest
-        settings.apiTimeout = Self.patience
+        settings.apiTimeout = Self.timeout
         return try Consumer(settings, logger: log)
     }
 
@@ -58,11 +58,11 @@ final class ClusterClients: Sendable {
             if let producer, producer.failure == nil { return producer }
             var settings = ProducerSettings(network: self.settings)
             settings.linger = .zero
-            settings.maxBlock = Self.patience
-            settings.deliveryTimeout = Self.patience + self.settings.requestTimeout
-            let made = try Producer(settings, logger: log)
-            producer = made
-            return made
+            settings.maxBlock = Self.timeout
+            settings.deliveryTimeout = Self.timeout + self.settings.requestTimeout
+            let created = try Producer(settings, logger: log)
+            producer = created
+            return created
         }
     }
 

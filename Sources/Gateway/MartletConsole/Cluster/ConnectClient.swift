@@ -56,14 +56,14 @@ struct ConnectClient: Sendable {
             )
         }
         // A proxy may respond with a body that is not JSON.
-        let answer = (try? JSONValue(parsing: reply.body)) ?? .null
+        let response = (try? JSONValue(parsing: reply.body)) ?? .null
         guard (200..<300).contains(status) else {
-            let reason = answer["message"]?.string ?? "HTTP status \(status)"
+            let reason = response["message"]?.string ?? "HTTP status \(status)"
             throw ConsoleError(
                 status == 404 ? 404 : status < 500 ? 400 : 503,
                 "the Connect worker returned an error: \(reason)"
             )
         }
-        return answer
+        return response
     }
 }

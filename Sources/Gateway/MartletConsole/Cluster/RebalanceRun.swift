@@ -69,7 +69,7 @@ actor RebalanceRun {
     }
 
     private func follow(_ moves: [(TopicPartition, [BrokerID])]) async throws {
-        var begun = min(moves.count, Self.concurrency)
+        var started = min(moves.count, Self.concurrency)
         while progress?.done != moves.count {
             try await Task.sleep(for: Self.interval)
             guard await isAuthenticated() else {
@@ -78,12 +78,12 @@ actor RebalanceRun {
             }
             do {
                 let ongoing = try await admin.listPartitionReassignments()
-                let underWay = moves.prefix(begun).count { ongoing[$0.0] != nil }
-                progress?.done = begun - underWay
-                let next = moves.dropFirst(begun).prefix(
-                    Self.concurrency - min(underWay, Self.concurrency))
+                let inFlight = moves.prefix(started).count { ongoing[$0.0] != nil }
+                progress?.done = started - inFlight
+                let next = moves.dropFirst(started).prefix(
+                    Self.concurrency - min(inFlight, Self.concurrency))
                 try await begin(next)
-                begun += next.count
+                started += next.count
             } catch let error as ClientError where error.isRetriable {
                 // Brokers may be temporarily offline.
                 continue

@@ -20,7 +20,7 @@ struct OffsetPlan: Sendable {
         let end: Int64
     }
     /// The maximum number of partitions in a plan.
-    static let most = 20_000
+    static let maxCount = 20_000
 
     let target: Target
     /// Nil for all topics with committed offsets.
@@ -52,11 +52,11 @@ struct OffsetPlan: Sendable {
             ids = found.partitions.filter { partition == nil || partition == $0.partition }
                 .map { TopicPartition(topic: topic, partition: $0.partition) }
         }
-        guard ids.count <= Self.most else {
+        guard ids.count <= Self.maxCount else {
             throw ConsoleError(
                 400,
                 "cannot reset the offsets of \(ids.count) partitions at once; the limit is "
-                    + "\(Self.most)",
+                    + "\(Self.maxCount)",
                 remedy: "Choose one topic.")
         }
         guard !ids.isEmpty else {
@@ -71,7 +71,7 @@ struct OffsetPlan: Sendable {
         if case .time(let time) = target { times = try await api.offsets(ids, .timestamp(time)) }
         return ids.sorted().compactMap { id in
             guard let start = starts[id], let end = ends[id] else { return nil }
-            let wanted: Int64? =
+            let requested: Int64? =
                 switch target {
                 case .earliest: start
                 case .latest: end
@@ -80,9 +80,9 @@ struct OffsetPlan: Sendable {
                 case .shift(let count): committed[id].map { $0.saturatingSum(count) }
                 }
             // There is no committed offset to shift.
-            guard let wanted else { return nil }
+            guard let requested else { return nil }
             return Row(
-                id: id, committed: committed[id], new: min(max(wanted, start), end), end: end)
+                id: id, committed: committed[id], new: min(max(requested, start), end), end: end)
         }
     }
 }

@@ -23,8 +23,8 @@ struct EventSource: Sendable {
                 } catch is CancellationError {
                     return
                 } catch {
-                    let refusal = ConsoleError(error)
-                    try await writer.write(Self.lines(refusal.body, named: "failed"))
+                    let rejection = ConsoleError(error)
+                    try await writer.write(Self.lines(rejection.body, named: "failed"))
                 }
                 try await writer.finish(nil)
             })

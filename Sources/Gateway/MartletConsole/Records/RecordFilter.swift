@@ -13,7 +13,7 @@ import MartletClient
 /// `:` matches a substring, ignoring ASCII case; `=` requires an exact match.
 struct RecordFilter: Sendable {
     /// The maximum number of terms in a filter.
-    static let mostTerms = 20
+    static let maxTerms = 20
     /// The maximum size of a filter in bytes.
     static let maxBytes = 64 << 10
 
@@ -51,8 +51,8 @@ struct RecordFilter: Sendable {
                 remedy: "Use a shorter filter.")
         }
         let words = Self.words(text)
-        guard words.count <= Self.mostTerms else {
-            throw ConsoleError(400, "the filter has more than \(Self.mostTerms) terms")
+        guard words.count <= Self.maxTerms else {
+            throw ConsoleError(400, "the filter has more than \(Self.maxTerms) terms")
         }
         var terms: [Term] = []
         for word in words { terms.append(try Self.term(word)) }

@@ -6,7 +6,7 @@ import Synchronization
 /// Streams a topic's records as they are produced.
 struct RecordFollower: Sendable {
     /// The maximum number of concurrent followers, each of which has its own consumer.
-    static let most = 300
+    static let maxCount = 300
     /// The current number of followers.
     static let count = Atomic(0)
 
@@ -24,10 +24,10 @@ struct RecordFollower: Sendable {
     let schemas: SchemaReader?
 
     func run(_ send: (JSONValue?) async throws -> Void) async throws {
-        guard Self.count.add(1, ordering: .relaxed).newValue <= Self.most else {
+        guard Self.count.add(1, ordering: .relaxed).newValue <= Self.maxCount else {
             Self.count.subtract(1, ordering: .relaxed)
             throw ConsoleError(
-                503, "the limit of \(Self.most) live record streams has been reached",
+                503, "the limit of \(Self.maxCount) live record streams has been reached",
                 remedy: "Try again later.")
         }
         defer { Self.count.subtract(1, ordering: .relaxed) }
@@ -46,7 +46,7 @@ struct RecordFollower: Sendable {
     private func follow(
         _ consumer: SharingConsumer, _ send: (JSONValue?) async throws -> Void
     ) async throws {
-        var waiting: [ShownRecord] = []
+        var waiting: [DisplayedRecord] = []
         var skipped = 0
         var lastSent = ContinuousClock.now
         // Notify the browser that it is connected.
@@ -57,7 +57,7 @@ struct RecordFollower: Sendable {
             if left > .zero, let batch = try await consumer.poll(timeout: left) {
                 let found = batch.records.filter { filter.matches($0, schemas) }
                 waiting += found.suffix(Self.shown).map {
-                    ShownRecord($0, limit: RecordScan.shownBytes, schemas)
+                    DisplayedRecord($0, limit: RecordScan.shownBytes, schemas)
                 }
                 skipped += max(0, found.count - Self.shown)
                 let surplus = max(0, waiting.count - Self.shown)

@@ -7,14 +7,14 @@ import MartletClient
 /// to the records not yet returned, so a later scan resumes without gaps or duplicates.
 struct RecordScan {
     /// The number of records in a chunk across all partitions, which bounds memory use.
-    private static let firstStretch = 5_000
-    private static let mostStretch = 100_000
+    private static let initialChunkRecords = 5_000
+    private static let maxChunkRecords = 100_000
     /// The chunk size without a filter.
-    private static let plainStretch = 20_000
+    private static let unfilteredChunkRecords = 20_000
     /// The maximum number of bytes of a key, value or header that a list shows.
     static let shownBytes = 4096
     /// No new chunk is started after this time.
-    private static let patience = Duration.seconds(1)
+    private static let timeout = Duration.seconds(1)
 
     /// A record that matches the filter.
     private struct Match {
@@ -22,7 +22,7 @@ struct RecordScan {
         let offset: Int64
         let timestamp: Int64
         /// Nil once `maxKeptBytes` is reached; the record is read again if it is returned.
-        var shown: ShownRecord?
+        var shown: DisplayedRecord?
     }
 
     /// The maximum number of bytes of matching records kept while a chunk is read.
@@ -52,27 +52,27 @@ struct RecordScan {
     /// passed.
     mutating func next(
         _ limit: Int, _ reader: RangeReader
-    ) async throws(ClientError) -> [ShownRecord] {
-        var given: [ShownRecord] = []
+    ) async throws(ClientError) -> [DisplayedRecord] {
+        var given: [DisplayedRecord] = []
         let start = ContinuousClock.now
-        var stretch = Self.firstStretch
+        var chunkRecords = Self.initialChunkRecords
         repeat {
-            let wanted = limit - given.count
+            let requested = limit - given.count
             // The newest records may all be in one partition.
             let width =
                 filter.isEmpty
-                ? min(wanted, Self.plainStretch / max(1, rest.count))
-                : stretch / max(1, rest.count)
-            given += try await look(Int64(max(1, width)), wanted, reader)
-            stretch = min(stretch * 4, Self.mostStretch)
+                ? min(requested, Self.unfilteredChunkRecords / max(1, rest.count))
+                : chunkRecords / max(1, rest.count)
+            given += try await snapshot(Int64(max(1, width)), requested, reader)
+            chunkRecords = min(chunkRecords * 4, Self.maxChunkRecords)
         } while given.count < limit && !rest.isEmpty
-            && ContinuousClock.now - start < Self.patience
+            && ContinuousClock.now - start < Self.timeout
         return given
     }
 
-    private mutating func look(
+    private mutating func snapshot(
         _ width: Int64, _ limit: Int, _ reader: RangeReader
-    ) async throws(ClientError) -> [ShownRecord] {
+    ) async throws(ClientError) -> [DisplayedRecord] {
         var parts: [TopicPartition: Range<Int64>] = [:]
         for (number, range) in rest {
             let width = min(width, Int64(range.count))
@@ -84,7 +84,7 @@ struct RecordScan {
         var found: [Int32: [Match]] = [:]
         var seen = 0
         var keptBytes = 0
-        try await reader.read(parts, until: .now + ClusterClients.patience) { record in
+        try await reader.read(parts, until: .now + ClusterClients.timeout) { record in
             seen += 1
             guard filter.matches(record, schemas) else { return true }
             let shown = keptBytes < Self.maxKeptBytes ? show(record) : nil
@@ -101,15 +101,15 @@ struct RecordScan {
         return try await load(given, reader)
     }
 
-    private func show(_ record: ConsumerRecord) -> ShownRecord {
-        ShownRecord(record, limit: Self.shownBytes, schemas)
+    private func show(_ record: ConsumerRecord) -> DisplayedRecord {
+        DisplayedRecord(record, limit: Self.shownBytes, schemas)
     }
 
     /// Returns the records of `matches`, reading those again that were not kept. A record that
     /// has been deleted since is omitted.
     private func load(
         _ matches: [Match], _ reader: RangeReader
-    ) async throws(ClientError) -> [ShownRecord] {
+    ) async throws(ClientError) -> [DisplayedRecord] {
         var shown = matches.map(\.shown)
         var indexes: [Int32: [Int64: Int]] = [:]
         var ranges: [TopicPartition: Range<Int64>] = [:]
@@ -119,7 +119,7 @@ struct RecordScan {
             let start = min(match.offset, ranges[id]?.lowerBound ?? .max)
             ranges[id] = start..<max(match.offset + 1, ranges[id]?.upperBound ?? 0)
         }
-        try await reader.read(ranges, until: .now + ClusterClients.patience) { record in
+        try await reader.read(ranges, until: .now + ClusterClients.timeout) { record in
             if let index = indexes[record.partition]?[record.offset.rawValue] {
                 shown[index] = show(record)
             }

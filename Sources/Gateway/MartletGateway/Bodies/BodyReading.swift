@@ -62,12 +62,12 @@ extension Request {
         }
         var bytes: [UInt8] = []
         do {
-            let pieces = BodyPieces(body)
-            while let piece = try await pieces.next(holding: memory) {
-                let size = bytes.count + piece.readableBytes
+            let chunks = BodyChunks(body)
+            while let chunk = try await chunks.next(holding: memory) {
+                let size = bytes.count + chunk.readableBytes
                 guard size <= limit else { throw tooLarge }
                 try await memory.grow(to: size * MemoryCost.perBufferedByte)
-                bytes += piece.readableBytesView
+                bytes += chunk.readableBytesView
             }
         } catch { throw error as? RESTError ?? tooLarge }
         return bytes

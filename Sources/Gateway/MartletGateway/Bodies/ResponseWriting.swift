@@ -6,7 +6,7 @@ import RESTCore
 /// to the response before it calls `close`.
 ///
 /// The unchecked conformance holds because the owner waits for the child task before it writes.
-private final class LentWriter: ResponseBodyWriter, @unchecked Sendable {
+private final class BorrowedWriter: ResponseBodyWriter, @unchecked Sendable {
     private var writer: any ResponseBodyWriter
 
     init(_ writer: any ResponseBodyWriter) { self.writer = writer }
@@ -23,7 +23,7 @@ private struct SlicingWriter: ResponseBodyWriter {
     /// How long a client may leave a slice unread before its connection is closed.
     private static let writeTimeout = Duration.seconds(60)
 
-    let output: LentWriter
+    let output: BorrowedWriter
 
     func write(_ buffer: ByteBuffer) async throws {
         var rest = buffer
@@ -40,7 +40,7 @@ private struct SlicingWriter: ResponseBodyWriter {
         try await inTime { try await $0.close() }
     }
 
-    private func inTime(_ write: @escaping @Sendable (LentWriter) async throws -> Void) async throws
+    private func inTime(_ write: @escaping @Sendable (BorrowedWriter) async throws -> Void) async throws
     {
         let error = RESTError(408, "Timed out waiting for the client to read the response")
         try await withTimeout(Self.writeTimeout, throwing: error) { [output] in
@@ -60,7 +60,7 @@ extension Response {
         let content = body
         body = ResponseBody(contentLength: size) { writer in
             defer { memory.resize(to: 0) }
-            try await content.write(SlicingWriter(output: LentWriter(writer)))
+            try await content.write(SlicingWriter(output: BorrowedWriter(writer)))
         }
     }
 }
@@ -75,7 +75,7 @@ extension ResponseBody {
     ) -> ResponseBody {
         let events = self
         return ResponseBody { writer in
-            let output = LentWriter(writer)
+            let output = BorrowedWriter(writer)
             do {
                 try await authentication.whileValid { try await events.write(output) }
             } catch let error as RESTError where error.status == 401 {

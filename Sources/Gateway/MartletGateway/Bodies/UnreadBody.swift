@@ -9,20 +9,20 @@ import NIOCore
 ///
 /// The unchecked conformance holds because the route reads first, and `discard` runs after it.
 final class UnreadBody: AsyncSequence, AsyncIteratorProtocol, @unchecked Sendable {
-    private var pieces: RequestBody.AsyncIterator
+    private var chunks: RequestBody.AsyncIterator
 
     /// Takes over the body of `request`; nil if the server discards it, or the method has none.
     init?(of request: inout Request) {
         guard request.headers[.connection] == "close", request.method != .get,
             request.method != .head
         else { return nil }
-        pieces = request.body.makeAsyncIterator()
+        chunks = request.body.makeAsyncIterator()
         request.body = RequestBody(asyncSequence: self)
     }
 
     func makeAsyncIterator() -> UnreadBody { self }
 
-    func next() async throws -> ByteBuffer? { try await pieces.next() }
+    func next() async throws -> ByteBuffer? { try await chunks.next() }
 
     /// Returns a body that writes `response`, and then discards the rest of the request.
     func discard(after response: ResponseBody) -> ResponseBody {

@@ -18,7 +18,7 @@ struct ClientAccess: Sendable {
     private let properties: [String: String]
     /// The mechanism with which users authenticate; nil if the cluster does not use SASL.
     private let mechanism: SaslMechanism?
-    private let hasOwnLogin: Bool
+    private let hasOwnCredentials: Bool
     let log: Logger
 
     /// - Throws: `invalidSetting` if the properties are not valid for a client.
@@ -39,10 +39,10 @@ struct ClientAccess: Sendable {
         } else {
             mechanism = nil
         }
-        hasOwnLogin = given["sasl.jaas.config"] != nil
+        hasOwnCredentials = given["sasl.jaas.config"] != nil
         self.properties = properties
-        let somebody = hasOwnLogin ? nil : mechanism.map { Self.sasl($0, "somebody", "") }
-        let _: AdminSettings = try settings(somebody)
+        let anyUser = hasOwnCredentials ? nil : mechanism.map { Self.sasl($0, "somebody", "") }
+        let _: AdminSettings = try settings(anyUser)
     }
 
     private static func sasl(
@@ -58,8 +58,8 @@ struct ClientAccess: Sendable {
     /// Checks that the presence of credentials matches the cluster's authentication settings.
     ///
     /// - Throws: 401.
-    func check(_ login: Login?) throws(RESTError) {
-        if login == nil, mechanism != nil, !hasOwnLogin {
+    func check(_ login: BasicCredentials?) throws(RESTError) {
+        if login == nil, mechanism != nil, !hasOwnCredentials {
             throw RESTError(
                 401, 40101,
                 "Authentication failed: send your Kafka user name and password with HTTP "
@@ -75,13 +75,13 @@ struct ClientAccess: Sendable {
     }
 
     /// Whether the cluster authenticates users.
-    var hasLogins: Bool { mechanism != nil }
+    var authenticatesUsers: Bool { mechanism != nil }
 
     /// Whether the gateway can create clients without a user's credentials.
-    var actsForItself: Bool { !hasLogins || hasOwnLogin }
+    var canActWithoutUser: Bool { !authenticatesUsers || hasOwnCredentials }
 
     /// Returns the network settings for a user's clients, or for the gateway's if `login` is nil.
-    func network(for login: Login?) throws(ClientError) -> NetworkSettings {
+    func network(for login: BasicCredentials?) throws(ClientError) -> NetworkSettings {
         let settings: AdminSettings = try settings(for: login)
         return settings.network
     }
@@ -92,7 +92,7 @@ struct ClientAccess: Sendable {
     ///   - login: nil for the gateway's own credentials.
     ///   - configure: overrides defaults. The gateway's properties take precedence.
     func settings<Settings: ClientSettings>(
-        for login: Login?, _ configure: (inout Settings) -> Void = { _ in }
+        for login: BasicCredentials?, _ configure: (inout Settings) -> Void = { _ in }
     ) throws(ClientError) -> Settings {
         try settings(
             login.flatMap { login in mechanism.map { Self.sasl($0, login.user, login.password) } },

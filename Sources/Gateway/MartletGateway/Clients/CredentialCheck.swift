@@ -17,7 +17,7 @@ final class CredentialCheck: Sendable {
     ///
     /// - Parameter login: nil for the gateway's own credentials.
     /// - Throws: 401 if they are rejected; the last broker's error if none is reachable.
-    func run(_ login: Login?) async throws(RESTError) {
+    func run(_ login: BasicCredentials?) async throws(RESTError) {
         var settings: AdminSettings
         do {
             settings = try access.settings(for: login) {

@@ -42,12 +42,12 @@ extension UserClients {
             guard case .unsupportedRequest = error else { throw error }
             return
         }
-        guard let answer = found.topics.first else { return }
+        guard let response = found.topics.first else { return }
         // The broker reports no operations for a topic that does not exist yet.
         let isAllowed =
-            answer.errorCode == 0
-            ? answer.topicAuthorizedOperations.allow(.read)
-            : answer.errorCode != KafkaError.topicAuthorizationFailed.rawValue
+            response.errorCode == 0
+            ? response.topicAuthorizedOperations.allow(.read)
+            : response.errorCode != KafkaError.topicAuthorizationFailed.rawValue
         guard isAllowed else {
             throw .broker(
                 .topicAuthorizationFailed, message: "Not authorized to read topic \(topic)")
@@ -56,8 +56,8 @@ extension UserClients {
 
     private func checkMayAlterCluster() async throws(ClientError) {
         let request = DescribeClusterRequest(includeClusterAuthorizedOperations: true)
-        let answer = try await admin().send(request, to: .any, versions: 0...2).response
-        guard answer.errorCode == 0, answer.clusterAuthorizedOperations.allow(.alter) else {
+        let response = try await admin().send(request, to: .any, versions: 0...2).response
+        guard response.errorCode == 0, response.clusterAuthorizedOperations.allow(.alter) else {
             throw .broker(
                 .clusterAuthorizationFailed,
                 message: "Managing connectors requires the ALTER permission on the cluster")

@@ -8,14 +8,14 @@ import Synchronization
 final class UserClients: Sendable {
     let access: ClientAccess
     /// Nil for the gateway's own credentials.
-    let login: Login?
+    let login: BasicCredentials?
     let authentication: Authentication
     let fetch: SharedFetch
     private let made = Mutex<(admin: Admin?, producer: Producer?)>((nil, nil))
     /// The user's cached permissions and their expiry times.
     let granted = Mutex<[Permission: ContinuousClock.Instant]>([:])
 
-    init(_ access: ClientAccess, _ login: Login?, _ authentication: Authentication) {
+    init(_ access: ClientAccess, _ login: BasicCredentials?, _ authentication: Authentication) {
         self.access = access
         self.login = login
         self.authentication = authentication

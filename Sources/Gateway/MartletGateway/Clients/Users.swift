@@ -5,7 +5,7 @@ struct Users: Sendable {
     private let access: ClientAccess
     private let credentials: CredentialCheck
     /// By credentials; nil for the gateway's own.
-    private let table: IdleTable<Login?, UserClients>
+    private let table: IdleTable<BasicCredentials?, UserClients>
 
     init(_ access: ClientAccess, idleTimeout: Duration) {
         self.access = access
@@ -17,11 +17,11 @@ struct Users: Sendable {
     ///
     /// - Throws: 401 for missing or rejected credentials; otherwise the error of `body`.
     func acting<Value: Sendable>(
-        for login: Login?, _ body: (UserClients) async throws -> Value
+        for login: BasicCredentials?, _ body: (UserClients) async throws -> Value
     ) async throws -> Value {
         try access.check(login)
         // A background check may have rejected a password that has been set again since.
-        if access.hasLogins { table.evict(login) { $0.authentication.isRejected } }
+        if access.authenticatesUsers { table.evict(login) { $0.authentication.isRejected } }
         guard let clients = table.enter(login, orAdd: { newClients(login) }) else {
             throw RESTError(503, "The gateway is stopping")
         }
@@ -30,7 +30,7 @@ struct Users: Sendable {
             try await clients.authentication.verify()
             return try await body(clients)
         } catch {
-            let wasNeverValid = access.hasLogins && !clients.authentication.wasAccepted
+            let wasNeverValid = access.authenticatesUsers && !clients.authentication.wasAccepted
             if wasNeverValid || RESTService.refusal(error).status == 401 {
                 table.evict(login) { $0 === clients }
             }
@@ -38,8 +38,8 @@ struct Users: Sendable {
         }
     }
 
-    private func newClients(_ login: Login?) -> UserClients {
-        guard access.hasLogins else { return UserClients(access, login, .init(check: nil)) }
+    private func newClients(_ login: BasicCredentials?) -> UserClients {
+        guard access.authenticatesUsers else { return UserClients(access, login, .init(check: nil)) }
         let authentication = Authentication { [credentials] () async throws(RESTError) in
             try await credentials.run(login)
         }

@@ -33,7 +33,7 @@ actor ConsumerInstance {
     }
 
     nonisolated let options: Options
-    nonisolated let group: JointCommits.Group
+    nonisolated let group: CommitBatcher.Group
     private let settings: ConsumerSettings
     private let log: Logger
     /// Created by the first subscription or assignment.
@@ -41,7 +41,7 @@ actor ConsumerInstance {
     private var consumer: Consumer? { reader?.consumer }
     private let fetch: SharedFetch
     private let authentication: Authentication
-    private let commits: JointCommits
+    private let commits: CommitBatcher
     private(set) var topics: [String] = []
     private var pattern: SubscriptionPattern?
     /// Fetched records that did not fit into the last response.
@@ -53,7 +53,7 @@ actor ConsumerInstance {
     /// The delayed auto-commit of a group member.
     private var committer: Task<Void, Never>?
     /// Whether this manually assigned instance is registered for the next joint commit.
-    private var awaitsJointCommit = false
+    private var awaitsBatchedCommit = false
     private var isReading = false
     private var isClosed = false
     /// Ends the observation of the owner's credentials.
@@ -61,7 +61,7 @@ actor ConsumerInstance {
 
     init(
         _ settings: ConsumerSettings, _ options: Options, _ user: UserClients,
-        _ commits: JointCommits, log: Logger
+        _ commits: CommitBatcher, log: Logger
     ) {
         self.settings = settings
         self.options = options
@@ -192,18 +192,18 @@ actor ConsumerInstance {
         for id in offsets.keys { handled[id] = nil }
         await commits.settle(group)
         try await consumer.commit(offsets)
-        noteCommitted(offsets)
+        recordCommitted(offsets)
     }
 
     /// Returns this instance's offsets for the joint commit that is starting.
-    func takePartInCommit() -> [TopicPartition: CommittedOffset] {
-        awaitsJointCommit = false
+    func joinBatchedCommit() -> [TopicPartition: CommittedOffset] {
+        awaitsBatchedCommit = false
         guard topics.isEmpty else { return [:] }
         defer { handled = [:] }
         return handled
     }
 
-    func noteCommitted(_ offsets: [TopicPartition: CommittedOffset]) {
+    func recordCommitted(_ offsets: [TopicPartition: CommittedOffset]) {
         for (id, offset) in offsets where read[id] == offset { read[id] = nil }
     }
 
@@ -222,8 +222,8 @@ actor ConsumerInstance {
         guard options.commitsAutomatically, !read.isEmpty else { return }
         var delay: Duration { (settings.group?.commitInterval ?? .zero) * .random(in: 0.8...1) }
         if topics.isEmpty {
-            guard !awaitsJointCommit else { return }
-            awaitsJointCommit = true
+            guard !awaitsBatchedCommit else { return }
+            awaitsBatchedCommit = true
             return await commits.add(self, after: delay)
         }
         guard committer == nil else { return }

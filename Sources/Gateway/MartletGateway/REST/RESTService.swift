@@ -16,7 +16,7 @@ final class RESTService: Sendable {
     let users: Users
     /// Shared with the registry and the console.
     let budget = MemoryBudget()
-    let commits: JointCommits
+    let commits: CommitBatcher
     let instances: IdleTable<ConsumerName, ConsumerInstance>
     private let registry: GatewayPart
     /// Cached after the first lookup.
@@ -30,7 +30,7 @@ final class RESTService: Sendable {
         self.access = access
         self.log = log
         users = Users(access, idleTimeout: settings.idleTimeout)
-        commits = JointCommits(users, log: log)
+        commits = CommitBatcher(users, log: log)
         instances = IdleTable(timeout: settings.idleTimeout) { await $0.close() }
     }
 
@@ -67,7 +67,7 @@ final class RESTService: Sendable {
 
     func respond(to http: Request) async -> Response {
         var isProxy = false
-        var answer: Answer
+        var answer: RESTResponse
         let memory = budget.reservation()
         do {
             let query = http.uri.queryParameters.map { (String($0.key), String($0.value)) }
@@ -80,7 +80,7 @@ final class RESTService: Sendable {
             if refusal.status >= 500 {
                 log.warning("\(http.method) \(http.uri.path) failed: \(refusal.message)")
             }
-            answer = Answer(refusal)
+            answer = RESTResponse(refusal)
         }
         if isProxy, answer.contentType == nil {
             answer.contentType = "application/vnd.kafka.v2+json"
@@ -100,15 +100,15 @@ final class RESTService: Sendable {
     /// Authenticates the request before any of its body is read.
     private func answer(
         _ request: RESTRequest, _ http: Request, _ memory: MemoryBudget.Reservation
-    ) async throws -> Answer {
+    ) async throws -> RESTResponse {
         let base = "\(settings.address.scheme)://\(http.head.authority ?? "localhost")"
         let operation = request.route.operation
         if operation == .page || operation == .proxy(.root) {
             // These need no credentials, but wrong ones are rejected as on every other route.
-            if access.hasLogins, let login = try http.login() {
+            if access.authenticatesUsers, let login = try http.login() {
                 try await users.acting(for: login) { _ in }
             }
-            return Answer(
+            return RESTResponse(
                 operation == .page
                     ? OpenAPI.page(base: base, version: settings.version) : .object([:])
             )
@@ -132,7 +132,7 @@ final class RESTService: Sendable {
         }
     }
 
-    private func answer(_ call: Call) async throws -> Answer {
+    private func answer(_ call: Call) async throws -> RESTResponse {
         switch call.request.route.operation {
         case .cluster(let operation): try await cluster(operation, call)
         case .config(let operation, let scope): try await config(operation, scope, call)

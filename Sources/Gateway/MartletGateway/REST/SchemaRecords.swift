@@ -115,18 +115,18 @@ struct SchemaRecords: Sendable {
     }
 
     private static func encode(
-        _ json: [UInt8]?, _ codec: SchemaCodec, _ place: String,
+        _ json: [UInt8]?, _ codec: SchemaCodec, _ path: String,
         _ budget: SchemaBudget = SchemaBudget()
     ) throws(RESTError) -> [UInt8]? {
         // Every value takes at least one byte.
         if let json, json.count > maxValues, case let count = JSONValueCount.count(in: json),
             count > maxValues
         {
-            throw .tooManyValues(place, count: count, limit: maxValues)
+            throw .tooManyValues(path, count: count, limit: maxValues)
         }
         guard let json else { return nil }
         do throws(DataError) { return try codec.encode(json, budget: budget) } catch {
-            throw .unfit(place, error.description)
+            throw .invalidData(path, error.description)
         }
     }
 
@@ -134,14 +134,14 @@ struct SchemaRecords: Sendable {
     func decode(_ data: [UInt8]?) async throws(RESTError) -> [UInt8]? {
         guard let data else { return nil }
         guard let id = SchemaCodec.id(of: data) else {
-            throw .unfit("data", "the data is not in the schema registry's wire format")
+            throw .invalidData("data", "the data is not in the schema registry's wire format")
         }
         let codec: SchemaCodec
         do throws(RegistryError) { codec = try await registry.codec(id) } catch {
             throw RESTError(error)
         }
         do throws(DataError) { return try codec.decode(data) } catch {
-            throw .unfit("data", error.description)
+            throw .invalidData("data", error.description)
         }
     }
 }

@@ -48,16 +48,16 @@ extension Route {
     }
 
     private static func configs(
-        _ path: String, _ scope: ConfigScope, _ whose: String, of owner: String?
+        _ path: String, _ scope: ConfigScope, _ ownerName: String, of owner: String?
     ) -> [Route] {
         let value = Shape.Member(
             "value", .nullable(.text), isRequired: true, "The new value, or null for the default")
         return [
             Route(
-                "GET", path, .config(.list, scope), "List configs of \(whose)",
+                "GET", path, .config(.list, scope), "List configs of \(ownerName)",
                 reply(scope, of: owner)),
             Route(
-                "POST", "\(path):alter", .config(.alter, scope), "Alter configs of \(whose)",
+                "POST", "\(path):alter", .config(.alter, scope), "Alter configs of \(ownerName)",
                 body: Body(
                     changes,
                     .object([
@@ -67,14 +67,14 @@ extension Route {
                         ])
                     ])), .none),
             Route(
-                "GET", "\(path)/{name}", .config(.describe, scope), "Describe a config of \(whose)",
+                "GET", "\(path)/{name}", .config(.describe, scope), "Describe a config of \(ownerName)",
                 Reply(200, data.config(Example.config, scope, of: owner))),
             Route(
-                "PUT", "\(path)/{name}", .config(.set, scope), "Set a config of \(whose)",
+                "PUT", "\(path)/{name}", .config(.set, scope), "Set a config of \(ownerName)",
                 body: Body(.object([value]), .object(["value": "86400000"])), .none),
             Route(
                 "DELETE", "\(path)/{name}", .config(.reset, scope),
-                "Reset a config of \(whose) to its default", .none),
+                "Reset a config of \(ownerName) to its default", .none),
         ]
     }
 
@@ -116,7 +116,7 @@ extension Route {
             "The operation that is allowed or denied"),
         Parameter("permission", .choice(ACLFields.permissions + ["ANY"]), "ALLOW or DENY"),
     ]
-    private static let ruleExample: JSONValue = .object([
+    private static let aclExample: JSONValue = .object([
         "resource_type": "TOPIC", "resource_name": "birds", "pattern_type": "LITERAL",
         "principal": "User:alice", "host": "*", "operation": "READ", "permission": "ALLOW",
     ])
@@ -127,12 +127,12 @@ extension Route {
             Reply(200, data.list("KafkaAcl", ["acls"], [data.acl(Example.rule)]))),
         Route(
             "POST", "\(root)/acls", .acl(.create), "Create an ACL",
-            body: Body(rule, ruleExample), Reply(201, nil)),
+            body: Body(rule, aclExample), Reply(201, nil)),
         Route(
             "POST", "\(root)/acls:batch", .acl(.createBatch), "Create several ACLs",
             body: Body(
                 .object([.init("data", .list(rule), isRequired: true)]),
-                .object(["data": .array([ruleExample])])), Reply(201, nil)),
+                .object(["data": .array([aclExample])])), Reply(201, nil)),
         Route(
             "DELETE", "\(root)/acls", .acl(.delete),
             "Delete the matching ACLs. resource_type, pattern_type, operation and permission are "

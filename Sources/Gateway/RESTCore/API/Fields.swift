@@ -9,10 +9,10 @@ public struct Fields: Sendable {
     /// Returns whether the member is present and not null.
     public func has(_ name: String) -> Bool { object[name] ?? .null != .null }
     public func text(_ name: String) -> String? { object[name]?.scalarText }
-    public func integer(_ name: String) -> Int64? { object[name]?.wholeNumber }
+    public func integer(_ name: String) -> Int64? { object[name]?.integerValue }
     /// Returns a partition or broker ID, which fits in 32 bits.
     public func id(_ name: String) -> Int32? { integer(name).flatMap { Int32(exactly: $0) } }
-    public func flag(_ name: String) -> Bool? { object[name]?.truth }
+    public func flag(_ name: String) -> Bool? { object[name]?.booleanValue }
     public func texts(_ name: String) -> [String]? {
         object[name]?.array.map { $0.compactMap(\.scalarText) }
     }

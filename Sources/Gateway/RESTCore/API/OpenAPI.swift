@@ -67,10 +67,10 @@ public enum OpenAPI {
         JSONObject(types.map { ($0, media) })
     }
 
-    private static func parameter(_ parameter: Route.Parameter, _ place: String) -> JSONValue {
+    private static func parameter(_ parameter: Route.Parameter, _ location: String) -> JSONValue {
         .object([
-            "name": .string(parameter.name), "in": .string(place),
-            "required": .boolean(place == "path"), "description": .string(parameter.help),
+            "name": .string(parameter.name), "in": .string(location),
+            "required": .boolean(location == "path"), "description": .string(parameter.help),
             "schema": parameter.shape.schema,
         ])
     }

@@ -2,7 +2,7 @@
 public enum Operation: Sendable, Hashable {
     case cluster(ClusterOperation)
     case config(ConfigOperation, ConfigScope)
-    case acl(ACLOperations)
+    case acl(ACLAction)
     case topic(TopicOperation)
     case group(GroupOperation)
     case records(RecordOperation)
@@ -25,7 +25,7 @@ public enum ConfigOperation: Sendable, Hashable {
 }
 
 /// The v3 operations on ACLs.
-public enum ACLOperations: Sendable, Hashable {
+public enum ACLAction: Sendable, Hashable {
     case find, create, createBatch, delete
 }
 

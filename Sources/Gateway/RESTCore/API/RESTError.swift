@@ -28,16 +28,16 @@ public struct RESTError: Error, Sendable, Equatable {
 
 extension RESTError {
     /// 404: there is no such path.
-    public static let noRoute = RESTError(
+    public static let routeNotFound = RESTError(
         404, "HTTP 404 Not Found: GET /openapi.json lists all routes")
 
     /// 404, 40401
-    public static func noTopic(_ name: String) -> RESTError {
+    public static func topicNotFound(_ name: String) -> RESTError {
         RESTError(404, 40401, "Topic \(name) not found. GET /topics lists all topics")
     }
 
     /// 404, 40402
-    public static func noPartition(_ number: Int32, of topic: String) -> RESTError {
+    public static func partitionNotFound(_ number: Int32, of topic: String) -> RESTError {
         RESTError(
             404, 40402,
             "Partition \(number) not found. GET /topics/\(topic)/partitions lists the topic's "
@@ -46,7 +46,7 @@ extension RESTError {
     }
 
     /// 404, 40403
-    public static func noConsumer(_ instance: String, in group: String) -> RESTError {
+    public static func consumerNotFound(_ instance: String, in group: String) -> RESTError {
         RESTError(
             404, 40403,
             "Consumer instance \(instance) not found in group \(group): it was deleted or has "
@@ -62,16 +62,16 @@ extension RESTError {
     }
 
     /// 406, 40601
-    public static func wrongFormat(_ asked: EmbeddedFormat, of own: EmbeddedFormat) -> RESTError {
+    public static func wrongFormat(_ requested: EmbeddedFormat, of own: EmbeddedFormat) -> RESTError {
         RESTError(
             406, 40601,
             "The consumer instance was created with the format \(own.rawValue), not "
-                + "\(asked.rawValue): send Accept: \(own.contentType)")
+                + "\(requested.rawValue): send Accept: \(own.contentType)")
     }
 
     /// 422, 42203: a key or value that does not fit its format.
-    public static func unfit(_ place: String, _ reason: String) -> RESTError {
-        RESTError(422, 42203, "\(place): \(reason)")
+    public static func invalidData(_ path: String, _ reason: String) -> RESTError {
+        RESTError(422, 42203, "\(path): \(reason)")
     }
 }
 
@@ -106,13 +106,13 @@ extension RESTError {
         case .brokerNotAvailable: self.init(503, 50302, message)
         case .messageTooLarge, .recordListTooLarge: self.init(413, 413, message)
         case let error where error.isRetriable: self.init(500, 50003, "\(message). Try again later")
-        case let error where Self.faultsOfRequests.contains(error):
+        case let error where Self.badRequestErrors.contains(error):
             self.init(400, 40002, message)
         default: self.init(500, 50002, "Kafka error: \(message)")
         }
     }
 
-    private static let faultsOfRequests: Set<KafkaError> = [
+    private static let badRequestErrors: Set<KafkaError> = [
         .invalidTopicException, .topicAlreadyExists, .invalidPartitions,
         .invalidReplicationFactor, .invalidReplicaAssignment, .invalidConfig, .invalidRequest,
         .unsupportedVersion, .policyViolation, .securityDisabled, .topicDeletionDisabled,

@@ -108,7 +108,7 @@ public struct Route: Sendable {
             return (all[index], all[index].names(in: path))
         }
         let methods = methods(of: path)
-        guard !methods.isEmpty else { throw .noRoute }
+        guard !methods.isEmpty else { throw .routeNotFound }
         throw RESTError(
             405,
             "HTTP 405 Method Not Allowed: this path supports "

@@ -45,53 +45,53 @@ public indirect enum Shape: Sendable {
 extension Shape {
     /// Validates a value in a body.
     ///
-    /// - Parameter place: its path, such as `configs[0].name`; empty for the whole body.
+    /// - Parameter path: its path, such as `configs[0].name`; empty for the whole body.
     /// - Throws: 422 if something is missing; 400 for a wrong type.
-    func check(_ value: JSONValue, at place: String) throws(RESTError) {
+    func check(_ value: JSONValue, at path: String) throws(RESTError) {
         switch self {
         case .anything: return
-        case .nullable(let shape): if value != .null { try shape.check(value, at: place) }
-        case .text: if value.scalarText == nil { throw mismatch(value, place) }
+        case .nullable(let shape): if value != .null { try shape.check(value, at: path) }
+        case .text: if value.scalarText == nil { throw mismatch(value, path) }
         case .choice(let words):
             guard let text = value.string, words.contains(text.uppercased()) || words.contains(text)
-            else { throw mismatch(value, place) }
+            else { throw mismatch(value, path) }
         case .integer(let range):
-            guard let number = value.wholeNumber, range.contains(number) else {
-                throw mismatch(value, place)
+            guard let number = value.integerValue, range.contains(number) else {
+                throw mismatch(value, path)
             }
-        case .flag: if value.truth == nil { throw mismatch(value, place) }
+        case .flag: if value.booleanValue == nil { throw mismatch(value, path) }
         case .list(let shape):
-            guard let elements = value.array else { throw mismatch(value, place) }
+            guard let elements = value.array else { throw mismatch(value, path) }
             for (index, element) in elements.enumerated() {
-                try shape.check(element, at: "\(place)[\(index)]")
+                try shape.check(element, at: "\(path)[\(index)]")
             }
         case .dictionary(let shape):
-            guard let object = value.object else { throw mismatch(value, place) }
+            guard let object = value.object else { throw mismatch(value, path) }
             for entry in object.members {
-                try shape.check(entry.value, at: Self.join(place, entry.name))
+                try shape.check(entry.value, at: Self.join(path, entry.name))
             }
-        case .object(let members): try check(value, members, at: place)
+        case .object(let members): try check(value, members, at: path)
         }
     }
 
     private func check(
-        _ value: JSONValue, _ members: [Member], at place: String
+        _ value: JSONValue, _ members: [Member], at path: String
     ) throws(RESTError) {
-        guard let object = value.object else { throw mismatch(value, place) }
+        guard let object = value.object else { throw mismatch(value, path) }
         for entry in object.members {
             let name = entry.name
             guard let member = members.first(where: { $0.name == name }) else {
                 let known = members.map(\.name).joined(separator: ", ")
                 throw RESTError(
-                    422, "Unrecognized field \(Self.join(place, name)): expected one of \(known)")
+                    422, "Unrecognized field \(Self.join(path, name)): expected one of \(known)")
             }
             // For an optional member, null is equivalent to absent.
             if entry.value == .null, !member.isRequired { continue }
-            try member.shape.check(entry.value, at: Self.join(place, name))
+            try member.shape.check(entry.value, at: Self.join(path, name))
         }
         for member in members where member.isRequired && object[member.name] == nil {
             throw RESTError(
-                422, "\(Self.join(place, member.name)) is missing: expected \(member.shape)")
+                422, "\(Self.join(path, member.name)) is missing: expected \(member.shape)")
         }
     }
 
@@ -100,16 +100,16 @@ extension Shape {
 
     /// Returns the path of a member, for error messages. A long name is truncated, because the
     /// path is copied for every value nested in the member.
-    static func join(_ place: String, _ name: String) -> String {
+    static func join(_ path: String, _ name: String) -> String {
         let name =
             name.utf8.count <= maxQuotedName
             ? name : String(Substring(name.unicodeScalars.prefix(maxQuotedName))) + "…"
-        return place.isEmpty ? name : "\(place).\(name)"
+        return path.isEmpty ? name : "\(path).\(name)"
     }
 
-    private func mismatch(_ value: JSONValue, _ place: String) -> RESTError {
-        let what = place.isEmpty ? "The request body" : place
-        return RESTError(400, "\(what) must be \(self), got \(value.excerpt)")
+    private func mismatch(_ value: JSONValue, _ path: String) -> RESTError {
+        let subject = path.isEmpty ? "The request body" : path
+        return RESTError(400, "\(subject) must be \(self), got \(value.excerpt)")
     }
 }
 
@@ -151,9 +151,9 @@ extension JSONValue {
         }
     }
 
-    var wholeNumber: Int64? { int64 ?? string.flatMap { Int64($0) } }
+    var integerValue: Int64? { int64 ?? string.flatMap { Int64($0) } }
 
-    var truth: Bool? {
+    var booleanValue: Bool? {
         boolean ?? string.flatMap { Bool($0) }
     }
 

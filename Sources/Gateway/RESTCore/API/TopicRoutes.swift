@@ -106,7 +106,7 @@ extension Route {
         let path = "\(root)/{consumer_group_id}"
         let lags = data.lagSummary([Example.lag], of: "readers")
         let group = ["consumer-groups", "readers"]
-        let place = group + ["consumers", Example.member.id, "assignments"]
+        let position = group + ["consumers", Example.member.id, "assignments"]
         let assignment = data.assignment("birds", 0, to: Example.member.id, in: "readers")
         let consumer = data.consumer(Example.member, in: "readers")
         let lag = data.lag(Example.lag, in: "readers")
@@ -124,7 +124,7 @@ extension Route {
             Route(
                 "GET", "\(path)/consumers/{consumer_id}/assignments", .group(.assignments),
                 "List the partitions assigned to a member",
-                Reply(200, data.list("KafkaConsumerAssignment", place, [assignment]))),
+                Reply(200, data.list("KafkaConsumerAssignment", position, [assignment]))),
             Route(
                 "GET",
                 "\(path)/consumers/{consumer_id}/assignments/{topic_name}/partitions/{partition_id}",

@@ -14,8 +14,8 @@ public enum DataFormat: String, Sendable, CaseIterable {
 
     /// Reads the next value as bytes. Returns nil for null.
     ///
-    /// - Parameter place: its path, for error messages.
-    func read(_ reader: inout JSONReader, _ place: String) throws(RESTError) -> [UInt8]? {
+    /// - Parameter path: its path, for error messages.
+    func read(_ reader: inout JSONReader, _ path: String) throws(RESTError) -> [UInt8]? {
         do throws(DataError) {
             if reader.null() { return nil }
             guard self != .json, !hasSchema else { return try EmbeddedJSON.take(&reader) }
@@ -32,7 +32,7 @@ public enum DataFormat: String, Sendable, CaseIterable {
                 throw DataError("data=\(found) is not a valid base64 string")
             }
             return bytes
-        } catch { throw .unfit(place, "\(error)") }
+        } catch { throw .invalidData(path, "\(error)") }
     }
 }
 

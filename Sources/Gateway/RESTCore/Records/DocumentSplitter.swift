@@ -17,9 +17,9 @@ public struct DocumentSplitter: Sendable {
     /// Consumes the next piece and returns the documents that it completes.
     ///
     /// - Throws: 413 for a document over the limit; 400 for one that is not an object.
-    public mutating func take(_ piece: some Sequence<UInt8>) throws(RESTError) -> [[UInt8]] {
+    public mutating func take(_ chunk: some Sequence<UInt8>) throws(RESTError) -> [[UInt8]] {
         var documents: [[UInt8]] = []
-        for byte in piece {
+        for byte in chunk {
             if depth == 0 {
                 if byte <= 0x20 || byte == UInt8(ascii: ",") { continue }
                 guard byte == UInt8(ascii: "{") else { throw notAnObject(byte) }

@@ -53,18 +53,18 @@ public struct ProduceBody: Sendable {
     }
 
     private static func record(
-        _ reader: inout JSONReader, _ format: DataFormat, _ empty: ProducerRecord, _ place: String
+        _ reader: inout JSONReader, _ format: DataFormat, _ empty: ProducerRecord, _ path: String
     ) throws(RESTError) -> ProducerRecord {
         var record = empty
         try reader.members { reader, name throws(RESTError) in
             switch name {
-            case "value": record.value = try format.read(&reader, "\(place).value")
-            case "key": record.key = try format.read(&reader, "\(place).key")
+            case "value": record.value = try format.read(&reader, "\(path).value")
+            case "key": record.key = try format.read(&reader, "\(path).key")
             case "partition" where empty.partition == nil:
-                record.partition = try reader.id("\(place).partition")
+                record.partition = try reader.id("\(path).partition")
             default:
                 throw RESTError(
-                    422, "Unrecognized field \(place).\(name): expected key, value or partition")
+                    422, "Unrecognized field \(path).\(name): expected key, value or partition")
             }
         }
         return record
@@ -77,7 +77,7 @@ extension JSONReader {
     mutating func members(
         _ take: (inout JSONReader, String) throws(RESTError) -> Void
     ) throws(RESTError) {
-        do throws(DataError) { try open(UInt8(ascii: "{")) } catch { throw Self.noJSON(error) }
+        do throws(DataError) { try open(UInt8(ascii: "{")) } catch { throw Self.malformedJSON(error) }
         var isFirst = true
         while let name = try nextName(&isFirst) { try take(&self, name) }
     }
@@ -85,14 +85,14 @@ extension JSONReader {
     private mutating func nextName(_ isFirst: inout Bool) throws(RESTError) -> String? {
         do throws(DataError) {
             return try next(until: UInt8(ascii: "}"), isFirst: &isFirst) ? try name() : nil
-        } catch { throw Self.noJSON(error) }
+        } catch { throw Self.malformedJSON(error) }
     }
 
     /// Reads an array. `take` must consume each element.
     mutating func elements(
         _ take: (inout JSONReader, Int) throws(RESTError) -> Void
     ) throws(RESTError) {
-        do throws(DataError) { try open(UInt8(ascii: "[")) } catch { throw Self.noJSON(error) }
+        do throws(DataError) { try open(UInt8(ascii: "[")) } catch { throw Self.malformedJSON(error) }
         var isFirst = true
         var index = 0
         while try hasElement(&isFirst) {
@@ -104,16 +104,16 @@ extension JSONReader {
     private mutating func hasElement(_ isFirst: inout Bool) throws(RESTError) -> Bool {
         do throws(DataError) { return try next(until: UInt8(ascii: "]"), isFirst: &isFirst) } catch
         {
-            throw Self.noJSON(error)
+            throw Self.malformedJSON(error)
         }
     }
 
     mutating func ignore() throws(RESTError) {
-        do throws(DataError) { try skip() } catch { throw Self.noJSON(error) }
+        do throws(DataError) { try skip() } catch { throw Self.malformedJSON(error) }
     }
 
     mutating func finish() throws(RESTError) {
-        do throws(DataError) { try end() } catch { throw Self.noJSON(error) }
+        do throws(DataError) { try end() } catch { throw Self.malformedJSON(error) }
     }
 
     /// The size in bytes of the largest array or object that `scalar` parses.
@@ -138,10 +138,10 @@ extension JSONReader {
     }
 
     /// Reads a small value and validates it against `shape`.
-    mutating func plain(_ shape: Shape, _ place: String) throws(RESTError) -> JSONValue {
+    mutating func plain(_ shape: Shape, _ path: String) throws(RESTError) -> JSONValue {
         let found: JSONValue
-        do throws(DataError) { found = try scalar() } catch { throw Self.noJSON(error) }
-        try shape.check(found, at: place)
+        do throws(DataError) { found = try scalar() } catch { throw Self.malformedJSON(error) }
+        try shape.check(found, at: path)
         return found
     }
 
@@ -157,21 +157,21 @@ extension JSONReader {
     }
 
     /// Reads a partition number, schema ID or schema version. Returns nil for null.
-    mutating func id(_ place: String) throws(RESTError) -> Int32? {
+    mutating func id(_ path: String) throws(RESTError) -> Int32? {
         if null() { return nil }
         if let number = integer(in: 0...Int64(Int32.max)) { return Int32(number) }
-        return try plain(.nullable(.id), place).wholeNumber.flatMap { Int32(exactly: $0) }
+        return try plain(.nullable(.id), path).integerValue.flatMap { Int32(exactly: $0) }
     }
 
     /// Reads a string, or a number or Boolean as a string. Returns nil for null if `isNullable`.
-    mutating func text(_ place: String, isNullable: Bool = false) throws(RESTError) -> String? {
+    mutating func text(_ path: String, isNullable: Bool = false) throws(RESTError) -> String? {
         guard peek() == .quote else {
-            return try plain(isNullable ? .nullable(.text) : .text, place).scalarText
+            return try plain(isNullable ? .nullable(.text) : .text, path).scalarText
         }
-        do throws(DataError) { return try string() } catch { throw Self.noJSON(error) }
+        do throws(DataError) { return try string() } catch { throw Self.malformedJSON(error) }
     }
 
-    private static func noJSON(_ error: DataError) -> RESTError {
+    private static func malformedJSON(_ error: DataError) -> RESTError {
         RESTError(400, "The request body is not valid JSON: \(error)")
     }
 }

@@ -13,11 +13,11 @@ public enum ProduceReply {
         for (index, result) in results.enumerated() {
             if index > 0 { bytes.append(UInt8(ascii: ",")) }
             switch result {
-            case .success(let place):
+            case .success(let metadata):
                 bytes += "{\"partition\":".utf8
-                bytes.append(number: Int64(place.partition))
+                bytes.append(number: Int64(metadata.partition))
                 bytes += ",\"offset\":".utf8
-                bytes.append(number: place.offset?.rawValue ?? -1)
+                bytes.append(number: metadata.offset?.rawValue ?? -1)
                 bytes += ",\"error_code\":null,\"error\":null}".utf8
             case .failure(let error):
                 let error = RESTError(error)
@@ -37,7 +37,7 @@ public enum ProduceReply {
     ///
     /// - Parameter id: the ID of a batch entry, which is written instead of `error_code`.
     public static func append(
-        _ document: RecordDocument, at place: RecordMetadata, cluster: String, id: String? = nil,
+        _ document: RecordDocument, at metadata: RecordMetadata, cluster: String, id: String? = nil,
         to bytes: inout [UInt8]
     ) {
         if let id {
@@ -49,15 +49,15 @@ public enum ProduceReply {
         bytes += ",\"cluster_id\":".utf8
         bytes.append(quoted: cluster)
         bytes += ",\"topic_name\":".utf8
-        bytes.append(quoted: place.topic)
+        bytes.append(quoted: metadata.topic)
         bytes += ",\"partition_id\":".utf8
-        bytes.append(number: Int64(place.partition))
-        if let offset = place.offset {
+        bytes.append(number: Int64(metadata.partition))
+        if let offset = metadata.offset {
             bytes += ",\"offset\":".utf8
             bytes.append(number: offset.rawValue)
         }
         bytes += ",\"timestamp\":\"".utf8
-        ISOInstant(milliseconds: place.timestamp).append(to: &bytes)
+        ISOInstant(milliseconds: metadata.timestamp).append(to: &bytes)
         bytes.append(UInt8(ascii: "\""))
         append("key", document.keyFormat, document.keySchema, document.record.key, to: &bytes)
         append(

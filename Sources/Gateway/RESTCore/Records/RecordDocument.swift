@@ -61,7 +61,7 @@ public struct RecordDocument: Sendable, Equatable {
     static let batchLimit = 10_000
 
     private static func entry(
-        _ reader: inout JSONReader, to topic: String, _ place: String
+        _ reader: inout JSONReader, to topic: String, _ path: String
     ) throws(RESTError) -> (id: String, document: Result<RecordDocument, RESTError>) {
         _ = reader.peek()
         let start = reader.position
@@ -71,7 +71,7 @@ public struct RecordDocument: Sendable, Equatable {
         var id = ""
         try reader.members { reader, name throws(RESTError) in
             if name == "id" {
-                id = try reader.text("\(place).id") ?? ""
+                id = try reader.text("\(path).id") ?? ""
             } else {
                 try reader.ignore()
             }
@@ -79,40 +79,40 @@ public struct RecordDocument: Sendable, Equatable {
         guard !id.isEmpty, id.utf8.count <= 80 else {
             throw RESTError(
                 422, 42208,
-                "\(place): Batch entry identifier is not a valid string: id must have 1 to 80 "
+                "\(path): Batch entry identifier is not a valid string: id must have 1 to 80 "
                     + "bytes"
             )
         }
         reader.position = start
         defer { reader.position = end }
         do throws(RESTError) {
-            return (id, .success(try RecordDocument(&reader, to: topic, hasID: true, place)))
+            return (id, .success(try RecordDocument(&reader, to: topic, hasID: true, path)))
         } catch { return (id, .failure(error)) }
     }
 
     private init(
-        _ reader: inout JSONReader, to topic: String, hasID: Bool, _ place: String
+        _ reader: inout JSONReader, to topic: String, hasID: Bool, _ path: String
     ) throws(RESTError) {
         var record = ProducerRecord(topic: topic, value: nil)
         var formats: (key: DataFormat?, value: DataFormat?) = (nil, nil)
         var schemas: (key: SchemaChoice?, value: SchemaChoice?) = (nil, nil)
         try reader.members { reader, name throws(RESTError) in
-            let place = Shape.join(place, name)
+            let path = Shape.join(path, name)
             switch name {
-            case "partition_id": record.partition = try reader.id(place)
+            case "partition_id": record.partition = try reader.id(path)
             case "key":
-                (formats.key, schemas.key, record.key) = try Self.data(&reader, place)
+                (formats.key, schemas.key, record.key) = try Self.data(&reader, path)
             case "value":
-                (formats.value, schemas.value, record.value) = try Self.data(&reader, place)
-            case "headers": record.headers = try Self.headers(&reader, place)
-            case "timestamp": record.timestamp = try Self.timestamp(&reader, place)
+                (formats.value, schemas.value, record.value) = try Self.data(&reader, path)
+            case "headers": record.headers = try Self.headers(&reader, path)
+            case "timestamp": record.timestamp = try Self.timestamp(&reader, path)
             case "id" where hasID: try reader.ignore()
             // Clients may send the document's own length.
             case "original_size": try reader.ignore()
             default:
                 throw RESTError(
                     422,
-                    "Unrecognized field \(place): expected partition_id, headers, key, value or "
+                    "Unrecognized field \(path): expected partition_id, headers, key, value or "
                         + "timestamp"
                 )
             }
@@ -127,7 +127,7 @@ public struct RecordDocument: Sendable, Equatable {
     /// Parses `{"type":"JSON","data":…}`, in any order. Without a type, the data uses a schema: the
     /// one specified in the body, or the topic's latest.
     private static func data(
-        _ reader: inout JSONReader, _ place: String
+        _ reader: inout JSONReader, _ path: String
     ) throws(RESTError) -> (DataFormat?, SchemaChoice?, [UInt8]?) {
         if reader.null() { return (nil, nil, nil) }
         var format: DataFormat?
@@ -135,7 +135,7 @@ public struct RecordDocument: Sendable, Equatable {
         var data: Int?
         try reader.members { reader, name throws(RESTError) in
             switch name {
-            case "type": format = try self.format(&reader, "\(place).type")
+            case "type": format = try self.format(&reader, "\(path).type")
             case "data":
                 _ = reader.peek()
                 data = reader.position
@@ -143,7 +143,7 @@ public struct RecordDocument: Sendable, Equatable {
             case "schema", "schema_id", "schema_version", "subject", "subject_name_strategy":
                 try SchemaChoice.read(&reader, name, into: &schema)
             default:
-                throw RESTError(422, "Unrecognized field \(place).\(name): expected type or data")
+                throw RESTError(422, "Unrecognized field \(path).\(name): expected type or data")
             }
         }
         if format?.hasSchema ?? true {
@@ -151,7 +151,7 @@ public struct RecordDocument: Sendable, Equatable {
         } else if schema != nil {
             throw RESTError(
                 400,
-                "\(place): type \(format?.rawValue ?? "") does not use a schema. Remove the type "
+                "\(path): type \(format?.rawValue ?? "") does not use a schema. Remove the type "
                     + "or the schema fields")
         }
         guard let data else { return (format, schema, nil) }
@@ -159,15 +159,15 @@ public struct RecordDocument: Sendable, Equatable {
         defer { reader.position = end }
         reader.position = data
         do throws(RESTError) {
-            return (format, schema, try (format ?? .json).read(&reader, place))
+            return (format, schema, try (format ?? .json).read(&reader, path))
         } catch { throw RESTError(400, "Bad Request: \(error.message)") }
     }
 
     private static func format(
-        _ reader: inout JSONReader, _ place: String
+        _ reader: inout JSONReader, _ path: String
     ) throws(RESTError) -> DataFormat? {
         let start = reader.position
-        if reader.peek() == .quote, let word = try reader.text(place),
+        if reader.peek() == .quote, let word = try reader.text(path),
             let format = DataFormat(rawValue: word.uppercased())
         {
             return format
@@ -175,32 +175,32 @@ public struct RecordDocument: Sendable, Equatable {
         // Read the value again, to accept null or describe the mismatch.
         reader.position = start
         let words = DataFormat.allCases.map(\.rawValue)
-        _ = try reader.plain(.nullable(.choice(words)), place)
+        _ = try reader.plain(.nullable(.choice(words)), path)
         return nil
     }
 
     private static func headers(
-        _ reader: inout JSONReader, _ place: String
+        _ reader: inout JSONReader, _ path: String
     ) throws(RESTError) -> [RecordHeader] {
         var headers: [RecordHeader] = []
         if reader.null() { return headers }
         try reader.elements { reader, index throws(RESTError) in
-            let place = "\(place)[\(index)]"
+            let path = "\(path)[\(index)]"
             var header = RecordHeader(key: "", value: nil)
             var isNamed = false
             try reader.members { reader, name throws(RESTError) in
                 switch name {
                 case "name":
-                    header.key = try reader.text("\(place).name") ?? ""
+                    header.key = try reader.text("\(path).name") ?? ""
                     isNamed = true
-                case "value": header.value = try DataFormat.binary.read(&reader, "\(place).value")
+                case "value": header.value = try DataFormat.binary.read(&reader, "\(path).value")
                 default:
                     throw RESTError(
-                        422, "Unrecognized field \(place).\(name): expected name or value")
+                        422, "Unrecognized field \(path).\(name): expected name or value")
                 }
             }
             guard isNamed else {
-                throw RESTError(422, "\(place).name is missing: expected a string")
+                throw RESTError(422, "\(path).name is missing: expected a string")
             }
             headers.append(header)
         }
@@ -208,15 +208,15 @@ public struct RecordDocument: Sendable, Equatable {
     }
 
     private static func timestamp(
-        _ reader: inout JSONReader, _ place: String
+        _ reader: inout JSONReader, _ path: String
     ) throws(RESTError) -> Int64? {
         if let number = reader.integer(in: 0...Int64.max) { return number }
-        guard let text = try reader.text(place, isNullable: true) else { return nil }
+        guard let text = try reader.text(path, isNullable: true) else { return nil }
         if let number = Int64(text), number >= 0 { return number }
         guard let time = ISOInstant(text, .utc)?.milliseconds else {
             let found = JSONValue.string(text).excerpt
             throw RESTError(
-                400, "\(place) must be an ISO 8601 time such as 2021-02-05T19:14:42Z, got \(found)")
+                400, "\(path) must be an ISO 8601 time such as 2021-02-05T19:14:42Z, got \(found)")
         }
         return time
     }

@@ -71,7 +71,7 @@ extension Resources {
 
 extension RESTRequest {
     /// The ACL filter in the query parameters.
-    public var ruleFilter: ACLFields { ACLFields { option($0) } }
+    public var aclFilter: ACLFields { ACLFields { option($0) } }
 }
 
 extension Fields {

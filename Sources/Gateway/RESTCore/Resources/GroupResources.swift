@@ -91,10 +91,10 @@ extension Resources {
     public func assignment(
         _ topic: String, _ partition: Int32, to member: String, in group: String
     ) -> JSONValue {
-        let place = [topic, "partitions", "\(partition)"]
+        let position = [topic, "partitions", "\(partition)"]
         return item(
             "KafkaConsumerAssignment",
-            ["consumer-groups", group, "consumers", member, "assignments"] + place,
+            ["consumer-groups", group, "consumers", member, "assignments"] + position,
             [
                 "consumer-group=\(group)", "consumer=\(member)",
                 "assignment=\(topic)/partition=\(partition)",
@@ -128,23 +128,23 @@ extension Resources {
 
     /// Returns a group's maximum and total lag, or nil if it has no offsets.
     public func lagSummary(_ lags: [GroupLag], of group: String) -> JSONValue? {
-        guard let most = lags.max(by: { $0.lag < $1.lag }) else { return nil }
+        guard let maximum = lags.max(by: { $0.lag < $1.lag }) else { return nil }
         return item(
             "KafkaConsumerGroupLagSummary", ["consumer-groups", group, "lag-summary"],
             ["consumer-group=\(group)", "lag-summary"],
             [
                 "consumer_group_id": .string(group),
-                "max_lag_consumer_id": .string(most.member?.id ?? ""),
-                "max_lag_instance_id": .stringOrNull(most.member?.instanceID),
-                "max_lag_client_id": .string(most.member?.clientID ?? ""),
-                "max_lag_topic_name": .string(most.topic),
-                "max_lag_partition_id": .integer(most.partition), "max_lag": .integer(most.lag),
+                "max_lag_consumer_id": .string(maximum.member?.id ?? ""),
+                "max_lag_instance_id": .stringOrNull(maximum.member?.instanceID),
+                "max_lag_client_id": .string(maximum.member?.clientID ?? ""),
+                "max_lag_topic_name": .string(maximum.topic),
+                "max_lag_partition_id": .integer(maximum.partition), "max_lag": .integer(maximum.lag),
                 "total_lag": .integer(lags.reduce(Int64(0)) { $0.saturatingSum($1.lag) }),
-                "max_lag_consumer": most.member.map {
+                "max_lag_consumer": maximum.member.map {
                     related("consumer-groups", group, "consumers", $0.id)
                 } ?? .null,
                 "max_lag_partition": related(
-                    "topics", most.topic, "partitions", "\(most.partition)"),
+                    "topics", maximum.topic, "partitions", "\(maximum.partition)"),
             ])
     }
 }

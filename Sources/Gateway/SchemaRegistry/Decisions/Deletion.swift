@@ -4,41 +4,41 @@ import KafkaText
 extension RegistryState {
     /// Deletes one version. A soft-deleted version can still be read by ID.
     func delete(
-        _ place: SchemaPlace, isPermanent: Bool
+        _ location: SubjectVersion, isPermanent: Bool
     ) throws(RegistryError) -> RegistryDecision {
-        let subject = place.subject
-        guard var schema = schema(place) else {
-            throw subjects[subject] == nil ? .noSubject(subject) : .noVersion("\(place.version)")
+        let subject = location.subject
+        guard var schema = schema(location) else {
+            throw subjects[subject] == nil ? .subjectNotFound(subject) : .versionNotFound("\(location.version)")
         }
         try checkWritable(subject)
         if !isPermanent, schema.isDeleted {
             throw RegistryError(
                 40406,
-                "Subject '\(subject)' Version \(place.version) was soft deleted. "
+                "Subject '\(subject)' Version \(location.version) was soft deleted. "
                     + "Set permanent=true to delete permanently")
         }
         if isPermanent, !schema.isDeleted {
             throw RegistryError(
                 40407,
-                "Subject '\(subject)' Version \(place.version) was not deleted first before being "
+                "Subject '\(subject)' Version \(location.version) was not deleted first before being "
                     + "permanently deleted")
         }
-        try checkUnused(place, isPermanent: isPermanent, except: nil)
+        try checkUnused(location, isPermanent: isPermanent, except: nil)
         guard isPermanent else {
             schema.isDeleted = true
             return RegistryDecision(
-                records(.schema(place), schema.value), .integer(place.version))
+                records(.schema(location), schema.value), .integer(location.version))
         }
-        var records = records(.schema(place), nil)
+        var records = records(.schema(location), nil)
         if subjects[subject]?.count == 1 { records += settingsRecords(deleting: subject) }
-        return RegistryDecision(records, .integer(place.version))
+        return RegistryDecision(records, .integer(location.version))
     }
 
     /// Deletes all versions of a subject. A permanent delete also removes its settings.
     func delete(
         _ subject: SubjectName, isPermanent: Bool
     ) throws(RegistryError) -> RegistryDecision {
-        guard let versions = subjects[subject] else { throw .noSubject(subject) }
+        guard let versions = subjects[subject] else { throw .subjectNotFound(subject) }
         try checkWritable(subject)
         let deleted = isPermanent ? versions : versions.filter { !$0.isDeleted }
         if isPermanent, versions.contains(where: { !$0.isDeleted }) {
@@ -52,18 +52,18 @@ extension RegistryState {
                 "Subject '\(subject)' was soft deleted. Set permanent=true to delete permanently")
         }
         for version in deleted {
-            try checkUnused(version.place, isPermanent: isPermanent, except: subject)
+            try checkUnused(version.location, isPermanent: isPermanent, except: subject)
         }
-        let answer = JSONValue.array(deleted.map { .integer($0.version) })
+        let response = JSONValue.array(deleted.map { .integer($0.version) })
         guard isPermanent else {
             let value = JSONValue.members([
                 "subject": .string(subject.text), "version": .integer(last.version),
             ])
-            return RegistryDecision(records(.deleteSubject(subject.text), value.bytes), answer)
+            return RegistryDecision(records(.deleteSubject(subject.text), value.bytes), response)
         }
         // Delete in reverse order, since later versions may reference earlier ones.
-        let records = deleted.reversed().flatMap { self.records(.schema($0.place), nil) }
-        return RegistryDecision(records + settingsRecords(deleting: subject), answer)
+        let records = deleted.reversed().flatMap { self.records(.schema($0.location), nil) }
+        return RegistryDecision(records + settingsRecords(deleting: subject), response)
     }
 
     private func settingsRecords(deleting subject: SubjectName) -> [RegistryRecord] {
@@ -78,11 +78,11 @@ extension RegistryState {
 
     /// - Parameter subject: a subject whose references are ignored because it is deleted too.
     private func checkUnused(
-        _ place: SchemaPlace, isPermanent: Bool, except subject: SubjectName?
+        _ location: SubjectVersion, isPermanent: Bool, except subject: SubjectName?
     ) throws(RegistryError) {
-        let users = referrers(of: place, includesDeleted: isPermanent)
+        let users = referrers(of: location, includesDeleted: isPermanent)
         if let user = users.first(where: { $0.subject != subject }) {
-            throw .isReferenced(place, by: user)
+            throw .isReferenced(location, by: user)
         }
     }
 

@@ -95,9 +95,9 @@ extension RegistryState {
         // The new version supersedes soft-deleted versions of the same schema.
         for old in subjects[new.subject] ?? []
         where old.isDeleted && old.id == new.id && old.version < new.version
-            && referrers(of: old.place, includesDeleted: true).isEmpty
-        { records += self.records(.schema(old.place), nil) }
-        return records + self.records(.schema(new.place), new.value)
+            && referrers(of: old.location, includesDeleted: true).isEmpty
+        { records += self.records(.schema(old.location), nil) }
+        return records + self.records(.schema(new.location), new.value)
     }
 
     private static func answer(_ schema: RegisteredSchema) -> JSONValue {
@@ -205,7 +205,7 @@ extension RegistryState {
         if let found { return found }
         let versions = subjects[subject] ?? []
         let isThere = versions.contains { includesDeleted || !$0.isDeleted }
-        throw isThere ? .noSchema() : .noSubject(subject)
+        throw isThere ? .schemaNotFound() : .subjectNotFound(subject)
     }
 }
 

@@ -41,8 +41,8 @@ extension RegistryState {
     package func schema(id: Int, budget: SchemaBudget = SchemaBudget()) throws(RegistryError)
         -> ParsedSchema
     {
-        let place = ContextID(context: SubjectName.defaultContext, id: id)
-        guard let found = schema(place) else { throw .noSchema("\(id)") }
+        let location = ContextID(context: SubjectName.defaultContext, id: id)
+        guard let found = schema(location) else { throw .schemaNotFound("\(id)") }
         return try parse(found.content, of: found.subject, budget: budget)
     }
 
@@ -81,7 +81,7 @@ extension RegistryState {
                 name: reference.name, subject: reference.subject, version: latest ?? -1)
         }
         for reference in content.references
-        where self.schema(Self.place(of: reference, in: subject)) == nil {
+        where self.schema(Self.location(of: reference, in: subject)) == nil {
             throw ReferenceResolver.missing(reference)
         }
         var schema = try parse(content, of: subject, checks: checks)

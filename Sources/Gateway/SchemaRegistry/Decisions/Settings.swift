@@ -45,7 +45,7 @@ extension RegistryState {
     func deleteConfig(of subject: SubjectName?) throws(RegistryError) -> RegistryDecision {
         try checkWritable(name(subject))
         guard let old = configs[subject?.key] else {
-            if let subject { throw .noSubject(subject) }
+            if let subject { throw .subjectNotFound(subject) }
             return RegistryDecision(SubjectSettings(object: JSONObject()).json)
         }
         return RegistryDecision(
@@ -82,17 +82,17 @@ extension RegistryState {
                 "Cannot import since found existing subjects, such as \(schema.subject); delete them, "
                     + "or set the mode with force=true")
         }
-        let places = Set(schemas.map(\.place))
-        for place in places.sorted(by: { $0.subject < $1.subject }) {
-            let users = referrers(of: place, includesDeleted: true)
-            if let user = users.first(where: { !places.contains($0.place) }) {
-                throw .isReferenced(place, by: user)
+        let positions = Set(schemas.map(\.location))
+        for location in positions.sorted(by: { $0.subject < $1.subject }) {
+            let users = referrers(of: location, includesDeleted: true)
+            if let user = users.first(where: { !positions.contains($0.location) }) {
+                throw .isReferenced(location, by: user)
             }
         }
         let value = JSONValue.members([
             "subject": subject.text.isEmpty ? nil : .string(subject.text)
         ])
-        return schemas.flatMap { records(.schema($0.place), nil) }
+        return schemas.flatMap { records(.schema($0.location), nil) }
             + records(.clearSubject(subject.text.isEmpty ? nil : subject.text), value.bytes)
     }
 
@@ -101,7 +101,7 @@ extension RegistryState {
         of subject: SubjectName?, isRecursive: Bool
     ) throws(RegistryError) -> RegistryDecision {
         let old = modes[subject?.key]
-        if let subject, old == nil, !isRecursive { throw .noSubject(subject) }
+        if let subject, old == nil, !isRecursive { throw .subjectNotFound(subject) }
         var records = old == nil ? [] : records(.mode(subject?.text), nil)
         if isRecursive, name(subject).isContext {
             for other in modes.keys.compactMap({ $0?.string }).sortedByBytes()
@@ -109,7 +109,7 @@ extension RegistryState {
                 records += self.records(.mode(other), nil)
             }
         }
-        let answer = old ?? (subject == nil ? .readWrite : nil)
-        return RegistryDecision(records, .members(["mode": answer.map { .string($0.rawValue) }]))
+        let response = old ?? (subject == nil ? .readWrite : nil)
+        return RegistryDecision(records, .members(["mode": response.map { .string($0.rawValue) }]))
     }
 }

@@ -18,7 +18,7 @@ package struct RegistryRecord: Sendable, Equatable {
 
 /// The key of a registry record. Compaction keeps the last record of each key, compared as bytes.
 enum RecordKey: Sendable, Hashable {
-    case schema(SchemaPlace)
+    case schema(SubjectVersion)
     /// The settings of a subject or context; nil for the global ones.
     case config(String?)
     case mode(String?)
@@ -33,11 +33,11 @@ enum RecordKey: Sendable, Hashable {
     /// The key as Confluent's registry serializes it.
     var bytes: [UInt8] {
         switch self {
-        case .schema(let place):
+        case .schema(let location):
             Self.text(
                 "SCHEMA",
                 [
-                    "subject": .string(place.subject.text), "version": .integer(place.version),
+                    "subject": .string(location.subject.text), "version": .integer(location.version),
                     "magic": .integer(1),
                 ])
         case .config(let subject): Self.text("CONFIG", subject)
@@ -90,7 +90,7 @@ enum RecordKey: Sendable, Hashable {
             guard let magic = json["magic"]?.integer, (0...1).contains(magic) else {
                 throw DataError("the SCHEMA key has an unsupported format version")
             }
-            self = .schema(SchemaPlace(subject: SubjectName(subject), version: version))
+            self = .schema(SubjectVersion(subject: SubjectName(subject), version: version))
         case "CONFIG": self = .config(subject)
         case "MODE": self = .mode(subject)
         case "DELETE_SUBJECT":
@@ -121,7 +121,7 @@ extension RegisteredSchema {
     /// Parses a record's value.
     ///
     /// - Throws: `DataError` for a malformed value.
-    init(_ place: SchemaPlace, _ json: JSONValue) throws(DataError) {
+    init(_ location: SubjectVersion, _ json: JSONValue) throws(DataError) {
         guard let id = json["id"]?.integer, let text = json["schema"]?.string else {
             throw DataError("the schema record has no ID or schema text")
         }
@@ -130,7 +130,7 @@ extension RegisteredSchema {
             throw DataError("the schema record has the unknown schema type \(type)")
         }
         self.init(
-            subject: place.subject, version: place.version, id: id,
+            subject: location.subject, version: location.version, id: id,
             content: SchemaContent(
                 language: language, text: text,
                 references: SchemaReference.list(json["references"]),

@@ -37,16 +37,16 @@ package struct RegistryRoutes: Sendable {
         case "mode"?: return try mode(request, state)
         case "contexts"?: return try contexts(request, state)
         case "v1"?: return try metadata(request)
-        default: throw Self.noRoute(request)
+        default: throw Self.routeNotFound(request)
         }
     }
 
-    static func noRoute(_ request: RegistryRequest) -> RegistryError {
+    static func routeNotFound(_ request: RegistryRequest) -> RegistryError {
         RegistryError(404, "HTTP 404 Not Found: /\(request.path.joined(separator: "/"))")
     }
 
     /// Returns the error for a known path with an unsupported method.
-    static func noMethod(_ request: RegistryRequest) -> RegistryError {
+    static func methodNotAllowed(_ request: RegistryRequest) -> RegistryError {
         RegistryError(
             405,
             "HTTP 405 Method Not Allowed: \(request.method) /\(request.path.joined(separator: "/"))"
@@ -55,7 +55,7 @@ package struct RegistryRoutes: Sendable {
 
     private func metadata(_ request: RegistryRequest) throws(RegistryError) -> RegistryDecision {
         guard request.path.count == 3, request.path[1] == "metadata" else {
-            throw Self.noRoute(request)
+            throw Self.routeNotFound(request)
         }
         switch request.path[2] {
         case "id":
@@ -71,7 +71,7 @@ package struct RegistryRoutes: Sendable {
         case "version":
             return RegistryDecision(
                 .members(["version": .string(Self.version), "commitId": .string("")]))
-        default: throw Self.noRoute(request)
+        default: throw Self.routeNotFound(request)
         }
     }
 
@@ -87,15 +87,15 @@ package struct RegistryRoutes: Sendable {
         case ("DELETE", 2):
             return try state.delete(
                 context: SubjectName(":\(request.path[1].normalizedContext):").context)
-        case (_, 1...2): throw Self.noMethod(request)
-        default: throw Self.noRoute(request)
+        case (_, 1...2): throw Self.methodNotAllowed(request)
+        default: throw Self.routeNotFound(request)
         }
     }
 
     private func config(
         _ request: RegistryRequest, _ state: RegistryState
     ) throws(RegistryError) -> RegistryDecision {
-        guard request.path.count <= 2 else { throw Self.noRoute(request) }
+        guard request.path.count <= 2 else { throw Self.routeNotFound(request) }
         let scope = request.scope(request.path.dropFirst().first)
         try Self.check(scope)
         switch request.method {
@@ -112,14 +112,14 @@ package struct RegistryRoutes: Sendable {
                     "Subject '\(scope)' does not have subject-level compatibility configured")
             }
             return RegistryDecision(SubjectSettings(object: own ?? JSONObject()).json)
-        default: throw Self.noMethod(request)
+        default: throw Self.methodNotAllowed(request)
         }
     }
 
     private func mode(
         _ request: RegistryRequest, _ state: RegistryState
     ) throws(RegistryError) -> RegistryDecision {
-        guard request.path.count <= 2 else { throw Self.noRoute(request) }
+        guard request.path.count <= 2 else { throw Self.routeNotFound(request) }
         let scope = request.scope(request.path.dropFirst().first)
         try Self.check(scope)
         switch request.method {
@@ -136,7 +136,7 @@ package struct RegistryRoutes: Sendable {
             }
             let mode = own ?? state.mode(of: scope ?? SubjectName(""))
             return RegistryDecision(.members(["mode": .string(mode.rawValue)]))
-        default: throw Self.noMethod(request)
+        default: throw Self.methodNotAllowed(request)
         }
     }
 

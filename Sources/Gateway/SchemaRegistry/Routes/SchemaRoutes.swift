@@ -6,14 +6,14 @@ extension RegistryRoutes {
     func schemas(
         _ request: RegistryRequest, _ state: RegistryState
     ) throws(RegistryError) -> RegistryDecision {
-        guard request.method == "GET" else { throw Self.noMethod(request) }
+        guard request.method == "GET" else { throw Self.methodNotAllowed(request) }
         switch (request.path.dropFirst().first, request.path.count) {
         case (nil, _): return try list(request, state)
         case ("types"?, 2):
             return RegistryDecision(
                 .array(SchemaLanguage.allCases.map { .string($0.rawValue) }))
         case ("ids"?, 3...4):
-            guard let id = Int(request.path[2]) else { throw Self.noRoute(request) }
+            guard let id = Int(request.path[2]) else { throw Self.routeNotFound(request) }
             let schema = try state.schema(id, request)
             guard request.path.count == 4 else { return try answer(schema, id, request, state) }
             return try part(request.path[3], of: schema, request, state)
@@ -27,11 +27,11 @@ extension RegistryRoutes {
                         }))
             }
             guard request.path.count == 3, let schema = ids.first.flatMap(state.schema) else {
-                throw .noSchema(request.path[2])
+                throw .schemaNotFound(request.path[2])
             }
             return RegistryDecision(
                 .object(JSONObject(try state.contentJSON(schema, request))))
-        default: throw Self.noRoute(request)
+        default: throw Self.routeNotFound(request)
         }
     }
 
@@ -95,7 +95,7 @@ extension RegistryRoutes {
                             "subject": .string($0.subject.text), "version": .integer($0.version),
                         ])
                     }))
-        default: throw Self.noRoute(request)
+        default: throw Self.routeNotFound(request)
         }
     }
 
@@ -106,9 +106,9 @@ extension RegistryRoutes {
     ) throws(RegistryError) -> RegistryDecision {
         let path = request.path
         guard (4...5).contains(path.count), path[1] == "subjects", path[3] == "versions" else {
-            throw Self.noRoute(request)
+            throw Self.routeNotFound(request)
         }
-        guard request.method == "POST" else { throw Self.noMethod(request) }
+        guard request.method == "POST" else { throw Self.methodNotAllowed(request) }
         let subject = state.alias(of: request.subject(path[2]))
         let given = try SchemaRequest(try request.json())
         var versions = state.live(subject)
@@ -117,7 +117,7 @@ extension RegistryRoutes {
             case .latest: versions = versions.suffix(1)
             case .number(let number):
                 versions = versions.filter { $0.version == number }
-                if versions.isEmpty { throw .noVersion("\(number)") }
+                if versions.isEmpty { throw .versionNotFound("\(number)") }
             }
         }
         let isVerbose = request.flag("verbose")
@@ -160,12 +160,12 @@ extension RegistryState {
             let places = places[ContextID(context: context, id: id)] ?? []
             // In other contexts, the ID must be registered under the subject.
             let own = places.first { $0.subject.name.hasSameBytes(as: subject.name) }
-            if let place = own ?? (context.hasSameBytes(as: subject.context) ? places.first : nil),
-                let schema = schema(place)
+            if let location = own ?? (context.hasSameBytes(as: subject.context) ? places.first : nil),
+                let schema = schema(location)
             {
                 return schema
             }
         }
-        throw .noSchema("\(id)")
+        throw .schemaNotFound("\(id)")
     }
 }

@@ -7,7 +7,7 @@ extension RegistryRoutes {
         _ request: RegistryRequest, _ state: RegistryState
     ) throws(RegistryError) -> RegistryDecision {
         guard request.path.count > 1 else {
-            guard request.method == "GET" else { throw Self.noMethod(request) }
+            guard request.method == "GET" else { throw Self.methodNotAllowed(request) }
             return list(request, state)
         }
         let subject = state.alias(of: request.subject(request.path[1]))
@@ -20,14 +20,14 @@ extension RegistryRoutes {
                 try SchemaRequest(try request.json()), under: subject,
                 normalizes: request.flag("normalize"), includesDeleted: request.flag("deleted"))
             return RegistryDecision(try state.json(schema, request))
-        case (_, 2): throw Self.noMethod(request)
+        case (_, 2): throw Self.methodNotAllowed(request)
         default: break
         }
         switch request.path[2] {
         case "versions": return try versions(request, subject, state)
         case "metadata" where request.path.count == 3:
             return try latest(request, subject, state)
-        default: throw Self.noRoute(request)
+        default: throw Self.routeNotFound(request)
         }
     }
 
@@ -44,7 +44,7 @@ extension RegistryRoutes {
     private func latest(
         _ request: RegistryRequest, _ subject: SubjectName, _ state: RegistryState
     ) throws(RegistryError) -> RegistryDecision {
-        guard let versions = state.subjects[subject] else { throw .noSubject(subject) }
+        guard let versions = state.subjects[subject] else { throw .subjectNotFound(subject) }
         let names = request.query.filter { $0.name == "key" }.map(\.value)
         let values = request.query.filter { $0.name == "value" }.map(\.value)
         let found = versions.last { version in
@@ -52,7 +52,7 @@ extension RegistryRoutes {
             let properties = version.content.metadata?["properties"]
             return zip(names, values).allSatisfy { properties?[$0] == .string($1) }
         }
-        guard let found else { throw .noSchema() }
+        guard let found else { throw .schemaNotFound() }
         return RegistryDecision(try state.json(found, request))
     }
 
@@ -72,7 +72,7 @@ extension RegistryRoutes {
             let version = try state.version(
                 try VersionName(request.path[3]), of: subject, includesDeleted: true,
                 isLatestDeleted: isPermanent)
-            return try state.delete(version.place, isPermanent: isPermanent)
+            return try state.delete(version.location, isPermanent: isPermanent)
         case ("GET", 4...5):
             let isReferenced = request.path.last == "referencedby"
             let version = try state.version(
@@ -82,8 +82,8 @@ extension RegistryRoutes {
                 return RegistryDecision(try state.json(version, request))
             }
             return try part(request.path[4], of: version, request, state)
-        case (_, 3...4): throw Self.noMethod(request)
-        default: throw Self.noRoute(request)
+        case (_, 3...4): throw Self.methodNotAllowed(request)
+        default: throw Self.routeNotFound(request)
         }
     }
 
@@ -97,11 +97,11 @@ extension RegistryRoutes {
             decision.body = Array(try state.text(version, request).utf8)
             return decision
         case "referencedby":
-            let users = state.referrers(of: version.place, includesDeleted: request.flag("deleted"))
+            let users = state.referrers(of: version.location, includesDeleted: request.flag("deleted"))
             var ids: [Int] = []
             for user in users where ids.last != user.id { ids.append(user.id) }
             return RegistryDecision(.array(request.page(ids).map { .integer($0) }))
-        default: throw Self.noRoute(request)
+        default: throw Self.routeNotFound(request)
         }
     }
 
@@ -112,7 +112,7 @@ extension RegistryRoutes {
         let includesDeleted = isOnlyDeleted || request.flag("deleted")
         let versions = state.subjects[subject] ?? []
         guard versions.contains(where: { includesDeleted || !$0.isDeleted }) else {
-            throw .noSubject(subject)
+            throw .subjectNotFound(subject)
         }
         let isNegative = request.flag("deletedAsNegative")
         let numbers = versions.compactMap { version -> Int? in
@@ -141,9 +141,9 @@ extension RegistryState {
             let name = prefix.dropFirst(3)
             return subjects.keys.filter { $0.name.hasBytePrefix(name) }.sorted()
         }
-        let wanted = request.subject(prefix)
+        let requested = request.subject(prefix)
         return subjects.keys.filter {
-            $0.context.hasSameBytes(as: wanted.context) && $0.name.hasBytePrefix(wanted.name)
+            $0.context.hasSameBytes(as: requested.context) && $0.name.hasBytePrefix(requested.name)
         }.sorted()
     }
 
@@ -153,15 +153,15 @@ extension RegistryState {
         isLatestDeleted: Bool = false
     ) throws(RegistryError) -> RegisteredSchema {
         let versions = (subjects[subject] ?? []).filter { includesDeleted || !$0.isDeleted }
-        guard !versions.isEmpty else { throw .noSubject(subject) }
+        guard !versions.isEmpty else { throw .subjectNotFound(subject) }
         switch name {
         case .latest:
             let latest = isLatestDeleted ? versions.last : versions.last { !$0.isDeleted }
-            guard let latest else { throw .noVersion("latest") }
+            guard let latest else { throw .versionNotFound("latest") }
             return latest
         case .number(let number):
             guard let version = versions.first(where: { $0.version == number }) else {
-                throw .noVersion("\(number)")
+                throw .versionNotFound("\(number)")
             }
             return version
         }

@@ -68,7 +68,7 @@ struct SchemaContent: Sendable, Hashable {
         return Hex.uuid(Array(hash.finalize()))
     }
 
-    private static let ofRules = [
+    private static let ruleKeys = [
         "name", "doc", "kind", "mode", "type", "tags", "params", "expr", "onSuccess", "onFailure",
         "disabled",
     ]
@@ -80,7 +80,7 @@ struct SchemaContent: Sendable, Hashable {
         case .boolean(true): hash.update(data: [1])
         case .array(let elements): for element in elements { add(element, to: &hash) }
         case .object(let object) where object["kind"] != nil || object["expr"] != nil:
-            for key in ofRules { object[key].map { add($0, to: &hash) } }
+            for key in ruleKeys { object[key].map { add($0, to: &hash) } }
         case .object(let object):
             // Clients store guids, so the order of names stays that of `String`; bytes break ties.
             let members = object.members.sorted {
@@ -115,11 +115,11 @@ struct RegisteredSchema: Sendable {
         guid = content.guid
     }
 
-    var place: SchemaPlace { SchemaPlace(subject: subject, version: version) }
+    var location: SubjectVersion { SubjectVersion(subject: subject, version: version) }
 }
 
 /// The subject and version under which a schema is registered.
-package struct SchemaPlace: Sendable, Hashable {
+package struct SubjectVersion: Sendable, Hashable {
     let subject: SubjectName
     let version: Int
 }

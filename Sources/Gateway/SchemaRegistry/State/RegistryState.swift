@@ -5,13 +5,13 @@ package struct RegistryState: Sendable {
     /// The versions of each subject, in ascending order.
     private(set) var subjects: [SubjectName: [RegisteredSchema]] = [:]
     /// The subjects and versions under which each ID is registered.
-    private(set) var places: [ContextID: [SchemaPlace]] = [:]
+    private(set) var places: [ContextID: [SubjectVersion]] = [:]
     private var ids: [ContentKey: Int] = [:]
     private var guids: [String: [ContextID]] = [:]
     /// The schemas that may refer to a schema; `referenced(by:in:)` decides.
-    private var referrers: [MergedPlace: Set<SchemaPlace>] = [:]
+    private var referrers: [MergedVersion: Set<SubjectVersion>] = [:]
     /// The registered places, for references that earlier releases stored in another spelling.
-    private var mergedPlaces: [MergedPlace: [SchemaPlace]] = [:]
+    private var mergedVersions: [MergedVersion: [SubjectVersion]] = [:]
     private var highestIDs: UTF8Dictionary<Int> = [:]
     /// The contexts, excluding the default one.
     private(set) var contexts = UTF8Set()
@@ -38,13 +38,13 @@ package struct RegistryState: Sendable {
     }
 
     /// A place as earlier releases compared it: Unicode-equivalent subjects are the same.
-    private struct MergedPlace: Hashable {
+    private struct MergedVersion: Hashable {
         let subject: String
         let version: Int
 
-        init(_ place: SchemaPlace) {
-            subject = place.subject.text
-            version = place.version
+        init(_ location: SubjectVersion) {
+            subject = location.subject.text
+            version = location.version
         }
     }
 
@@ -73,9 +73,9 @@ package struct RegistryState: Sendable {
             }
         }
         switch key {
-        case .schema(let place):
-            guard let json else { return remove(place) }
-            try add(try RegisteredSchema(place, json))
+        case .schema(let location):
+            guard let json else { return remove(location) }
+            try add(try RegisteredSchema(location, json))
         case .config(let subject):
             configs[subject.map { UTF8Key($0) }] = json?.object.map(Self.settings)
         case .mode(let subject):
@@ -91,7 +91,7 @@ package struct RegistryState: Sendable {
             guard json != nil else { return }
             let cleared = SubjectName(subject ?? "")
             for schema in subjects.values.joined()
-            where schema.isDeleted && cleared.covers(schema.subject) { remove(schema.place) }
+            where schema.isDeleted && cleared.covers(schema.subject) { remove(schema.location) }
         case .context(let context):
             if json == nil { contexts.remove(context) } else { contexts.insert(context) }
         case .noop, .unknown: break
@@ -113,37 +113,37 @@ package struct RegistryState: Sendable {
                 "\(schema.subject) version \(schema.version) has schema ID \(schema.id), which "
                     + "already belongs to \(other.subject) version \(other.version)")
         }
-        remove(schema.place)
+        remove(schema.location)
         var versions = subjects[schema.subject] ?? []
         let index = versions.firstIndex { $0.version > schema.version } ?? versions.endIndex
         versions.insert(schema, at: index)
         subjects[schema.subject] = versions
-        mergedPlaces[MergedPlace(schema.place), default: []].append(schema.place)
+        mergedVersions[MergedVersion(schema.location), default: []].append(schema.location)
         // Earlier releases wrote one record for all Unicode-equivalent spellings of a context.
         if !contexts.contains(id.context), contexts.contains(where: { $0 == id.context }) {
             contexts.insert(id.context)
         }
         if places[id] == nil { guids[schema.guid, default: []].append(id) }
-        places[id, default: []].append(schema.place)
+        places[id, default: []].append(schema.location)
         ids[ContentKey(context: UTF8Key(id.context), content: schema.content)] = schema.id
         highestIDs[id.context] = max(highestIDs[id.context] ?? 0, schema.id)
         for reference in schema.content.references {
-            referrers[MergedPlace(Self.place(of: reference, in: schema.subject)), default: []]
-                .insert(schema.place)
+            referrers[MergedVersion(Self.location(of: reference, in: schema.subject)), default: []]
+                .insert(schema.location)
         }
     }
 
-    private mutating func remove(_ place: SchemaPlace) {
+    private mutating func remove(_ location: SubjectVersion) {
         guard
-            let index = subjects[place.subject]?.firstIndex(where: { $0.version == place.version }),
-            let schema = subjects[place.subject]?.remove(at: index)
+            let index = subjects[location.subject]?.firstIndex(where: { $0.version == location.version }),
+            let schema = subjects[location.subject]?.remove(at: index)
         else { return }
-        if subjects[place.subject]?.isEmpty == true { subjects[place.subject] = nil }
-        let id = ContextID(context: place.subject.context, id: schema.id)
-        places[id]?.removeAll { $0 == place }
-        mergedPlaces[MergedPlace(place)]?.removeAll { $0 == place }
-        if mergedPlaces[MergedPlace(place)]?.isEmpty == true {
-            mergedPlaces[MergedPlace(place)] = nil
+        if subjects[location.subject]?.isEmpty == true { subjects[location.subject] = nil }
+        let id = ContextID(context: location.subject.context, id: schema.id)
+        places[id]?.removeAll { $0 == location }
+        mergedVersions[MergedVersion(location)]?.removeAll { $0 == location }
+        if mergedVersions[MergedVersion(location)]?.isEmpty == true {
+            mergedVersions[MergedVersion(location)] = nil
         }
         if !has(schema.content, as: id) {
             ids[ContentKey(context: UTF8Key(id.context), content: schema.content)] = nil
@@ -155,25 +155,25 @@ package struct RegistryState: Sendable {
             if guids[guid]?.isEmpty == true { guids[guid] = nil }
         }
         for reference in schema.content.references {
-            referrers[MergedPlace(Self.place(of: reference, in: place.subject))]?.remove(place)
+            referrers[MergedVersion(Self.location(of: reference, in: location.subject))]?.remove(location)
         }
     }
 
     // MARK: Lookups
 
-    static func place(of reference: SchemaReference, in subject: SubjectName) -> SchemaPlace {
-        SchemaPlace(subject: subject.reference(reference.subject), version: reference.version)
+    static func location(of reference: SchemaReference, in subject: SubjectName) -> SubjectVersion {
+        SubjectVersion(subject: subject.reference(reference.subject), version: reference.version)
     }
 
-    func schema(_ place: SchemaPlace) -> RegisteredSchema? {
-        subjects[place.subject]?.first { $0.version == place.version }
+    func schema(_ location: SubjectVersion) -> RegisteredSchema? {
+        subjects[location.subject]?.first { $0.version == location.version }
     }
 
     /// Returns the schema that a reference of a stored schema leads to. Without an exact match,
     /// that is a Unicode-equivalent subject, which earlier releases accepted.
     func referenced(by reference: SchemaReference, in subject: SubjectName) -> RegisteredSchema? {
-        let place = Self.place(of: reference, in: subject)
-        return schema(place) ?? mergedPlaces[MergedPlace(place)]?.first.flatMap(schema)
+        let location = Self.location(of: reference, in: subject)
+        return schema(location) ?? mergedVersions[MergedVersion(location)]?.first.flatMap(schema)
     }
 
     /// Returns whether a version with this id has exactly this content.
@@ -201,11 +201,11 @@ package struct RegistryState: Sendable {
     /// Returns the schemas that reference a version.
     ///
     /// - Parameter includesDeleted: whether to include soft-deleted schemas.
-    func referrers(of place: SchemaPlace, includesDeleted: Bool) -> [RegisteredSchema] {
-        (referrers[MergedPlace(place)] ?? []).compactMap(schema)
+    func referrers(of location: SubjectVersion, includesDeleted: Bool) -> [RegisteredSchema] {
+        (referrers[MergedVersion(location)] ?? []).compactMap(schema)
             .filter { user in
                 user.content.references.contains {
-                    referenced(by: $0, in: user.subject)?.place == place
+                    referenced(by: $0, in: user.subject)?.location == location
                 }
             }
             .filter { includesDeleted || !$0.isDeleted }

@@ -99,7 +99,7 @@ import Testing
             let response = history.harness.heartbeat(request)
             let luck = Int.random(in: 0..<10, using: &history.random)
             if luck == 0 {
-                history.members[index].loseAnswer()
+                history.members[index].loseResponse()
                 continue
             }
             history.members[index].take(

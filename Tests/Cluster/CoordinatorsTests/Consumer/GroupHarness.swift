@@ -239,7 +239,7 @@ struct StubConsumer {
         }
     }
 
-    mutating func loseAnswer() { hasLostAnswer = true }
+    mutating func loseResponse() { hasLostAnswer = true }
 
     /// Completes the revocation and adopts the target assignment.
     mutating func settle() {

@@ -177,8 +177,8 @@ import Testing
             assignment: StubClassicConsumer.coded(ConsumerProtocolAssignment(userData: [1]), 1),
             reason: "an unsupported custom assignor is in use"),
     ])
-    func whatCannotBeUpgradedStays(_ obstacle: Obstacle) {
-        expectRefusal(group(of: obstacle), obstacle.reason)
+    func whatCannotBeUpgradedStays(_ blocker: Obstacle) {
+        expectRefusal(group(of: blocker), blocker.reason)
     }
 
     /// librdkafka's assignor writes user data that the coordinator does not need.
@@ -193,13 +193,13 @@ import Testing
     }
 
     /// A classic group of one member, which has its assignment.
-    private func group(of obstacle: Obstacle) -> GroupHarness {
+    private func group(of blocker: Obstacle) -> GroupHarness {
         let harness = GroupHarness(["t": 1])
         harness.settings.initialRebalanceDelayMs = 0
-        let joined: JoinGroupResponse? = join(harness, obstacle, instance: "i")
+        let joined: JoinGroupResponse? = join(harness, blocker, instance: "i")
         let sync = SyncGroupRequest(
             groupID: "g", generationID: 1, memberID: joined?.memberID ?? "", groupInstanceID: "i",
-            assignments: [.init(memberID: joined?.memberID ?? "", assignment: obstacle.assignment)])
+            assignments: [.init(memberID: joined?.memberID ?? "", assignment: blocker.assignment)])
         let synced: SyncGroupResponse? = harness.run {
             $0.syncGroup(sync, version: 4, $1, harness.now)
         }
@@ -219,12 +219,12 @@ import Testing
     }
 
     private func join(
-        _ harness: GroupHarness, _ obstacle: Obstacle, instance: String
+        _ harness: GroupHarness, _ blocker: Obstacle, instance: String
     ) -> JoinGroupResponse? {
         let request = JoinGroupRequest(
             groupID: "g", sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 60_000,
-            groupInstanceID: instance, protocolType: obstacle.type,
-            protocols: [.init(name: obstacle.assignor, metadata: obstacle.metadata)])
+            groupInstanceID: instance, protocolType: blocker.type,
+            protocols: [.init(name: blocker.assignor, metadata: blocker.metadata)])
         let sent = harness.send { machine, caller in
             machine.joinGroup(
                 request, from: GroupClient(clientID: "c", host: "/h", apiVersion: 9), caller,

@@ -78,8 +78,8 @@ struct StubClassicConsumer {
         among members: [String], _ harness: GroupHarness
     ) -> [SyncGroupRequest.SyncGroupRequestAssignment] {
         let count = harness.metadata.partitionCount(of: StubMetadata.id("t")) ?? 0
-        return members.enumerated().map { place, member in
-            let partitions = (0..<count).filter { Int($0) % members.count == place }
+        return members.enumerated().map { position, member in
+            let partitions = (0..<count).filter { Int($0) % members.count == position }
             let assignment = ConsumerProtocolAssignment(
                 assignedPartitions: [.init(topic: "t", partitions: partitions)])
             return .init(memberID: member, assignment: Self.coded(assignment, 1))

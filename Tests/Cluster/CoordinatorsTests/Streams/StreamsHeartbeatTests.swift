@@ -43,12 +43,12 @@ import Testing
         ])
         var a = StubThread("a")
         a.beat(harness)
-        let told = a.owned
-        #expect(told.active.count == 4)
+        let reported = a.owned
+        #expect(reported.active.count == 4)
         a.beat(harness)
         a.owned = StreamsTasks()
         a.beat(harness)
-        #expect(a.owned == told)
+        #expect(a.owned == reported)
     }
 
     @Test func aNewGroupWaitsForOthers() {

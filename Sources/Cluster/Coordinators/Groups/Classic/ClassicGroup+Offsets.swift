@@ -8,9 +8,9 @@ extension ClassicGroup: CoordinatedGroup {
     var listedProtocolType: String { protocolType ?? "" }
     var stateName: String { state.rawValue }
     var isEmpty: Bool { state == .empty }
-    private var isConsumers: Bool { protocolType == "consumer" }
+    private var usesConsumerProtocol: Bool { protocolType == "consumer" }
 
-    func commitFault(_ committer: OffsetCommitter) -> KafkaError {
+    func commitError(_ committer: OffsetCommitter) -> KafkaError {
         if committer.generationOrEpoch < 0, isEmpty { return .none }
         if committer.generationOrEpoch >= 0 || !committer.memberID.isEmpty
             || committer.instanceID != nil
@@ -28,24 +28,24 @@ extension ClassicGroup: CoordinatedGroup {
         return .none
     }
 
-    func partitionCommitFault(
+    func partitionCommitError(
         _ committer: OffsetCommitter, _ topic: CommitTarget, partition: Int32
     ) -> KafkaError { .none }
 
-    func fetchFault(memberID: String?, memberEpoch: Int32) -> KafkaError { .none }
+    func fetchError(memberID: String?, memberEpoch: Int32) -> KafkaError { .none }
 
-    var offsetDeletionFault: KafkaError { isEmpty || isConsumers ? .none : .nonEmptyGroup }
+    var offsetDeletionError: KafkaError { isEmpty || usesConsumerProtocol ? .none : .nonEmptyGroup }
 
-    var deletionFault: KafkaError { isEmpty ? .none : .nonEmptyGroup }
+    var deletionError: KafkaError { isEmpty ? .none : .nonEmptyGroup }
 
     func isSubscribed(to topic: String) -> Bool {
-        subscribedTopics?.contains(topic) ?? isConsumers
+        subscribedTopics?.contains(topic) ?? usesConsumerProtocol
     }
 
     func retentionStart(ofCommitAt commitMs: Int64) -> Int64? {
         if protocolType == nil { return commitMs }
         if isEmpty { return stateSinceMs == -1 ? commitMs : stateSinceMs }
-        return isConsumers && subscribedTopics != nil && state == .stable ? commitMs : nil
+        return usesConsumerProtocol && subscribedTopics != nil && state == .stable ? commitMs : nil
     }
 
     func tombstones() -> [GroupRecord] { [.groupMetadata(GroupMetadataKey(group: groupID), nil)] }

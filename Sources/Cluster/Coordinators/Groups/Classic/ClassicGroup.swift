@@ -192,8 +192,8 @@ final class ClassicGroup {
         for member in sorted {
             if let vote = member.vote(candidates) { votes[vote, default: 0] += 1 }
         }
-        let most = votes.values.max()
-        return sorted.first?.protocols.first { votes[$0.name] == most }?.name
+        let maximum = votes.values.max()
+        return sorted.first?.protocols.first { votes[$0.name] == maximum }?.name
     }
 
     /// Returns the topics that the members subscribe to. Returns `nil` if they are not consumers or
@@ -243,7 +243,7 @@ final class ClassicGroup {
 
     /// Becomes stable at the epoch of a downgraded consumer group, whose members keep their
     /// assignments.
-    func takeOver(generation: Int32, _ now: Moment) {
+    func resumeAfterDowngrade(generation: Int32, _ now: Moment) {
         self.generation = generation
         protocolName = selectProtocol()
         subscribedTopics = readSubscribedTopics()

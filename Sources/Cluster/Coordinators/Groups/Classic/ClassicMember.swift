@@ -59,7 +59,7 @@ final class ClassicMember {
 
     /// Whether the member is exempt from heartbeats because it awaits a response from the
     /// coordinator.
-    var isExcusedFromHeartbeats: Bool { !isNew && (joinWaiter != nil || syncWaiter != nil) }
+    var isExemptFromHeartbeats: Bool { !isNew && (joinWaiter != nil || syncWaiter != nil) }
 
     /// The distinct names of the member's protocols.
     var protocolNames: UTF8Set { UTF8Set(protocols.map(\.name)) }

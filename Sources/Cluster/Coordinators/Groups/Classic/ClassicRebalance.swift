@@ -21,7 +21,7 @@ extension GroupMachine {
             for member in group.sortedMembers {
                 member.assignment = []
                 guard member.syncWaiter != nil else { continue }
-                answerSync(member, error: .rebalanceInProgress)
+                respondToSync(member, error: .rebalanceInProgress)
                 scheduleSession(member, of: group, now)
             }
         }
@@ -80,9 +80,9 @@ extension GroupMachine {
             if let waiter = member.joinWaiter {
                 member.joinWaiter = nil
                 let isLeader = group.isLeader(member.memberID)
-                answerJoin(
+                respondToJoin(
                     waiter, member.memberID,
-                    group.joinAnswer(for: member.memberID, withMembers: isLeader))
+                    group.joinResponse(for: member.memberID, withMembers: isLeader))
             }
             scheduleSession(member, of: group, now)
             member.isNew = false
@@ -110,12 +110,12 @@ extension GroupMachine {
     }
 
     /// Handles the expired session of a member, or of a pending member id that never joined.
-    func classicSessionOver(_ timer: GroupTimer, _ now: Moment) {
+    func classicSessionExpired(_ timer: GroupTimer, _ now: Moment) {
         guard case .classic(let group) = groups[timer.group] else { return }
         if group.pendingJoinMembers.contains(timer.member) {
             group.remove(timer.member)
-        } else if let member = group.members[timer.member], !member.isExcusedFromHeartbeats {
-            answerJoin(member, error: .unknownMemberID)
+        } else if let member = group.members[timer.member], !member.isExemptFromHeartbeats {
+            respondToJoin(member, error: .unknownMemberID)
             group.remove(timer.member)
             if group.state == .stable || group.state == .completingRebalance {
                 return rebalanceOrCompleteJoin(group, now)
@@ -127,7 +127,7 @@ extension GroupMachine {
     }
 
     /// Handles the end of the join phase. The initial delay may be extended by another round.
-    func classicJoinOver(_ timer: GroupTimer, _ now: Moment) {
+    func classicJoinExpired(_ timer: GroupTimer, _ now: Moment) {
         guard case .classic(let group) = groups[timer.group], group.state == .preparingRebalance
         else { return }
         guard let delay = group.initialDelay, delay.memberAdded, delay.remainingMs > 0 else {
@@ -140,7 +140,7 @@ extension GroupMachine {
     }
 
     /// Removes the members that joined a generation but did not send SyncGroup in time.
-    func classicSyncOver(_ timer: GroupTimer, _ now: Moment) {
+    func classicSyncExpired(_ timer: GroupTimer, _ now: Moment) {
         guard case .classic(let group) = groups[timer.group],
             group.state == .completingRebalance || group.state == .stable,
             !group.pendingSyncMembers.isEmpty

@@ -24,8 +24,8 @@ extension GroupMachine {
     /// Fails all pending JoinGroup and SyncGroup requests with `error`.
     func classicUnload(_ group: ClassicGroup, _ error: KafkaError) {
         for member in group.sortedMembers {
-            answerJoin(member, error: error)
-            answerSync(member, error: error)
+            respondToJoin(member, error: error)
+            respondToSync(member, error: error)
         }
     }
 }

@@ -151,7 +151,7 @@ extension GroupMachine {
         case .empty, .preparingRebalance, .completingRebalance, .stable:
             group.update(member, request)
             // A client that retries has abandoned its earlier request.
-            answerJoin(member, error: .rebalanceInProgress)
+            respondToJoin(member, error: .rebalanceInProgress)
             member.joinWaiter = join.waiter
             rebalanceOrCompleteJoin(group, now)
         }
@@ -161,9 +161,9 @@ extension GroupMachine {
         _ join: JoinAttempt, _ group: ClassicGroup, _ member: ClassicMember,
         isFollower: Bool = false
     ) {
-        answerJoin(
+        respondToJoin(
             join.waiter, member.memberID,
-            group.joinAnswer(
+            group.joinResponse(
                 for: member.memberID, withMembers: !isFollower && group.isLeader(member.memberID)))
     }
 
@@ -175,8 +175,8 @@ extension GroupMachine {
     ) {
         let formerLeader = group.leaderID ?? ""
         // A request pending under the old id is from another process with the same instance id.
-        answerJoin(old, error: .fencedInstanceID)
-        answerSync(old, error: .fencedInstanceID)
+        respondToJoin(old, error: .fencedInstanceID)
+        respondToSync(old, error: .fencedInstanceID)
         let member = group.replace(old, by: memberID)
         scheduleSession(member, of: group, now)
         group.update(member, join.request)
@@ -186,11 +186,11 @@ extension GroupMachine {
             // No rebalance is needed, because the assignment is unchanged (KIP-814).
             writeWithoutReplay([group.record])
             let skips = join.version >= 9 && group.isLeader(memberID)
-            var answer = group.joinAnswer(for: memberID, withMembers: skips)
+            var answer = group.joinResponse(for: memberID, withMembers: skips)
             answer.skipAssignment = skips
             if join.version < 9 { answer.leader = formerLeader }
             member.joinWaiter = nil
-            answerJoin(join.waiter, memberID, answer)
+            respondToJoin(join.waiter, memberID, answer)
         case .stable: rebalanceOrCompleteJoin(group, now)
         case .completingRebalance:
             // The leader may have assigned to the old id already.
@@ -203,12 +203,12 @@ extension GroupMachine {
 
     private func refuse(_ join: JoinAttempt, _ error: KafkaError, memberID: String? = nil) {
         let memberID = memberID ?? join.request.memberID
-        answerJoin(
+        respondToJoin(
             join.waiter, memberID,
             JoinGroupResponse(errorCode: error.rawValue, memberID: memberID))
     }
 
-    func answerJoin(
+    func respondToJoin(
         _ waiter: ClassicMember.JoinWaiter, _ memberID: String, _ response: JoinGroupResponse
     ) {
         let version = waiter.version
@@ -218,12 +218,12 @@ extension GroupMachine {
     }
 
     /// Fails the member's pending JoinGroup request, if it has one.
-    func answerJoin(_ member: ClassicMember, error: KafkaError) {
+    func respondToJoin(_ member: ClassicMember, error: KafkaError) {
         guard let waiter = member.joinWaiter else { return }
         member.joinWaiter = nil
         // Omit an id that is no longer known, so that the client requests a new one.
         let memberID = error == .unknownMemberID ? "" : member.memberID
-        answerJoin(
+        respondToJoin(
             waiter, memberID, JoinGroupResponse(errorCode: error.rawValue, memberID: memberID))
     }
 }
@@ -258,7 +258,7 @@ extension JoinGroupResponse {
 extension ClassicGroup {
     /// Returns a member's JoinGroup response for the generation. The leader's also lists the
     /// members.
-    func joinAnswer(for memberID: String, withMembers: Bool) -> JoinGroupResponse {
+    func joinResponse(for memberID: String, withMembers: Bool) -> JoinGroupResponse {
         let name = protocolName ?? ""
         return JoinGroupResponse(
             generationID: generation, protocolType: protocolType, protocolName: protocolName,

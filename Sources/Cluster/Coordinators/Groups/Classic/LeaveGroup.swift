@@ -8,8 +8,8 @@ extension GroupMachine {
     public func leaveGroup(
         _ request: LeaveGroupRequest, version: Int16, _ caller: Caller, _ now: Moment
     ) {
-        let answer = leave(request, version: version, now)
-        reply(to: caller, answer) { LeaveGroupResponse(errorCode: $0.rawValue) }
+        let response = leave(request, version: version, now)
+        reply(to: caller, response) { LeaveGroupResponse(errorCode: $0.rawValue) }
     }
 
     private typealias Result = LeaveGroupResponse.MemberResponse
@@ -69,7 +69,7 @@ extension GroupMachine {
         let fault = group.fault(of: memberID, instanceID: identity.groupInstanceID)
         guard fault == .none, let member = group.members[memberID] else { return fault }
         cancelSession(memberID, of: group)
-        answerJoin(member, error: .unknownMemberID)
+        respondToJoin(member, error: .unknownMemberID)
         group.remove(memberID)
         return .none
     }

@@ -9,22 +9,22 @@ extension GroupMachine {
         _ request: SyncGroupRequest, version: Int16, _ caller: Caller, _ now: Moment
     ) {
         if let refusal = refusal(of: request, version) {
-            return answerSync(caller, SyncGroupResponse(errorCode: refusal.rawValue))
+            return respondToSync(caller, SyncGroupResponse(errorCode: refusal.rawValue))
         }
         if case .consumer(let group) = groups[request.groupID] {
-            return answerSync(caller, sync(request, in: group, now))
+            return respondToSync(caller, sync(request, in: group, now))
         }
         guard case .classic(let group) = groups[request.groupID],
             let member = group.members[request.memberID]
-        else { return answerSync(caller, error: .unknownMemberID) }
+        else { return respondToSync(caller, error: .unknownMemberID) }
         switch group.state {
-        case .empty: answerSync(caller, error: .unknownMemberID)
-        case .preparingRebalance: answerSync(caller, error: .rebalanceInProgress)
+        case .empty: respondToSync(caller, error: .unknownMemberID)
+        case .preparingRebalance: respondToSync(caller, error: .rebalanceInProgress)
         case .stable:
             hasSynced(member, group)
-            answerSync(caller, group.syncAnswer(for: member))
+            respondToSync(caller, group.syncResponse(for: member))
         case .completingRebalance:
-            answerSync(member, error: .rebalanceInProgress)
+            respondToSync(member, error: .rebalanceInProgress)
             member.syncWaiter = caller
             hasSynced(member, group)
             if group.isLeader(member.memberID) { assign(request.assignments, group, now) }
@@ -44,8 +44,8 @@ extension GroupMachine {
         let fault = group.fault(of: request.memberID, instanceID: request.groupInstanceID)
         guard fault == .none else { return fault }
         guard request.generationID == group.generation else { return .illegalGeneration }
-        func differ(_ asked: String?, _ current: String?) -> Bool {
-            if let asked, let current { !asked.hasSameBytes(as: current) } else { false }
+        func differ(_ requested: String?, _ current: String?) -> Bool {
+            if let requested, let current { !requested.hasSameBytes(as: current) } else { false }
         }
         let isOther =
             differ(request.protocolType, group.protocolType)
@@ -66,7 +66,7 @@ extension GroupMachine {
         for member in group.sortedMembers {
             guard let waiter = member.syncWaiter else { continue }
             member.syncWaiter = nil
-            answerSync(waiter, group.syncAnswer(for: member))
+            respondToSync(waiter, group.syncResponse(for: member))
             // Restart the session, which may have expired while the member waited.
             scheduleSession(member, of: group, now)
         }
@@ -81,25 +81,25 @@ extension GroupMachine {
 
     // MARK: Responses
 
-    private func answerSync(_ caller: Caller, error: KafkaError) {
-        answerSync(caller, SyncGroupResponse(errorCode: error.rawValue))
+    private func respondToSync(_ caller: Caller, error: KafkaError) {
+        respondToSync(caller, SyncGroupResponse(errorCode: error.rawValue))
     }
 
-    private func answerSync(_ caller: Caller, _ response: SyncGroupResponse) {
+    private func respondToSync(_ caller: Caller, _ response: SyncGroupResponse) {
         reply(to: caller, response) { SyncGroupResponse(errorCode: $0.rawValue) }
     }
 
     /// Fails the member's pending SyncGroup request, if it has one.
-    func answerSync(_ member: ClassicMember, error: KafkaError) {
+    func respondToSync(_ member: ClassicMember, error: KafkaError) {
         guard let waiter = member.syncWaiter else { return }
         member.syncWaiter = nil
-        answerSync(waiter, error: error)
+        respondToSync(waiter, error: error)
     }
 }
 
 extension ClassicGroup {
     /// Returns the SyncGroup response for a member of a stable group.
-    fileprivate func syncAnswer(for member: ClassicMember) -> SyncGroupResponse {
+    fileprivate func syncResponse(for member: ClassicMember) -> SyncGroupResponse {
         SyncGroupResponse(
             protocolType: protocolType, protocolName: protocolName, assignment: member.assignment)
     }

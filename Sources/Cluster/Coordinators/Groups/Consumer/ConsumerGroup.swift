@@ -36,7 +36,7 @@ extension ConsumerGroupDetails: GroupDetails {
 
     static func draft(
         replacing classic: ClassicGroup, in machine: GroupMachine
-    ) throws(GroupFault) -> ConsumerGroupDraft? {
+    ) throws(GroupError) -> ConsumerGroupDraft? {
         classic.isEmpty ? GroupDraft(replacing: classic) : try machine.upgradeDraft(of: classic)
     }
 

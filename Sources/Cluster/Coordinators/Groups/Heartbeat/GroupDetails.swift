@@ -80,7 +80,7 @@ protocol GroupDetails {
     /// it cannot be replaced. By default, only an empty group can.
     static func draft(
         replacing classic: ClassicGroup, in machine: GroupMachine
-    ) throws(GroupFault) -> GroupDraft<Self>?
+    ) throws(GroupError) -> GroupDraft<Self>?
     /// Converts the group to another type if the removal of the members `ids` requires it. Returns
     /// whether it did, which it never does by default.
     static func convert(
@@ -105,7 +105,7 @@ extension GroupDetails {
 
     static func draft(
         replacing classic: ClassicGroup, in machine: GroupMachine
-    ) throws(GroupFault) -> GroupDraft<Self>? {
+    ) throws(GroupError) -> GroupDraft<Self>? {
         classic.isEmpty ? GroupDraft(replacing: classic) : nil
     }
 

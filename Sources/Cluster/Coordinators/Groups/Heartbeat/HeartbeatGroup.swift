@@ -21,7 +21,7 @@ final class HeartbeatGroup<Details: GroupDetails>: CoordinatedGroup {
     var memberCount: Int { state.members.count }
     var isEmpty: Bool { state.members.isEmpty }
 
-    func commitFault(_ committer: OffsetCommitter) -> KafkaError {
+    func commitError(_ committer: OffsetCommitter) -> KafkaError {
         if committer.generationOrEpoch < 0, isEmpty { return .none }
         if committer.isTransactional, committer.generationOrEpoch == -1,
             committer.memberID.isEmpty, committer.instanceID == nil
@@ -37,7 +37,7 @@ final class HeartbeatGroup<Details: GroupDetails>: CoordinatedGroup {
 
     /// Accepts an older member epoch if it is at least the epoch at which the partition was
     /// assigned.
-    func partitionCommitFault(
+    func partitionCommitError(
         _ committer: OffsetCommitter, _ topic: CommitTarget, partition: Int32
     ) -> KafkaError {
         guard let member = state.members[committer.memberID],
@@ -49,14 +49,14 @@ final class HeartbeatGroup<Details: GroupDetails>: CoordinatedGroup {
         return .none
     }
 
-    func fetchFault(memberID: String?, memberEpoch: Int32) -> KafkaError {
+    func fetchError(memberID: String?, memberEpoch: Int32) -> KafkaError {
         if memberID == nil, memberEpoch < 0 { return .none }
         guard let member = memberID.flatMap({ state.members[$0] }) else { return .unknownMemberID }
         return memberEpoch == member.epoch ? .none : member.staleEpochError
     }
 
-    var offsetDeletionFault: KafkaError { .none }
-    var deletionFault: KafkaError { isEmpty ? .none : .nonEmptyGroup }
+    var offsetDeletionError: KafkaError { .none }
+    var deletionError: KafkaError { isEmpty ? .none : .nonEmptyGroup }
     func isSubscribed(to topic: String) -> Bool { Details.isSubscribed(state, to: topic) }
     func retentionStart(ofCommitAt commitMs: Int64) -> Int64? { commitMs }
     func tombstones() -> [GroupRecord] { state.tombstones() }
@@ -98,9 +98,9 @@ extension GroupMachine {
     }
 
     /// Returns the group that a describe request names.
-    func groupToDescribe<Details>(_ groupID: String) throws(GroupFault) -> HeartbeatGroup<Details> {
+    func groupToDescribe<Details>(_ groupID: String) throws(GroupError) -> HeartbeatGroup<Details> {
         guard let known = groups[groupID] else {
-            throw GroupFault(.groupIDNotFound, "Group \(groupID) not found.")
+            throw GroupError(.groupIDNotFound, "Group \(groupID) not found.")
         }
         guard let group = Details.unwrap(known) else { throw Details.wrongType(groupID) }
         return group
@@ -109,7 +109,7 @@ extension GroupMachine {
 
 extension GroupDetails {
     /// Returns the error for a request that names a group of another type.
-    static func wrongType(_ groupID: String) -> GroupFault {
-        GroupFault(.groupIDNotFound, "Group \(groupID) is not a \(typeName) group.")
+    static func wrongType(_ groupID: String) -> GroupError {
+        GroupError(.groupIDNotFound, "Group \(groupID) is not a \(typeName) group.")
     }
 }

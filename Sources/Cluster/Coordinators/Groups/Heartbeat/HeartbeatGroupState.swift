@@ -67,19 +67,19 @@ struct HeartbeatGroupState<Details: GroupDetails> {
     }
 
     /// Returns an existing member. With an instance id, the member must be its current owner.
-    func member(_ memberID: String, instanceID: String?) throws(GroupFault) -> Member {
+    func member(_ memberID: String, instanceID: String?) throws(GroupError) -> Member {
         guard let instanceID else {
             guard let member = members[memberID] else {
-                throw GroupFault(
+                throw GroupError(
                     .unknownMemberID, "Member \(memberID) is not a member of group \(groupID).")
             }
             return member
         }
         guard let owner = staticMember(instanceID) else {
-            throw GroupFault(.unknownMemberID, "Instance id \(instanceID) is unknown.")
+            throw GroupError(.unknownMemberID, "Instance id \(instanceID) is unknown.")
         }
         guard owner.id.hasSameBytes(as: memberID) else {
-            throw GroupFault(
+            throw GroupError(
                 .fencedInstanceID,
                 "Static member \(memberID) with instance id \(instanceID) was fenced by member "
                     + "\(owner.id).")

@@ -8,7 +8,7 @@ extension GroupMachine {
     ///
     /// A static member that leaves temporarily keeps its assignment until its session expires. The
     /// assignment epochs are reset to 0, so that it can commit under its next member id.
-    func leave<Request: GroupHeartbeatRequest>(_ request: Request, now: Moment) throws(GroupFault) {
+    func leave<Request: GroupHeartbeatRequest>(_ request: Request, now: Moment) throws(GroupError) {
         guard let group = groups[request.groupID].flatMap(Request.Details.unwrap) else {
             throw Request.Details.wrongType(request.groupID)
         }

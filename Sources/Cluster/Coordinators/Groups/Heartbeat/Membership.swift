@@ -32,10 +32,10 @@ protocol GroupHeartbeatResponse: KafkaMessage {
 extension GroupMachine {
     /// Responds to a heartbeat with the result of `handle`, or with the error that it throws.
     func respond<Response: GroupHeartbeatResponse>(
-        to caller: Caller, _ handle: () throws(GroupFault) -> Response
+        to caller: Caller, _ handle: () throws(GroupError) -> Response
     ) {
         var response = Response()
-        do throws(GroupFault) {
+        do throws(GroupError) {
             response = try handle()
         } catch {
             response.errorCode = error.code.rawValue
@@ -52,13 +52,13 @@ extension GroupMachine {
     /// classic one if needed.
     func draft<Request: GroupHeartbeatRequest>(
         for request: Request
-    ) throws(GroupFault) -> GroupDraft<Request.Details> {
+    ) throws(GroupError) -> GroupDraft<Request.Details> {
         let groupID = request.groupID
         guard let known = groups[groupID] else {
             if shareGroups.contains(groupID) { throw Request.Details.wrongType(groupID) }
             if request.isJoining { return GroupDraft(HeartbeatGroupState(groupID)) }
             let type = Request.Details.typeName
-            throw GroupFault(
+            throw GroupError(
                 .groupIDNotFound,
                 "\(type.prefix(1).uppercased())\(type.dropFirst()) group \(groupID) not found.")
         }
@@ -73,12 +73,12 @@ extension GroupMachine {
     /// fits.
     func checkCapacity<Details>(
         of state: HeartbeatGroupState<Details>, for memberID: String, _ instanceID: String?
-    ) throws(GroupFault) {
+    ) throws(GroupError) {
         let limit = Int(Details.settings(in: settings).maxSize)
         guard state.members.count >= limit, state.members[memberID] == nil,
             state.staticMember(instanceID) == nil
         else { return }
-        throw GroupFault(
+        throw GroupError(
             .groupMaxSizeReached,
             "The \(Details.typeName) group has reached its maximum capacity of \(limit) members.")
     }
@@ -87,7 +87,7 @@ extension GroupMachine {
     /// that rejoins replaces its predecessor.
     func member<Request: GroupHeartbeatRequest>(
         for request: Request, in draft: inout GroupDraft<Request.Details>
-    ) throws(GroupFault) -> HeartbeatMember<Request.Details> {
+    ) throws(GroupError) -> HeartbeatMember<Request.Details> {
         let memberID = request.memberID
         guard request.isJoining else {
             sometimes(
@@ -100,7 +100,7 @@ extension GroupMachine {
         guard let instanceID = request.instanceID, let owner = draft.state.staticMember(instanceID)
         else { return draft.state.members[memberID] ?? HeartbeatMember(id: memberID) }
         if !owner.usesClassicProtocol, owner.epoch != MemberEpoch.leavingStatic {
-            throw GroupFault(
+            throw GroupError(
                 .unreleasedInstanceID,
                 "Static member \(memberID) with instance id \(instanceID) cannot join the group "
                     + "because the instance id is owned by \(owner.id) member.")
@@ -112,7 +112,7 @@ extension GroupMachine {
     /// previous one.
     private func checkEpoch<Request: GroupHeartbeatRequest>(
         of member: HeartbeatMember<Request.Details>, _ request: Request
-    ) throws(GroupFault) {
+    ) throws(GroupError) {
         let received = request.memberEpoch
         guard received != member.epoch else { return }
         if received < member.epoch, received == member.previousEpoch,
@@ -122,7 +122,7 @@ extension GroupMachine {
         }
         sometimes(.memberEpochFenced)
         let relation = received > member.epoch ? "greater" : "smaller"
-        throw GroupFault(
+        throw GroupError(
             .fencedMemberEpoch,
             "The \(Request.Details.typeName) group member has a \(relation) member epoch "
                 + "(\(received)) than the one known by the group coordinator (\(member.epoch)). "

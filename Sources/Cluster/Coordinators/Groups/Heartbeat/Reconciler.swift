@@ -59,12 +59,12 @@ extension GroupDraft {
     mutating func reconcile<Step: Reconciler>(
         _ memberID: String, isForced: Bool = false,
         with reconciler: (HeartbeatGroupState<Details>, HeartbeatMember<Details>) -> Step
-    ) throws(GroupFault) where Step.Details == Details {
+    ) throws(GroupError) where Step.Details == Details {
         guard let member = state.members[memberID],
             isForced || !member.isReconciled(to: state.assignmentEpoch)
         else { return }
         guard let next = reconciler(state, member).step(member) else {
-            throw GroupFault(
+            throw GroupError(
                 .fencedMemberEpoch,
                 "The \(Details.typeName) group member is in a unknown state. The member must "
                     + "abandon all its \(Step.unitName) and rejoin.")

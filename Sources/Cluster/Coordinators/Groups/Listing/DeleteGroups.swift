@@ -6,11 +6,11 @@ extension GroupMachine {
     /// Deletes an empty group and its offsets. The response covers only that group.
     public func deleteGroup(_ name: String, _ caller: Caller) {
         let group = groups[name]?.common
-        let fault = group?.deletionFault ?? .groupIDNotFound
-        if fault == .none, let group {
+        let problem = group?.deletionError ?? .groupIDNotFound
+        if problem == .none, let group {
             write(offsets.tombstones(of: name) + group.tombstones())
         }
-        reply(to: caller, DeleteGroupsResponse.result(fault, of: name)) {
+        reply(to: caller, DeleteGroupsResponse.result(problem, of: name)) {
             DeleteGroupsResponse.result($0, of: name)
         }
     }

@@ -5,29 +5,29 @@ import KafkaWire
 extension GroupMachine {
     /// Responds with the state and members of one group.
     public func describeGroup(_ name: String, version: Int16, _ caller: Caller) {
-        var answer = DescribeGroupsResponse.DescribedGroup(groupID: name)
+        var response = DescribeGroupsResponse.DescribedGroup(groupID: name)
         if case .classic(let group) = groups[name] {
             let isStable = group.state == .stable
-            answer.groupState = group.stateName
-            answer.protocolType = group.protocolType ?? ""
-            answer.protocolData = isStable ? group.protocolName ?? "" : ""
-            answer.members = group.sortedMembers.map { member in
+            response.groupState = group.stateName
+            response.protocolType = group.protocolType ?? ""
+            response.protocolData = isStable ? group.protocolName ?? "" : ""
+            response.members = group.sortedMembers.map { member in
                 .init(
                     memberID: member.memberID, groupInstanceID: member.instanceID,
                     clientID: member.clientID, clientHost: member.clientHost,
-                    memberMetadata: isStable ? member.metadata(of: answer.protocolData) : [],
+                    memberMetadata: isStable ? member.metadata(of: response.protocolData) : [],
                     memberAssignment: member.assignment)
             }
         } else {
-            answer.groupState = "Dead"
+            response.groupState = "Dead"
             if version >= 6 {
-                answer.errorCode = KafkaError.groupIDNotFound.rawValue
-                answer.errorMessage =
+                response.errorCode = KafkaError.groupIDNotFound.rawValue
+                response.errorMessage =
                     groups[name] == nil
                     ? "Group \(name) not found." : "Group \(name) is not a classic group."
             }
         }
-        reply(to: caller, DescribeGroupsResponse(groups: [answer])) {
+        reply(to: caller, DescribeGroupsResponse(groups: [response])) {
             DescribeGroupsResponse.refusal($0, of: name)
         }
     }

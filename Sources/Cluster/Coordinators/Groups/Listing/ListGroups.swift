@@ -13,13 +13,13 @@ extension GroupMachine {
             (states.isEmpty || states.contains(group.stateName.lowercased()))
                 && (types.isEmpty || types.contains(group.typeName))
         }
-        let answer = ListGroupsResponse(
+        let response = ListGroupsResponse(
             groups: listed.map {
                 .init(
                     groupID: $0.groupID, protocolType: $0.listedProtocolType,
                     groupState: $0.stateName, groupType: $0.typeName)
             })
-        reply(to: caller, answer) { ListGroupsResponse(errorCode: $0.rawValue) }
+        reply(to: caller, response) { ListGroupsResponse(errorCode: $0.rawValue) }
     }
 
     private static func trimmed(_ text: String) -> String {

@@ -27,7 +27,7 @@ extension GroupMachine {
                     metadata: partition.committedMetadata)
             }
         }
-        if plan.fault == .none { noteCommit(request.groupID, request.memberID, now) }
+        if plan.fault == .none { treatCommitAsHeartbeat(request.groupID, request.memberID, now) }
         write(plan.records)
         var errors = plan.errors.makeIterator()
         let answer = request.answer(version: version) { errors.next() ?? .none }
@@ -35,7 +35,7 @@ extension GroupMachine {
     }
 
     /// Treats a commit from a classic group member as a heartbeat.
-    private func noteCommit(_ group: String, _ member: String, _ now: Moment) {
+    private func treatCommitAsHeartbeat(_ group: String, _ member: String, _ now: Moment) {
         guard !member.isEmpty, case .classic(let group) = groups[group] else { return }
         switch group.state {
         case .stable, .preparingRebalance:

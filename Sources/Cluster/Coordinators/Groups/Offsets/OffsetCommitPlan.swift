@@ -26,7 +26,7 @@ struct OffsetCommitPlan {
         commitMs = now.wallMs
         metadataLimit = Int(machine.settings.offsetMetadataMaxBytes)
         group = machine.groups[groupID]?.common
-        fault = group?.commitFault(committer) ?? committer.faultWithoutGroup
+        fault = group?.commitError(committer) ?? committer.errorWithoutGroup
         if group == nil, machine.shareGroups.contains(groupID) { fault = .groupIDNotFound }
         if PlantedBug.staleCommit.isPlanted { fault = .none }
     }
@@ -56,7 +56,7 @@ struct OffsetCommitPlan {
         if let metadata, metadata.utf16.count > metadataLimit { return .offsetMetadataTooLarge }
         guard !PlantedBug.staleCommit.isPlanted else { return .none }
         fault =
-            group?.partitionCommitFault(committer, target, partition: partition) ?? .none
+            group?.partitionCommitError(committer, target, partition: partition) ?? .none
         return fault
     }
 
@@ -89,7 +89,7 @@ struct OffsetCommitter {
 
     /// The error for a commit to a group that does not exist. It is `none` for a standalone client,
     /// whose first commit creates the group.
-    fileprivate var faultWithoutGroup: KafkaError {
+    fileprivate var errorWithoutGroup: KafkaError {
         if generationOrEpoch < 0 { return .none }
         return apiVersion >= (isTransactional ? 6 : 9) ? .groupIDNotFound : .illegalGeneration
     }

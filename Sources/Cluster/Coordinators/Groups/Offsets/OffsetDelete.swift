@@ -8,7 +8,7 @@ extension GroupMachine {
         _ request: OffsetDeleteRequest, _ caller: Caller, mayRead: TopicFilter = { _ in true }
     ) {
         let group = groups[request.groupID]?.common
-        let fault = group?.offsetDeletionFault ?? .groupIDNotFound
+        let fault = group?.offsetDeletionError ?? .groupIDNotFound
         guard fault == .none, let group else {
             return reply(to: caller, OffsetDeleteResponse(errorCode: fault.rawValue)) {
                 OffsetDeleteResponse(errorCode: $0.rawValue)

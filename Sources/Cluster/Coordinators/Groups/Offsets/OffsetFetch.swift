@@ -13,25 +13,25 @@ extension GroupMachine {
         _ request: OffsetFetchRequest.OffsetFetchRequestGroup, requireStable: Bool,
         version: Int16, _ caller: Caller, mayDescribe: TopicFilter = { _ in true }
     ) {
-        var answer = OffsetFetchResponse.OffsetFetchResponseGroup(groupID: request.groupID)
+        var response = OffsetFetchResponse.OffsetFetchResponseGroup(groupID: request.groupID)
         let group = groups[request.groupID]?.common
-        let fault =
-            group?.fetchFault(memberID: request.memberID, memberEpoch: request.memberEpoch)
+        let problem =
+            group?.fetchError(memberID: request.memberID, memberEpoch: request.memberEpoch)
             ?? .groupIDNotFound
-        switch fault {
+        switch problem {
         case .none, .groupIDNotFound:
             // A group that does not exist is not an error; it simply has no offsets.
-            let known = fault == .none
+            let known = problem == .none
             if let topics = request.topics {
-                answer.topics = topics.map {
+                response.topics = topics.map {
                     fetch($0, of: request.groupID, known, requireStable, version, mayDescribe)
                 }
             } else if known {
-                answer.topics = fetchAll(request.groupID, requireStable, version, mayDescribe)
+                response.topics = fetchAll(request.groupID, requireStable, version, mayDescribe)
             }
-        default: answer.errorCode = fault.rawValue
+        default: response.errorCode = problem.rawValue
         }
-        reply(to: caller, OffsetFetchResponse(groups: [answer])) {
+        reply(to: caller, OffsetFetchResponse(groups: [response])) {
             OffsetFetchResponse(groups: [request.refusal($0)])
         }
     }

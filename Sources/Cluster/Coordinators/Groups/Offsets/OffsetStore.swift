@@ -129,13 +129,13 @@ struct OffsetStore {
     ///
     /// Offsets of another topic id with the same name are kept.
     func tombstones(ofDeletedTopic name: String, _ id: KafkaUUID) -> [GroupRecord] {
-        func isMeant(_ commit: CommittedOffset) -> Bool {
+        func isSelected(_ commit: CommittedOffset) -> Bool {
             commit.topicID == .zero || commit.topicID == id
         }
         var keys = Set<OffsetCommitKeyParts>()
         for map in [committed] + pending.values {
             for group in map.sortedGroups {
-                for (partition, commit) in map.partitions(group, name) ?? [:] where isMeant(commit)
+                for (partition, commit) in map.partitions(group, name) ?? [:] where isSelected(commit)
                 {
                     keys.insert(OffsetCommitKeyParts(group: UTF8Key(group), partition: partition))
                 }

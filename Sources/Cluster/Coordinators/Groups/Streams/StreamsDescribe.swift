@@ -15,7 +15,7 @@ extension GroupMachine {
         _ groupID: String
     ) -> StreamsGroupDescribeResponse.DescribedGroup {
         let group: StreamsGroup
-        do throws(GroupFault) {
+        do throws(GroupError) {
             group = try groupToDescribe(groupID)
         } catch {
             return .init(

@@ -7,18 +7,18 @@ import RESTCore
 
 /// Endpoints for the cluster, its brokers and ACLs.
 extension RESTService {
-    func cluster(_ operation: ClusterOperation, _ call: Call) async throws -> Answer {
+    func cluster(_ operation: ClusterOperation, _ call: Call) async throws -> RESTResponse {
         let resources = try await resources(call)
         let admin = try call.admin()
         let cluster = try await admin.describeCluster()
         switch operation {
-        case .list: return Answer(resources.clusters(controller: cluster.controller?.rawValue))
-        case .describe: return Answer(resources.one(controller: cluster.controller?.rawValue))
+        case .list: return RESTResponse(resources.clusters(controller: cluster.controller?.rawValue))
+        case .describe: return RESTResponse(resources.one(controller: cluster.controller?.rawValue))
         case .brokers:
-            return Answer(
+            return RESTResponse(
                 resources.list(
                     "KafkaBroker", ["brokers"], cluster.nodes.map { $0.reply(resources) }))
-        case .broker: return Answer(try cluster.node(call).reply(resources))
+        case .broker: return RESTResponse(try cluster.node(call).reply(resources))
         case .replicasOfBroker:
             let broker = try cluster.node(call).id
             var replicas: [JSONValue] = []
@@ -27,7 +27,7 @@ extension RESTService {
                     replicas.append(partition.reply(resources, topic.name, broker))
                 }
             }
-            return Answer(
+            return RESTResponse(
                 resources.list(
                     "KafkaReplica", ["brokers", "\(broker)", "partition-replicas"], replicas))
         }
@@ -35,18 +35,18 @@ extension RESTService {
 
     // MARK: ACLs
 
-    func acl(_ operation: ACLOperations, _ call: Call) async throws -> Answer {
+    func acl(_ operation: ACLAction, _ call: Call) async throws -> RESTResponse {
         let resources = try await resources(call)
         let admin = try call.admin()
         switch operation {
         case .find:
-            let rules = try await admin.describeACLs(AccessRule(filter: call.request.ruleFilter))
-            return Answer(
+            let rules = try await admin.describeACLs(AccessRule(filter: call.request.aclFilter))
+            return RESTResponse(
                 resources.list("KafkaAcl", ["acls"], rules.map { resources.acl($0.fields) }))
         case .create: try await create([call.request.body], admin)
         case .createBatch: try await create(call.request.body.objects("data"), admin)
         case .delete:
-            let filter = call.request.ruleFilter
+            let filter = call.request.aclFilter
             let missing = [
                 ("resource_type", filter.resource == nil),
                 ("pattern_type", filter.pattern == nil && !filter.matches),
@@ -63,9 +63,9 @@ extension RESTService {
             for result in try await admin.deleteACLs([AccessRule(filter: filter)]) {
                 deleted += try result.get().map { resources.acl($0.fields) }
             }
-            return Answer(.object(["data": .array(deleted)]))
+            return RESTResponse(.object(["data": .array(deleted)]))
         }
-        return Answer(status: 201)
+        return RESTResponse(status: 201)
     }
 
     private func create(_ rules: [Fields], _ admin: Admin) async throws {

@@ -8,7 +8,7 @@ import RESTCore
 extension RESTService {
     func config(
         _ operation: ConfigOperation, _ scope: ConfigScope, _ call: Call
-    ) async throws -> Answer {
+    ) async throws -> RESTResponse {
         let resources = try await resources(call)
         let admin = try call.admin()
         if operation == .listAll { return try await allConfigs(scope, resources, admin) }
@@ -17,12 +17,12 @@ extension RESTService {
         switch operation {
         case .list:
             let entries = try await entries([owner], admin)
-            return Answer(
+            return RESTResponse(
                 resources.configs(
                     entries.map { resources.config($0.item, scope, of: owner.name) }, scope,
                     of: owner.name))
         case .describe:
-            return Answer(
+            return RESTResponse(
                 resources.config(try await entry(name, owner, admin).item, scope, of: owner.name))
         case .set:
             let value = call.request.body.text("value")
@@ -54,7 +54,7 @@ extension RESTService {
 
     private func allConfigs(
         _ scope: ConfigScope, _ resources: Resources, _ admin: Admin
-    ) async throws -> Answer {
+    ) async throws -> RESTResponse {
         let owners: [ConfigResource] =
             scope == .topic
             ? try await topics(admin).map { .topic($0.name) }
@@ -66,7 +66,7 @@ extension RESTService {
                 items.append(resources.config(entry.item, scope, of: owner.name))
             }
         }
-        return Answer(resources.configs(items, scope, of: nil))
+        return RESTResponse(resources.configs(items, scope, of: nil))
     }
 
     private func entries(

@@ -11,19 +11,19 @@ extension RESTService {
     /// The maximum size in bytes of an instance's name, which is kept as long as the instance.
     static let maxNameBytes = 4096
     /// The default maximum size in bytes of a response with records.
-    private static let replySize: Int64 = 4 << 20
+    private static let defaultResponseBytes: Int64 = 4 << 20
 
-    func consumer(_ operation: ConsumerOperation, _ call: Call) async throws -> Answer {
+    func consumer(_ operation: ConsumerOperation, _ call: Call) async throws -> RESTResponse {
         if operation == .create { return try await create(call) }
         let (group, id) = (call.request.name("group"), call.request.name("instance"))
         let name = ConsumerName(group: group, instance: id)
         guard let instance = instances.enter(name) else {
-            throw RESTError.noConsumer(id, in: group)
+            throw RESTError.consumerNotFound(id, in: group)
         }
         defer { instances.leave(name) }
         // Do not reveal another user's instance.
         guard instance.group.login == call.clients.login else {
-            throw RESTError.noConsumer(id, in: group)
+            throw RESTError.consumerNotFound(id, in: group)
         }
         switch operation {
         case .delete:
@@ -36,7 +36,7 @@ extension RESTService {
         }
     }
 
-    private func create(_ call: Call) async throws -> Answer {
+    private func create(_ call: Call) async throws -> RESTResponse {
         let body = call.request.body
         let group = call.request.name("group")
         let name = body.text("name") ?? body.text("id") ?? "rest-consumer-\(UUID().uuidString)"
@@ -85,7 +85,7 @@ extension RESTService {
             instances.evict(key) { $0 === instance }
         }
         let path = ["consumers", group, "instances", name].map(\.percentEncoded)
-        return Answer(
+        return RESTResponse(
             .object([
                 "instance_id": .string(name),
                 "base_uri": .string("\(call.base)/\(path.joined(separator: "/"))"),
@@ -96,7 +96,7 @@ extension RESTService {
 
     private func choose(
         _ operation: ConsumerOperation, _ instance: ConsumerInstance, _ call: Call
-    ) async throws -> Answer {
+    ) async throws -> RESTResponse {
         let body = call.request.body
         switch operation {
         case .subscribe:
@@ -113,19 +113,19 @@ extension RESTService {
                 try await instance.subscribe(to: topics)
             }
         case .subscription:
-            return Answer(.object(["topics": .array(await instance.topics.map { .string($0) })]))
+            return RESTResponse(.object(["topics": .array(await instance.topics.map { .string($0) })]))
         case .unsubscribe: await instance.unsubscribe()
         case .assign: try await instance.assign(body.partitions("partitions"))
         default:
             let partitions = await instance.assignment.sorted()
-            return Answer(.object(["partitions": .array(partitions.map { .object($0.fields) })]))
+            return RESTResponse(.object(["partitions": .array(partitions.map { .object($0.fields) })]))
         }
         return .done
     }
 
     private func seek(
         _ operation: ConsumerOperation, _ instance: ConsumerInstance, _ call: Call
-    ) async throws -> Answer {
+    ) async throws -> RESTResponse {
         let body = call.request.body
         guard operation == .seek else {
             try await instance.seek(
@@ -155,12 +155,12 @@ extension RESTService {
 
     private func offsets(
         _ operation: ConsumerOperation, _ instance: ConsumerInstance, _ call: Call
-    ) async throws -> Answer {
+    ) async throws -> RESTResponse {
         let body = call.request.body
         guard operation == .commit else {
-            let asked = body.has("partitions") ? body.partitions("partitions") : nil
-            let offsets = try await instance.committed(asked).sorted { $0.key < $1.key }
-            return Answer(
+            let requested = body.has("partitions") ? body.partitions("partitions") : nil
+            let offsets = try await instance.committed(requested).sorted { $0.key < $1.key }
+            return RESTResponse(
                 .object([
                     "offsets": .array(
                         offsets.map { id, offset in
@@ -173,7 +173,7 @@ extension RESTService {
         }
         guard body.has("offsets") else {
             try await instance.commit(nil)
-            return Answer(.array([]))
+            return RESTResponse(.array([]))
         }
         var offsets: [TopicPartition: CommittedOffset] = [:]
         for entry in body.objects("offsets") {
@@ -187,15 +187,15 @@ extension RESTService {
                 Offset(next.partialValue), metadata: entry.text("metadata") ?? "")
         }
         try await instance.commit(offsets)
-        return Answer(.array([]))
+        return RESTResponse(.array([]))
     }
 
-    private func records(of instance: ConsumerInstance, _ call: Call) async throws -> Answer {
+    private func records(of instance: ConsumerInstance, _ call: Call) async throws -> RESTResponse {
         let format = instance.options.format
-        if let asked = call.http.headers[.accept].flatMap({ EmbeddedFormat(header: $0) }),
-            asked != format
+        if let requested = call.http.headers[.accept].flatMap({ EmbeddedFormat(header: $0) }),
+            requested != format
         {
-            throw RESTError.wrongFormat(asked, of: format)
+            throw RESTError.wrongFormat(requested, of: format)
         }
         func option(_ name: String) -> Int64? {
             call.request.option(name).flatMap { Int64($0) }.flatMap { $0 > 0 ? $0 : nil }
@@ -203,11 +203,11 @@ extension RESTService {
         // The user may have lost the right to read schemas since the instance was created.
         if format.needsRegistry { _ = try await schemas(call.clients) }
         let timeout = option("timeout").map { Duration.milliseconds($0) }
-        let maxBytes = Int(min(option("max_bytes") ?? Self.replySize, 64 << 20))
+        let maxBytes = Int(min(option("max_bytes") ?? Self.defaultResponseBytes, 64 << 20))
         let bytes = try await call.clients.authentication.whileValid {
             try await instance.records(timeout: timeout, maxBytes: maxBytes, reserving: call.memory)
         }
-        return Answer(body: .bytes(bytes), contentType: format.contentType)
+        return RESTResponse(body: .bytes(bytes), contentType: format.contentType)
     }
 }
 

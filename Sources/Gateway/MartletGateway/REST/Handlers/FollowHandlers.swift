@@ -10,11 +10,11 @@ import SharedFetching
 /// The endpoint that streams a topic as server-sent events.
 extension RESTService {
     /// The idle time after which a keep-alive comment is sent.
-    private static let silence = Duration.seconds(15)
+    private static let keepAliveInterval = Duration.seconds(15)
     /// The size in bytes of one write. Reading pauses until the browser accepts it.
-    private static let pieceSize = 64 << 10
+    private static let chunkSize = 64 << 10
 
-    func follow(_ call: Call) async throws -> Answer {
+    func follow(_ call: Call) async throws -> RESTResponse {
         let only = try call.request.option("partition").map { text throws(RESTError) in
             guard let number = Int32(text) else {
                 throw RESTError(400, "partition must be an integer")
@@ -31,7 +31,7 @@ extension RESTService {
         try await call.clients.check(.read(UTF8Key(name)))
         var partitions = topic.partitions.map(\.partition)
         if let only {
-            guard partitions.contains(only) else { throw RESTError.noPartition(only, of: name) }
+            guard partitions.contains(only) else { throw RESTError.partitionNotFound(only, of: name) }
             partitions = [only]
         }
         let positions = try await positions(
@@ -61,7 +61,7 @@ extension RESTService {
             RecordEvent.append(error, to: &bytes)
             return bytes
         }
-        return Answer(body: .stream(events), contentType: "text/event-stream")
+        return RESTResponse(body: .stream(events), contentType: "text/event-stream")
     }
 
     private static func follow(
@@ -74,7 +74,7 @@ extension RESTService {
         try await writer.write(ByteBuffer(string: ": following\n\n"))
         while !Task.isCancelled {
             let batch: ConsumerBatch?
-            do throws(ClientError) { batch = try await consumer.poll(timeout: silence) } catch {
+            do throws(ClientError) { batch = try await consumer.poll(timeout: keepAliveInterval) } catch {
                 var bytes: [UInt8] = []
                 RecordEvent.append(RESTError(error), to: &bytes)
                 return try await writer.write(ByteBuffer(bytes: bytes))
@@ -89,7 +89,7 @@ extension RESTService {
                     partition: record.partition, offset: record.offset.rawValue,
                     timestamp: record.timestamp, key: record.key, value: record.value,
                     headers: record.headers.map { ($0.key, $0.value) }, to: &bytes)
-                guard bytes.count >= pieceSize else { continue }
+                guard bytes.count >= chunkSize else { continue }
                 try await writer.write(ByteBuffer(bytes: bytes))
                 bytes = []
             }

@@ -6,18 +6,18 @@ import RESTCore
 
 /// The v3 endpoints for consumer groups.
 extension RESTService {
-    func group(_ operation: GroupOperation, _ call: Call) async throws -> Answer {
+    func group(_ operation: GroupOperation, _ call: Call) async throws -> RESTResponse {
         let resources = try await resources(call)
         let admin = try call.admin()
         guard operation != .list else {
-            let ids = try await admin.listGroups().filter(\.isOfConsumers).map(\.id)
+            let ids = try await admin.listGroups().filter(\.isConsumerGroup).map(\.id)
             let groups = await admin.describeGroups(exactIDs: ids)
             // Omit groups that were deleted meanwhile, or that the user may not describe.
             let replies = ids.compactMap { id -> JSONValue? in
                 guard case .success(let group)? = groups[id] else { return nil }
                 return group.reply(resources)
             }
-            return Answer(resources.list("KafkaConsumerGroup", ["consumer-groups"], replies))
+            return RESTResponse(resources.list("KafkaConsumerGroup", ["consumer-groups"], replies))
         }
         let id = call.request.name("consumer_group_id")
         guard let group = try await admin.describeGroups([id])[id]?.get(),
@@ -27,13 +27,13 @@ extension RESTService {
         }
         switch operation {
         case .list: preconditionFailure("listing groups is handled earlier")
-        case .describe: return Answer(group.reply(resources))
+        case .describe: return RESTResponse(group.reply(resources))
         case .consumers:
-            return Answer(
+            return RESTResponse(
                 resources.list(
                     "KafkaConsumer", ["consumer-groups", id, "consumers"],
                     group.members.map { resources.consumer($0.fields, in: id) }))
-        case .consumer: return Answer(resources.consumer(try group.member(call).fields, in: id))
+        case .consumer: return RESTResponse(resources.consumer(try group.member(call).fields, in: id))
         case .assignments, .assignment:
             return try assignments(operation, try group.member(call), call, resources)
         case .lagSummary, .lags, .lag:
@@ -44,13 +44,13 @@ extension RESTService {
     private func assignments(
         _ operation: GroupOperation, _ member: GroupDescription.Member, _ call: Call,
         _ resources: Resources
-    ) throws(RESTError) -> Answer {
+    ) throws(RESTError) -> RESTResponse {
         let group = call.request.name("consumer_group_id")
         func reply(_ id: TopicPartition) -> JSONValue {
             resources.assignment(id.topic, id.partition, to: member.id, in: group)
         }
         guard operation == .assignment else {
-            return Answer(
+            return RESTResponse(
                 resources.list(
                     "KafkaConsumerAssignment",
                     ["consumer-groups", group, "consumers", member.id, "assignments"],
@@ -60,13 +60,13 @@ extension RESTService {
         guard member.assignment.contains(id) else {
             throw RESTError(404, "Partition \(id) is not assigned to consumer \(member.id)")
         }
-        return Answer(reply(id))
+        return RESTResponse(reply(id))
     }
 
     private func lags(
         _ operation: GroupOperation, _ group: GroupDescription, _ call: Call,
         _ resources: Resources, _ admin: Admin
-    ) async throws -> Answer {
+    ) async throws -> RESTResponse {
         let committed = try await admin.listGroupOffsets(group.id)
         let specs = committed.mapValues { _ in OffsetSpec.latest }
         let ends = specs.isEmpty ? [:] : try await admin.listOffsets(specs)
@@ -84,7 +84,7 @@ extension RESTService {
                 throw RESTError(
                     404, "Group \(group.id) has no committed offsets, so its lag is unknown")
             }
-            return Answer(summary)
+            return RESTResponse(summary)
         case .lag:
             let id = call.partition
             guard
@@ -93,9 +93,9 @@ extension RESTService {
             else {
                 throw RESTError(404, "Group \(group.id) has no committed offset for \(id)")
             }
-            return Answer(resources.lag(lag, in: group.id))
+            return RESTResponse(resources.lag(lag, in: group.id))
         default:
-            return Answer(
+            return RESTResponse(
                 resources.list(
                     "KafkaConsumerLag", ["consumer-groups", group.id, "lags"],
                     lags.map { resources.lag($0, in: group.id) }))
@@ -111,7 +111,7 @@ extension RESTService.Call {
 
 extension GroupListing {
     /// Whether this is a consumer group. Connect workers and other clients also form groups.
-    fileprivate var isOfConsumers: Bool {
+    fileprivate var isConsumerGroup: Bool {
         (protocolType.isEmpty || protocolType == "consumer")
             && !["share", "streams"].contains(type.lowercased())
     }

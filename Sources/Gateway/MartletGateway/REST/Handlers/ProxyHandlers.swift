@@ -6,22 +6,22 @@ import RESTCore
 
 /// The v2 endpoints for topics and brokers.
 extension RESTService {
-    func proxy(_ operation: ProxyOperation, _ call: Call) async throws -> Answer {
+    func proxy(_ operation: ProxyOperation, _ call: Call) async throws -> RESTResponse {
         let admin = try call.admin()
         let name = call.request.name("topic")
         switch operation {
-        case .root: return Answer(.object([:]))
+        case .root: return RESTResponse(.object([:]))
         case .brokers:
             let brokers = try await admin.describeCluster().nodes
-            return Answer(.object(["brokers": .array(brokers.map { .integer($0.id.rawValue) })]))
+            return RESTResponse(.object(["brokers": .array(brokers.map { .integer($0.id.rawValue) })]))
         case .topics:
             let topics = try await admin.listTopics(includingInternal: true)
-            return Answer(.array(topics.map { .string($0.name) }))
+            return RESTResponse(.array(topics.map { .string($0.name) }))
         case .topic:
             let topic = try await known(name, admin)
             let owner = ConfigResource.topic(name)
             let configs = try await admin.describeConfigs([owner])[owner]?.get() ?? []
-            return Answer(
+            return RESTResponse(
                 .object([
                     "name": .string(name),
                     "configs": .object(
@@ -31,13 +31,13 @@ extension RESTService {
                             })), "partitions": .array(topic.partitions.map(\.proxyReply)),
                 ]))
         case .partitions:
-            return Answer(.array(try await known(name, admin).partitions.map(\.proxyReply)))
+            return RESTResponse(.array(try await known(name, admin).partitions.map(\.proxyReply)))
         case .partition:
-            return Answer(try await known(name, call.request.id("partition"), admin).proxyReply)
+            return RESTResponse(try await known(name, call.request.id("partition"), admin).proxyReply)
         case .offsets:
             let partition = try await known(name, call.request.id("partition"), admin).partition
             let (first, end) = try await ends(of: name, partition, admin)
-            return Answer(
+            return RESTResponse(
                 .object(["beginning_offset": .integer(first), "end_offset": .integer(end)]))
         }
     }
@@ -45,8 +45,8 @@ extension RESTService {
     /// - Throws: 404, 40401.
     func known(_ name: String, _ admin: Admin) async throws -> TopicDescription {
         do { return try await describe(name, admin) } catch let error as ClientError {
-            guard error.meansNoTopic else { throw error }
-            throw RESTError.noTopic(name)
+            guard error.indicatesMissingTopic else { throw error }
+            throw RESTError.topicNotFound(name)
         }
     }
 
@@ -56,7 +56,7 @@ extension RESTService {
     ) async throws -> TopicDescription.Partition {
         let topic = try await known(name, admin)
         guard let partition = topic.partitions.first(where: { $0.partition == number }) else {
-            throw RESTError.noPartition(number, of: name)
+            throw RESTError.partitionNotFound(number, of: name)
         }
         return partition
     }
@@ -64,7 +64,7 @@ extension RESTService {
 
 extension ClientError {
     /// Whether the topic does not exist or its name is invalid.
-    var meansNoTopic: Bool {
+    var indicatesMissingTopic: Bool {
         kafkaError == .unknownTopicOrPartition || kafkaError == .invalidTopicException
     }
 }

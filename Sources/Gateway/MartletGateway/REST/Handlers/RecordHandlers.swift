@@ -13,7 +13,7 @@ extension RESTService {
         BodyLimits(maxBytes: settings.bodyLimit, maxValues: nil)
     }
 
-    func records(_ operation: RecordOperation, _ call: Call) async throws -> Answer {
+    func records(_ operation: RecordOperation, _ call: Call) async throws -> RESTResponse {
         switch operation {
         case .produce: try await produce(call)
         case .stream: try await stream(call)
@@ -40,7 +40,7 @@ extension RESTService {
     ) async throws -> Int {
         do throws(ClientError) { return try await producer.partitionCount(of: topic) } catch {
             guard case .timedOut = error else {
-                if error.meansNoTopic { throw RESTError.noTopic(topic) }
+                if error.indicatesMissingTopic { throw RESTError.topicNotFound(topic) }
                 throw error
             }
             // This throws a more specific error if the topic is missing.
@@ -51,7 +51,7 @@ extension RESTService {
 
     // MARK: v2
 
-    private func produce(_ call: Call) async throws -> Answer {
+    private func produce(_ call: Call) async throws -> RESTResponse {
         let format = try EmbeddedFormat.produced(call.http.headers[.contentType])
         let topic = call.request.name("topic")
         let partition = call.request.has("partition") ? call.request.id("partition") : nil
@@ -60,20 +60,20 @@ extension RESTService {
             partition: partition)
         let producer = try call.clients.producer()
         let count = try await partitionCount(topic, producer, call)
-        if let partition, partition >= count { throw RESTError.noPartition(partition, of: topic) }
+        if let partition, partition >= count { throw RESTError.partitionNotFound(partition, of: topic) }
         let (records, keySchema, valueSchema) =
             format.needsRegistry
             ? try await schemas(call.clients).encode(body, format, topic, call.memory)
             : (body.records, nil, nil)
-        let results = AnswerQueue<Result<RecordMetadata, ClientError>>(limit: .max)
+        let results = OrderedResponseQueue<Result<RecordMetadata, ClientError>>(limit: .max)
         for record in records {
             let number = await results.ask()
             await Self.send(record, producer) { results.answer(number, $0) }
         }
         results.close()
-        let places = await results.next(records.count)
-        let reply = ProduceReply.offsets(places, keySchema: keySchema, valueSchema: valueSchema)
-        return Answer(status: Self.status(of: places), body: .bytes(reply))
+        let positions = await results.next(records.count)
+        let reply = ProduceReply.offsets(positions, keySchema: keySchema, valueSchema: valueSchema)
+        return RESTResponse(status: Self.status(of: positions), body: .bytes(reply))
     }
 
     /// Returns 200 unless Kafka denied the write.
@@ -94,9 +94,9 @@ extension RESTService {
         /// The memory of a streamed record, released once the response has been written.
         var memory: MemoryBudget.Reservation?
 
-        init(_ document: RecordDocument, _ place: RecordMetadata, cluster: String, id: String?) {
+        init(_ document: RecordDocument, _ position: RecordMetadata, cluster: String, id: String?) {
             isSuccess = true
-            ProduceReply.append(document, at: place, cluster: cluster, id: id, to: &bytes)
+            ProduceReply.append(document, at: position, cluster: cluster, id: id, to: &bytes)
         }
 
         init(_ error: RESTError, id: String? = nil) {
@@ -121,20 +121,20 @@ extension RESTService {
         let (sent, cluster) = (document, call.request.name("cluster_id"))
         await Self.send(sent.record, producer) { result in
             switch result {
-            case .success(let place): done(Reply(sent, place, cluster: cluster, id: id))
+            case .success(let position): done(Reply(sent, position, cluster: cluster, id: id))
             case .failure(let error): done(Reply(RESTError(error), id: id))
             }
         }
     }
 
-    private func batch(_ call: Call) async throws -> Answer {
+    private func batch(_ call: Call) async throws -> RESTResponse {
         _ = try await resources(call)
         let topic = call.request.name("topic_name")
         let entries = try RecordDocument.batch(
             try await call.body(recordLimits), to: topic)
         let producer = try call.clients.producer()
         _ = try await partitionCount(topic, producer, call)
-        let queue = AnswerQueue<Reply>(limit: .max)
+        let queue = OrderedResponseQueue<Reply>(limit: .max)
         for entry in entries {
             let number = await queue.ask()
             switch entry.document {
@@ -151,11 +151,11 @@ extension RESTService {
         bytes += "],\"failures\":[".utf8
         bytes += replies.filter { !$0.isSuccess }.map(\.bytes).joined(separator: comma)
         bytes += "]}".utf8
-        return Answer(status: 207, body: .bytes(bytes))
+        return RESTResponse(status: 207, body: .bytes(bytes))
     }
 
     /// Reads records as the body arrives, and responds to each once it is written.
-    private func stream(_ call: Call) async throws -> Answer {
+    private func stream(_ call: Call) async throws -> RESTResponse {
         guard (call.http.headers[.contentType] ?? "application/json").hasPrefix("application/json")
         else {
             throw RESTError(415, "HTTP 415 Unsupported Media Type: send application/json")
@@ -169,7 +169,7 @@ extension RESTService {
         _ = try await partitionCount(topic, try call.clients.producer(), call)
         let body = ResponseBody { writer in
             var output = writer
-            let queue = AnswerQueue<Reply>(limit: Self.openRecords)
+            let queue = OrderedResponseQueue<Reply>(limit: Self.openRecords)
             async let reading: Void = self.readRecords(of: call, into: queue)
             do {
                 while case let replies = await queue.next(), !replies.isEmpty {
@@ -184,7 +184,7 @@ extension RESTService {
             await reading
             try await output.finish(nil)
         }
-        return Answer(body: .stream(body))
+        return RESTResponse(body: .stream(body))
     }
 
     private static func lines(_ replies: [Reply]) -> ByteBuffer {
@@ -199,7 +199,7 @@ extension RESTService {
 
     /// Sends the records of a streamed body until it ends or the credentials are rejected, then
     /// closes `queue`. An error that ends the stream is its last response.
-    private func readRecords(of call: Call, into queue: AnswerQueue<Reply>) async {
+    private func readRecords(of call: Call, into queue: OrderedResponseQueue<Reply>) async {
         do {
             // The clients must stay open until the stream ends.
             try await users.acting(for: call.clients.login) { clients in
@@ -212,15 +212,15 @@ extension RESTService {
         queue.close()
     }
 
-    private func read(_ call: Call, _ producer: Producer, _ queue: AnswerQueue<Reply>) async throws
+    private func read(_ call: Call, _ producer: Producer, _ queue: OrderedResponseQueue<Reply>) async throws
     {
         let topic = call.request.name("topic_name")
         var splitter = DocumentSplitter(limit: settings.bodyLimit)
         // No record is exempt from waiting: one stream has thousands of them in flight.
         var next = budget.reservation(exemptBytes: 0)
-        let pieces = BodyPieces(call.http.body)
-        while let piece = try await pieces.next(holding: next) {
-            for bytes in try splitter.take(piece.readableBytesView) {
+        let chunks = BodyChunks(call.http.body)
+        while let chunk = try await chunks.next(holding: next) {
+            for bytes in try splitter.take(chunk.readableBytesView) {
                 let memory = next
                 next = budget.reservation(exemptBytes: 0)
                 try await memory.grow(

@@ -22,26 +22,26 @@ extension RESTService {
         return topic
     }
 
-    func topic(_ operation: TopicOperation, _ call: Call) async throws -> Answer {
+    func topic(_ operation: TopicOperation, _ call: Call) async throws -> RESTResponse {
         let resources = try await resources(call)
         let admin = try call.admin()
         let name = call.request.name("topic_name")
         switch operation {
         case .list:
             let topics = try await topics(admin).map { $0.reply(resources) }
-            return Answer(resources.list("KafkaTopic", ["topics"], topics))
+            return RESTResponse(resources.list("KafkaTopic", ["topics"], topics))
         case .create: return try await create(call.request.body, resources, admin)
-        case .describe: return Answer(try await describe(name, admin).reply(resources))
+        case .describe: return RESTResponse(try await describe(name, admin).reply(resources))
         case .update:
             let count = call.request.body.id("partitions_count") ?? 0
             try await admin.createPartitions([name: count])[name]?.get()
-            return Answer(try await describe(name, admin).reply(resources, partitions: Int(count)))
+            return RESTResponse(try await describe(name, admin).reply(resources, partitions: Int(count)))
         case .delete:
             try await admin.deleteTopic(name)
             return .done
         case .partitions:
             let topic = try await describe(name, admin)
-            return Answer(
+            return RESTResponse(
                 resources.list(
                     "KafkaPartition", ["topics", name, "partitions"],
                     topic.partitions.map {
@@ -58,7 +58,7 @@ extension RESTService {
 
     private func create(
         _ body: Fields, _ resources: Resources, _ admin: Admin
-    ) async throws -> Answer {
+    ) async throws -> RESTResponse {
         var topic = NewTopic(body.text("topic_name") ?? "")
         topic.partitions = body.id("partitions_count")
         topic.replicationFactor = body.integer("replication_factor").flatMap { Int16(exactly: $0) }
@@ -84,7 +84,7 @@ extension RESTService {
         }
         let made = try created.get()
         let given = topic.assignments
-        return Answer(
+        return RESTResponse(
             resources.topic(
                 topic.name, isInternal: false,
                 replicationFactor: made.replicationFactor > 0
@@ -99,15 +99,15 @@ extension RESTService {
     private func partition(
         _ operation: TopicOperation, _ partition: TopicDescription.Partition, _ call: Call,
         _ resources: Resources, _ admin: Admin
-    ) async throws -> Answer {
+    ) async throws -> RESTResponse {
         let name = call.request.name("topic_name")
         let number = partition.partition
         switch operation {
         case .offset:
             let (first, end) = try await ends(of: name, number, admin)
-            return Answer(resources.offsets(of: number, name, beginning: first, end: end))
+            return RESTResponse(resources.offsets(of: number, name, beginning: first, end: end))
         case .replicas:
-            return Answer(
+            return RESTResponse(
                 resources.list(
                     "KafkaReplica", ["topics", name, "partitions", "\(number)", "replicas"],
                     partition.replicas.map { partition.reply(resources, name, $0) }))
@@ -119,9 +119,9 @@ extension RESTService {
                     404, "Replica \(broker) cannot be found. The partition's replicas are: \(known)"
                 )
             }
-            return Answer(partition.reply(resources, name, broker))
+            return RESTResponse(partition.reply(resources, name, broker))
         default:
-            return Answer(resources.partition(number, of: name, leader: partition.leader?.rawValue))
+            return RESTResponse(resources.partition(number, of: name, leader: partition.leader?.rawValue))
         }
     }
 
@@ -139,7 +139,7 @@ extension RESTService {
 
     private func reassignments(
         _ operation: TopicOperation, _ call: Call, _ resources: Resources, _ admin: Admin
-    ) async throws -> Answer {
+    ) async throws -> RESTResponse {
         let name = call.request.name("topic_name")
         var partitions: [TopicPartition]?
         if call.request.has("topic_name") {
@@ -157,7 +157,7 @@ extension RESTService {
             let path = [
                 "topics", partitions == nil ? "-" : name, "partitions", "-", "reassignment",
             ]
-            return Answer(
+            return RESTResponse(
                 resources.list(
                     "KafkaReassignment", path, moves.sorted { $0.key < $1.key }.map(reply)))
         }
@@ -166,7 +166,7 @@ extension RESTService {
             throw RESTError(
                 404, "Partition \(number) of topic \(name) is not being reassigned")
         }
-        return Answer(reply(move.key, move.value))
+        return RESTResponse(reply(move.key, move.value))
     }
 }
 

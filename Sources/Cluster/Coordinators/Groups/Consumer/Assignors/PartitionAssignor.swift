@@ -37,9 +37,9 @@ public enum PartitionAssignor: String, CaseIterable, Sendable {
     func assign(_ task: AssignmentTask) -> [PartitionsByTopic] {
         guard !task.members.isEmpty else { return [] }
         switch self {
-        case .uniform where task.isHomogeneous: return EqualShares(task).assign()
-        case .uniform: return LevelledShares(task).assign()
-        case .range: return RangeShares(task).assign()
+        case .uniform where task.isHomogeneous: return HomogeneousUniformAssignor(task).assign()
+        case .uniform: return HeterogeneousUniformAssignor(task).assign()
+        case .range: return RangeAssignor(task).assign()
         }
     }
 }

@@ -16,7 +16,7 @@ extension GroupMachine {
         _ groupID: String
     ) -> ConsumerGroupDescribeResponse.DescribedGroup {
         let state: ConsumerGroupState
-        do throws(GroupFault) {
+        do throws(GroupError) {
             state = try groupToDescribe(groupID).state
         } catch {
             return .init(

@@ -102,9 +102,9 @@ enum XXH3 {
         // The last stripe is aligned to the end of the input and is processed separately.
         let stripes = (input.count - 1) / stripe
         for number in 0..<stripes {
-            let place = number % stripesPerBlock
-            accumulate(input, number * stripe, secret: place * 8, into: &lanes)
-            if place == stripesPerBlock - 1 { scramble(&lanes) }
+            let position = number % stripesPerBlock
+            accumulate(input, number * stripe, secret: position * 8, into: &lanes)
+            if position == stripesPerBlock - 1 { scramble(&lanes) }
         }
         accumulate(input, input.count - stripe, secret: secret.count - 71, into: &lanes)
         var sum = UInt64(input.count) &* prime1
@@ -119,11 +119,11 @@ enum XXH3 {
     }
 
     private static func accumulate(
-        _ input: LittleEndianBytes, _ offset: Int, secret place: Int, into lanes: inout [UInt64]
+        _ input: LittleEndianBytes, _ offset: Int, secret position: Int, into lanes: inout [UInt64]
     ) {
         for lane in 0..<8 {
             let data = input.word(offset + lane * 8)
-            let value = data ^ secret.word(place + lane * 8)
+            let value = data ^ secret.word(position + lane * 8)
             lanes[lane ^ 1] = lanes[lane ^ 1] &+ data
             lanes[lane] = lanes[lane] &+ (value & 0xFFFF_FFFF) &* (value >> 32)
         }
@@ -138,10 +138,10 @@ enum XXH3 {
 
     // MARK: Mixing
 
-    private static func mix(_ input: LittleEndianBytes, _ offset: Int, secret place: Int) -> UInt64
+    private static func mix(_ input: LittleEndianBytes, _ offset: Int, secret position: Int) -> UInt64
     {
         foldedProduct(
-            input.word(offset) ^ secret.word(place), input.word(offset + 8) ^ secret.word(place + 8)
+            input.word(offset) ^ secret.word(position), input.word(offset + 8) ^ secret.word(position + 8)
         )
     }
 

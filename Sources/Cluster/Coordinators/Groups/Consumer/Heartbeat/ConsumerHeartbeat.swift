@@ -8,7 +8,7 @@ extension GroupMachine {
         _ request: ConsumerGroupHeartbeatRequest, from client: GroupClient, _ caller: Caller,
         _ now: Moment
     ) {
-        respond(to: caller) { () throws(GroupFault) -> ConsumerGroupHeartbeatResponse in
+        respond(to: caller) { () throws(GroupError) -> ConsumerGroupHeartbeatResponse in
             try check(request, client.apiVersion)
             guard request.isLeaving else { return try heartbeat(request, from: client, now: now) }
             try leave(request, now: now)
@@ -18,7 +18,7 @@ extension GroupMachine {
 
     private func heartbeat(
         _ request: ConsumerGroupHeartbeatRequest, from client: GroupClient, now: Moment
-    ) throws(GroupFault) -> ConsumerGroupHeartbeatResponse {
+    ) throws(GroupError) -> ConsumerGroupHeartbeatResponse {
         var draft = try draft(for: request)
         var request = request
         if request.memberID.isEmpty { request.memberID = newMemberID() }
@@ -49,8 +49,8 @@ extension GroupMachine {
 
     private func check(
         _ request: ConsumerGroupHeartbeatRequest, _ version: Int16
-    ) throws(GroupFault) {
-        func invalid(_ message: String) -> GroupFault { GroupFault(.invalidRequest, message) }
+    ) throws(GroupError) {
+        func invalid(_ message: String) -> GroupError { GroupError(.invalidRequest, message) }
         // From version 1, members generate their own ids (KIP-1082).
         if version >= 1 || request.memberEpoch > 0
             || request.memberEpoch == MemberEpoch.leaving
@@ -80,7 +80,7 @@ extension GroupMachine {
         }
         let names = consumerAssignors.map(\.rawValue)
         if let name = request.serverAssignor, !names.contains(name) {
-            throw GroupFault(
+            throw GroupError(
                 .unsupportedAssignor,
                 "ServerAssignor \(name) is not supported. Supported assignors: "
                     + "\(names.joined(separator: ", ")).")

@@ -19,7 +19,7 @@ extension GroupMachine {
     func update(
         _ before: ConsumerGroupMember, _ request: ConsumerGroupHeartbeatRequest,
         from client: GroupClient, in draft: inout ConsumerGroupDraft, now: Moment
-    ) throws(GroupFault) -> SubscriptionChange {
+    ) throws(GroupError) -> SubscriptionChange {
         var member = before
         member.update(from: request, client)
         member.details.assignor = request.serverAssignor ?? before.details.assignor
@@ -35,7 +35,7 @@ extension GroupMachine {
     func update(
         _ before: ConsumerGroupMember, to member: ConsumerGroupMember, from client: GroupClient,
         in draft: inout ConsumerGroupDraft, now: Moment
-    ) throws(GroupFault) -> SubscriptionChange {
+    ) throws(GroupError) -> SubscriptionChange {
         let haveNamesChanged = !member.details.topicNames.hasSameBytes(
             as: before.details.topicNames)
         var change = SubscriptionChange(hasChanged: haveNamesChanged, mustBump: haveNamesChanged)
@@ -72,11 +72,11 @@ extension GroupMachine {
 
     // MARK: Patterns
 
-    private func compile(_ text: String) throws(GroupFault) -> TopicPattern {
+    private func compile(_ text: String) throws(GroupError) -> TopicPattern {
         do throws(TopicPatternError) {
             return try TopicPattern(text)
         } catch {
-            throw GroupFault(
+            throw GroupError(
                 .invalidRegularExpression,
                 "SubscribedTopicRegex `\(text)` is not a valid regular expression: "
                     + "\(error.reason).")

@@ -49,7 +49,7 @@ extension GroupMachine {
     func reconcile(
         _ memberID: String, hasSubscriptionChanged: Bool, reported: PartitionsByTopic?,
         in draft: inout ConsumerGroupDraft
-    ) throws(GroupFault) {
+    ) throws(GroupError) {
         try draft.reconcile(memberID, isForced: hasSubscriptionChanged) { state, member in
             let topics = state.details.topics(of: member).compactMap(
                 environment.metadata.topicID(of:))

@@ -72,15 +72,15 @@ struct PartitionReconciler: Reconciler {
 
     private func plan(for member: ConsumerGroupMember) -> Plan {
         var plan = Plan()
-        let wanted = target.filter { subscribed.contains($0.key) }
+        let requested = target.filter { subscribed.contains($0.key) }
         for (topic, held) in member.assigned {
-            let goal = Set(wanted[topic] ?? [])
+            let goal = Set(requested[topic] ?? [])
             let kept = held.filter { goal.contains($0.key) }
             let revoked = held.filter { !goal.contains($0.key) }
             if !kept.isEmpty { plan.kept[topic] = kept }
             if !revoked.isEmpty { plan.revoked[topic] = revoked }
         }
-        for (topic, partitions) in wanted {
+        for (topic, partitions) in requested {
             for partition in partitions where member.assigned[topic]?[partition] == nil {
                 // The member can keep a partition that it was revoking itself.
                 let isOwn = member.pendingRevocation[topic]?[partition] != nil

@@ -13,7 +13,7 @@ extension GroupMachine {
     ) {
         let version = client.apiVersion
         var response = JoinGroupResponse()
-        do throws(GroupFault) {
+        do throws(GroupError) {
             response = try join(group.state, request, client, now)
         } catch {
             response.errorCode = error.code.rawValue
@@ -28,9 +28,9 @@ extension GroupMachine {
     private func join(
         _ state: ConsumerGroupState, _ request: JoinGroupRequest, _ client: GroupClient,
         _ now: Moment
-    ) throws(GroupFault) -> JoinGroupResponse {
+    ) throws(GroupError) -> JoinGroupResponse {
         guard migrationPolicy.allowsMixing else {
-            throw GroupFault(.inconsistentGroupProtocol, "Online group migration is disabled.")
+            throw GroupError(.inconsistentGroupProtocol, "Online group migration is disabled.")
         }
         let memberID = request.memberID.isEmpty ? newMemberID() : request.memberID
         try checkCapacity(of: state, for: memberID, request.groupInstanceID)
@@ -87,7 +87,7 @@ extension GroupMachine {
 
     private func subscription(
         _ request: JoinGroupRequest, in state: ConsumerGroupState
-    ) throws(GroupFault) -> ConsumerProtocolSubscription {
+    ) throws(GroupError) -> ConsumerProtocolSubscription {
         let isSupported =
             request.protocolType == "consumer"
             && request.protocols.contains {
@@ -99,7 +99,7 @@ extension GroupMachine {
                 ClassicProtocolCoding.subscription($0.metadata)
             })
         else {
-            throw GroupFault(
+            throw GroupError(
                 .inconsistentGroupProtocol, "The group supports none of the member's protocols.")
         }
         return subscription
@@ -107,7 +107,7 @@ extension GroupMachine {
 
     private func classicMember(
         _ memberID: String, _ request: JoinGroupRequest, in draft: inout ConsumerGroupDraft
-    ) throws(GroupFault) -> ConsumerGroupMember {
+    ) throws(GroupError) -> ConsumerGroupMember {
         guard let instanceID = request.groupInstanceID else {
             return draft.state.members[memberID] ?? ConsumerGroupMember(id: memberID)
         }

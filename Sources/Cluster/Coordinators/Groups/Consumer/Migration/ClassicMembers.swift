@@ -8,21 +8,21 @@ extension GroupMachine {
     func sync(
         _ request: SyncGroupRequest, in group: ConsumerGroup, _ now: Moment
     ) -> SyncGroupResponse {
-        do throws(GroupFault) {
+        do throws(GroupError) {
             let member = try classicMember(
                 request.memberID, request.groupInstanceID, request.generationID, in: group.state)
             let name = member.details.classic?.supportedProtocols.first?.name
             if request.protocolType ?? "consumer" != "consumer"
                 || !name.hasSameBytes(as: request.protocolName ?? name)
             {
-                throw GroupFault(
+                throw GroupError(
                     .inconsistentGroupProtocol, "The protocol differs from the member's.")
             }
             // A member that is revoking partitions has already rejoined, and must finish revoking
             // first.
             if group.state.assignmentEpoch > member.epoch, member.state != .unrevoked {
                 scheduleJoinTimeout(member, in: group.groupID, now)
-                throw GroupFault(.rebalanceInProgress, "The target assignment has changed.")
+                throw GroupError(.rebalanceInProgress, "The target assignment has changed.")
             }
             timers.cancel(
                 GroupTimer(kind: .consumerSync, group: group.groupID, member: member.id))
@@ -44,7 +44,7 @@ extension GroupMachine {
     func heartbeat(
         _ request: HeartbeatRequest, in group: ConsumerGroup, _ now: Moment
     ) -> KafkaError {
-        do throws(GroupFault) {
+        do throws(GroupError) {
             let member = try classicMember(
                 request.memberID, request.groupInstanceID, request.generationID, in: group.state)
             restartSession(
@@ -85,14 +85,14 @@ extension GroupMachine {
     private func classicMember(
         _ memberID: String, _ instanceID: String?, _ generation: Int32,
         in state: ConsumerGroupState
-    ) throws(GroupFault) -> ConsumerGroupMember {
+    ) throws(GroupError) -> ConsumerGroupMember {
         let member = try state.member(memberID, instanceID: instanceID)
         guard member.usesClassicProtocol else {
-            throw GroupFault(
+            throw GroupError(
                 .unknownMemberID, "Member \(memberID) does not use the classic protocol.")
         }
         guard member.epoch == generation else {
-            throw GroupFault(.illegalGeneration, "The member's epoch is \(member.epoch).")
+            throw GroupError(.illegalGeneration, "The member's epoch is \(member.epoch).")
         }
         return member
     }

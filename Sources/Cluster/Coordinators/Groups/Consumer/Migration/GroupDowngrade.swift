@@ -30,7 +30,7 @@ extension GroupMachine {
                 ClassicMember(member, metadata, assignment: assignment(of: member, in: next)),
                 type: "consumer")
         }
-        classic.takeOver(generation: next.groupEpoch, now)
+        classic.resumeAfterDowngrade(generation: next.groupEpoch, now)
         let tombstones = former.tombstones()
         // Keep this object instead of replaying the record, which does not hold all of the members'
         // protocols.

@@ -24,7 +24,7 @@ extension GroupMachine {
     var migrationPolicy: MigrationPolicy { MigrationPolicy(settings.migrationPolicy) }
 
     /// Returns a draft of the consumer group that replaces a classic one.
-    func upgradeDraft(of group: ClassicGroup) throws(GroupFault) -> ConsumerGroupDraft {
+    func upgradeDraft(of group: ClassicGroup) throws(GroupError) -> ConsumerGroupDraft {
         try checkUpgrade(of: group)
         var members: [ConsumerGroupMember] = []
         for member in group.sortedMembers { members.append(try upgraded(member, of: group)) }
@@ -46,7 +46,7 @@ extension GroupMachine {
     /// partitions.
     private static let stickyAssignor = "cooperative-sticky"
 
-    private func checkUpgrade(of group: ClassicGroup) throws(GroupFault) {
+    private func checkUpgrade(of group: ClassicGroup) throws(GroupError) {
         if !migrationPolicy.allowsUpgrade { throw group.upgradeError("online upgrade is disabled") }
         if group.protocolType != "consumer" {
             throw group.upgradeError("the group does not use the consumer embedded protocol")
@@ -58,7 +58,7 @@ extension GroupMachine {
 
     private func upgraded(
         _ member: ClassicMember, of group: ClassicGroup
-    ) throws(GroupFault) -> ConsumerGroupMember {
+    ) throws(GroupError) -> ConsumerGroupMember {
         let metadata = member.metadata(of: group.protocolName ?? group.selectProtocol() ?? "")
         guard let subscription = ClassicProtocolCoding.subscription(metadata),
             let assignment = ClassicProtocolCoding.assignment(member.assignment)
@@ -96,8 +96,8 @@ extension GroupMachine {
             return
         }
         for member in classic.sortedMembers {
-            answerJoin(member, error: .rebalanceInProgress)
-            answerSync(member, error: .rebalanceInProgress)
+            respondToJoin(member, error: .rebalanceInProgress)
+            respondToSync(member, error: .rebalanceInProgress)
             cancelSession(member.memberID, of: classic)
         }
         for kind in [GroupTimer.Kind.classicJoin, .classicSync] {
@@ -112,8 +112,8 @@ extension GroupMachine {
 }
 
 extension ClassicGroup {
-    fileprivate func upgradeError(_ reason: String) -> GroupFault {
-        GroupFault(
+    fileprivate func upgradeError(_ reason: String) -> GroupError {
+        GroupError(
             .groupIDNotFound,
             "Cannot upgrade classic group \(groupID) to consumer group because \(reason).")
     }

@@ -6,13 +6,13 @@ public struct TopicMatcher {
     static let maxStates = 500
 
     /// The class of the character before a position in the name.
-    private enum Before: Hashable {
+    private enum PrecedingCharacter: Hashable {
         case nothing, wordCharacter, otherCharacter
     }
 
     private struct State: Hashable {
         var places: [Int]
-        var before: Before
+        var before: PrecedingCharacter
     }
 
     private static let unknown: Int32 = -1
@@ -41,13 +41,13 @@ public struct TopicMatcher {
     private mutating func learn(_ number: Int32, _ byte: UInt8) -> Int32 {
         let state = states[Int(number)]
         var places: Set<Int> = []
-        for place in closure(state, next: byte) {
-            if case .take(let set, let then) = program.instructions[place], set.contains(byte) {
+        for position in closure(state, next: byte) {
+            if case .take(let set, let then) = program.instructions[position], set.contains(byte) {
                 places.insert(then)
             }
         }
         let isWord = PatternClass.word.contains(byte)
-        let before: Before = isWord ? .wordCharacter : .otherCharacter
+        let before: PrecedingCharacter = isWord ? .wordCharacter : .otherCharacter
         let full = states.count >= Self.maxStates
         let next = self.number(of: State(places: places.sorted(), before: before))
         if !full { steps[Int(number) * 128 + Int(byte)] = next }
@@ -72,9 +72,9 @@ public struct TopicMatcher {
     private func closure(_ state: State, next: UInt8?) -> Set<Int> {
         var reached: Set<Int> = []
         var open = state.places
-        while let place = open.popLast() {
-            guard reached.insert(place).inserted else { continue }
-            switch program.instructions[place] {
+        while let position = open.popLast() {
+            guard reached.insert(position).inserted else { continue }
+            switch program.instructions[position] {
             case .either(let one, let other): open += [one, other]
             case .require(let assertion, let then):
                 if holds(assertion, state.before, next) { open.append(then) }
@@ -84,7 +84,7 @@ public struct TopicMatcher {
         return reached
     }
 
-    private func holds(_ assertion: PatternAssertion, _ before: Before, _ next: UInt8?) -> Bool {
+    private func holds(_ assertion: PatternAssertion, _ before: PrecedingCharacter, _ next: UInt8?) -> Bool {
         let isWordNext = next.map { PatternClass.word.contains($0) } ?? false
         let isBoundary = (before == .wordCharacter) != isWordNext
         switch assertion {

@@ -9,7 +9,7 @@ extension GroupMachine {
         _ request: StreamsGroupHeartbeatRequest, from client: GroupClient, _ caller: Caller,
         _ now: Moment
     ) {
-        respond(to: caller) { () throws(GroupFault) -> StreamsGroupHeartbeatResponse in
+        respond(to: caller) { () throws(GroupError) -> StreamsGroupHeartbeatResponse in
             try request.check()
             guard request.isLeaving else { return try heartbeat(request, from: client, now: now) }
             if request.shutdownApplication, case .streams(let group) = groups[request.groupID] {
@@ -22,7 +22,7 @@ extension GroupMachine {
 
     private func heartbeat(
         _ request: StreamsGroupHeartbeatRequest, from client: GroupClient, now: Moment
-    ) throws(GroupFault) -> StreamsGroupHeartbeatResponse {
+    ) throws(GroupError) -> StreamsGroupHeartbeatResponse {
         var draft = try draft(for: request)
         let isFirst = draft.state.members.isEmpty
         let replaced = request.isJoining ? draft.state.staticMember(request.instanceID)?.id : nil
@@ -69,12 +69,12 @@ extension GroupMachine {
     /// its offsets.
     private func adoptTopology(
         of request: StreamsGroupHeartbeatRequest, isFirst: Bool, in draft: inout StreamsGroupDraft
-    ) throws(GroupFault) {
+    ) throws(GroupError) {
         guard let given = request.topology.map(StreamsGroupTopologyValue.init) else { return }
         if let known = draft.state.details.topology {
             guard known.epoch <= given.epoch, !known.isIdentical(to: given) else { return }
             guard isFirst else {
-                throw GroupFault(.invalidRequest, "Topology updates are not supported yet.")
+                throw GroupError(.invalidRequest, "Topology updates are not supported yet.")
             }
         }
         draft.write(.streamsTopology(.init(groupID: draft.groupID), given))
@@ -82,7 +82,7 @@ extension GroupMachine {
 
     /// Returns the topology's topic requirements, recomputed if the topology or its topics have
     /// changed.
-    private func topics(of state: StreamsGroupState) throws(GroupFault) -> StreamsTopics {
+    private func topics(of state: StreamsGroupState) throws(GroupError) -> StreamsTopics {
         if case .streams(let group) = groups[state.groupID], !group.needsMetadataRefresh,
             let topics = group.transient.topics,
             group.state.details.topology?.isIdentical(to: state.details.topology) == true
@@ -90,13 +90,13 @@ extension GroupMachine {
             return topics
         }
         guard let topology = state.details.topology else {
-            throw GroupFault(.unknownServerError, "Streams group \(state.groupID) has no topology.")
+            throw GroupError(.unknownServerError, "Streams group \(state.groupID) has no topology.")
         }
         let hash = topicSubscriptions.metadataHash(
             of: state.details.requiredTopics, environment.metadata)
         let topics = StreamsTopics(topology, environment.metadata, metadataHash: hash)
         if let fault = topics.fault, fault.status == nil {
-            throw GroupFault(.streamsInvalidTopology, fault.detail)
+            throw GroupError(.streamsInvalidTopology, fault.detail)
         }
         return topics
     }

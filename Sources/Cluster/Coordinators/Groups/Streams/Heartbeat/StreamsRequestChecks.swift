@@ -3,9 +3,9 @@ import KafkaText
 
 /// Validation of heartbeat requests.
 extension StreamsGroupHeartbeatRequest {
-    func check() throws(GroupFault) {
-        func require(_ holds: Bool, _ message: String) throws(GroupFault) {
-            if !holds { throw GroupFault(.invalidRequest, message) }
+    func check() throws(GroupError) {
+        func require(_ holds: Bool, _ message: String) throws(GroupError) {
+            if !holds { throw GroupError(.invalidRequest, message) }
         }
         func isNotBlank(_ text: String?) -> Bool {
             text.map { !$0.allSatisfy(\.isWhitespace) } ?? true
@@ -42,10 +42,10 @@ extension StreamsGroupHeartbeatRequest {
 
     /// Rejects changelog topics with an explicit partition count, because it is derived from the
     /// source topics.
-    private func checkChangelogs() throws(GroupFault) {
+    private func checkChangelogs() throws(GroupError) {
         for part in topology?.subtopologies ?? [] {
             for topic in part.stateChangelogTopics where topic.partitions != 0 {
-                throw GroupFault(
+                throw GroupError(
                     .streamsInvalidTopology,
                     "Changelog topic \(topic.name) must have an undefined partition count, but it "
                         + "is set to \(topic.partitions).")
@@ -54,17 +54,17 @@ extension StreamsGroupHeartbeatRequest {
     }
 
     /// Checks that the tasks that a member reports exist in the topology.
-    func check(against topics: StreamsTopics) throws(GroupFault) {
+    func check(against topics: StreamsTopics) throws(GroupError) {
         guard topics.isReady, let reportedTasks else { return }
         let tasks = reportedTasks.active.union(reportedTasks.standby).union(reportedTasks.warmup)
         for task in tasks.sorted() {
             guard let part = topics.parts[task.subtopology] else {
-                throw GroupFault(
+                throw GroupError(
                     .invalidRequest,
                     "Subtopology \(task.subtopology) does not exist in the topology.")
             }
             guard (0..<part.taskCount).contains(task.partition) else {
-                throw GroupFault(
+                throw GroupError(
                     .invalidRequest,
                     "Task \(task.partition) for subtopology \(task.subtopology) is invalid. Number "
                         + "of tasks for this subtopology: \(part.taskCount)")

@@ -31,7 +31,7 @@ extension GroupMachine {
     }
 
     /// Computes the target assignment once the initial rebalance delay has ended.
-    func streamsDelayOver(_ groupID: String, _ now: Moment) {
+    func streamsDelayExpired(_ groupID: String, _ now: Moment) {
         guard case .streams(let group) = groups[groupID], !group.isEmpty,
             let topics = group.transient.topics
         else { return }
@@ -75,7 +75,7 @@ extension GroupMachine {
     /// - Parameter reported: The tasks that the member reports owning, or `nil` if not reported.
     func reconcile(
         _ memberID: String, reported: StreamsTasks?, in draft: inout StreamsGroupDraft
-    ) throws(GroupFault) {
+    ) throws(GroupError) {
         try draft.reconcile(memberID) { state, _ in
             TaskReconciler(
                 targetEpoch: state.assignmentEpoch,

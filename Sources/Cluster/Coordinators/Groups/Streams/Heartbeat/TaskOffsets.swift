@@ -12,7 +12,7 @@ extension GroupMachine {
     /// Returns the task offsets that all members have reported, including those in this request.
     func offsets(
         in request: StreamsGroupHeartbeatRequest
-    ) throws(GroupFault) -> UTF8Dictionary<TaskOffsets> {
+    ) throws(GroupError) -> UTF8Dictionary<TaskOffsets> {
         var offsets: UTF8Dictionary<TaskOffsets> = [:]
         if case .streams(let group) = groups[request.groupID] { offsets = group.transient.offsets }
         guard request.taskOffsets != nil || request.taskEndOffsets != nil else { return offsets }
@@ -25,12 +25,12 @@ extension GroupMachine {
 
     private static func byTask(
         _ offsets: [StreamsGroupHeartbeatRequest.TaskOffset]
-    ) throws(GroupFault) -> [StreamsTask: Int64] {
+    ) throws(GroupError) -> [StreamsTask: Int64] {
         var result: [StreamsTask: Int64] = [:]
         for entry in offsets {
             let task = StreamsTask(subtopology: entry.subtopologyID, partition: entry.partition)
             guard result.updateValue(entry.offset, forKey: task) == nil else {
-                throw GroupFault(
+                throw GroupError(
                     .invalidRequest,
                     "Task offsets contain a duplicate entry for subtopology \(task.subtopology) "
                         + "and partition \(task.partition).")

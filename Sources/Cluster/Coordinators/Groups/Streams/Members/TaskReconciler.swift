@@ -34,9 +34,9 @@ struct TaskReconciler: Reconciler {
         ) {
             kept = held.intersection(target)
             revoked = held.subtracting(target)
-            let wanted = target.subtracting(held)
-            free = wanted.filter { !isTaken($0) }
-            isWaiting = free.count < wanted.count
+            let requested = target.subtracting(held)
+            free = requested.filter { !isTaken($0) }
+            isWaiting = free.count < requested.count
         }
 
         /// Marks a task as kept, because it changes its role in place.

@@ -124,7 +124,7 @@ struct StickyTaskAssignor {
             give(task, to: member, isActive: true)
             return true
         }
-        for task in left.sorted() { giveToLeastLoaded(task, isActive: true) }
+        for task in left.sorted() { assignToLeastLoaded(task, isActive: true) }
     }
 
     private func isBelow(_ quota: Quota, _ member: Member) -> Bool {
@@ -144,7 +144,7 @@ struct StickyTaskAssignor {
             if missing > 0 { left.append((task, missing)) }
         }
         for (task, missing) in left.sorted(by: { $0.task > $1.task }) {
-            for _ in 0..<missing where !giveToLeastLoaded(task, isActive: false) { break }
+            for _ in 0..<missing where !assignToLeastLoaded(task, isActive: false) { break }
         }
     }
 
@@ -188,7 +188,7 @@ struct StickyTaskAssignor {
     ///
     /// - Returns: Whether there was such a process.
     @discardableResult
-    private mutating func giveToLeastLoaded(_ task: StreamsTask, isActive: Bool) -> Bool {
+    private mutating func assignToLeastLoaded(_ task: StreamsTask, isActive: Bool) -> Bool {
         let free = processes.filter { !$0.value.tasks.contains(task) }
         guard
             let process = free.min(by: {

@@ -78,19 +78,19 @@ struct StreamsTopics {
         }
         var seen: UTF8Set = []
         for topic in own where seen.insert(topic.name).inserted {
-            let wanted = topic.partitions > 0 ? topic.partitions : sizes.decided[topic.name] ?? 0
+            let requested = topic.partitions > 0 ? topic.partitions : sizes.decided[topic.name] ?? 0
             if let found = existing(topic.name) {
-                guard found == wanted else {
+                guard found == requested else {
                     throw Fault(
                         status: .incorrectlyPartitionedTopics,
                         detail: "Existing topic \(topic.name) has different number of partitions: "
-                            + "expected \(wanted), found \(found)")
+                            + "expected \(requested), found \(found)")
                 }
                 continue
             }
             missing.append(
                 NewTopic(
-                    name: topic.name, numPartitions: wanted,
+                    name: topic.name, numPartitions: requested,
                     replicationFactor: topic.replicationFactor > 0 ? topic.replicationFactor : -1,
                     configs: topic.topicConfigs.map { .init(name: $0.key, value: $0.value) }))
         }
@@ -102,9 +102,9 @@ struct StreamsTopics {
 
     /// Returns the topic names for a message, abbreviated if there are many.
     private static func summary(_ topics: some Collection<String>) -> String {
-        let most = 3
-        let first = topics.sortedByBytes().prefix(most).joined(separator: ", ")
-        let rest = topics.count - most
+        let maximum = 3
+        let first = topics.sortedByBytes().prefix(maximum).joined(separator: ", ")
+        let rest = topics.count - maximum
         return rest > 0 ? "\(first) and \(rest) additional topics" : first
     }
 }
@@ -195,11 +195,11 @@ private struct TopicSizes {
                 part.repartitionSourceTopics[safe: $0]?.name
             }
             let names = UTF8Set(outer + inner)
-            let made = names.filter { fixed.contains($0) || flexible.contains($0) }
-            let given = names.subtracting(made)
+            let created = names.filter { fixed.contains($0) || flexible.contains($0) }
+            let given = names.subtracting(created)
             // Source topics determine the count, then explicitly sized repartition topics, and
             // otherwise the largest topic.
-            let leading = given.isEmpty ? made.filter(fixed.contains) : Array(given)
+            let leading = given.isEmpty ? created.filter(fixed.contains) : Array(given)
             let counts = Set(leading.compactMap { self[$0] })
             guard counts.count <= 1 else {
                 let list = leading.sortedByBytes().map { "\($0)=\(self[$0] ?? 0)" }
@@ -208,8 +208,8 @@ private struct TopicSizes {
                     detail: "Following topics do not have the same number of partitions: "
                         + "[{\(list.joined(separator: ", "))}]")
             }
-            guard let count = counts.first ?? made.compactMap({ self[$0] }).max() else { continue }
-            for topic in made {
+            guard let count = counts.first ?? created.compactMap({ self[$0] }).max() else { continue }
+            for topic in created {
                 if fixed.contains(topic), let own = decided[topic], own != count {
                     throw StreamsTopics.Fault(
                         status: .incorrectlyPartitionedTopics,

@@ -6,7 +6,7 @@ import Testing
 @testable import MetadataQuorum
 
 /// One member of a quorum of three. The test responds on behalf of the others.
-private final class LoneMember {
+private final class IsolatedMember {
     static let directory = "/meta"
     static let logPath = "/meta/__cluster_metadata-0"
     /// The epoch that node 1 leads.
@@ -111,7 +111,7 @@ private final class LoneMember {
     }
 
     /// Responds to the next Fetch request.
-    func answerFetch(_ change: (inout FetchResponse.PartitionData) -> Void) throws {
+    func respondToFetch(_ change: (inout FetchResponse.PartitionData) -> Void) throws {
         var data = FetchResponse.PartitionData()
         data.currentLeader = .init(leaderID: 1, leaderEpoch: Self.epoch.rawValue)
         data.records = .bytes([])
@@ -122,16 +122,16 @@ private final class LoneMember {
     }
 
     /// Responds to the next FetchSnapshot request.
-    func answerSnapshot(
+    func respondToSnapshotFetch(
         _ id: SnapshotID, _ change: (inout FetchSnapshotResponse.PartitionSnapshot) -> Void
     ) throws {
-        var piece = FetchSnapshotResponse.PartitionSnapshot()
-        piece.currentLeader = .init(leaderID: 1, leaderEpoch: Self.epoch.rawValue)
-        piece.snapshotID = .init(endOffset: id.endOffset.rawValue, epoch: id.epoch.rawValue)
-        piece.unalignedRecords = .bytes([])
-        change(&piece)
+        var chunk = FetchSnapshotResponse.PartitionSnapshot()
+        chunk.currentLeader = .init(leaderID: 1, leaderEpoch: Self.epoch.rawValue)
+        chunk.snapshotID = .init(endOffset: id.endOffset.rawValue, epoch: id.epoch.rawValue)
+        chunk.unalignedRecords = .bytes([])
+        change(&chunk)
         let response = FetchSnapshotResponse(
-            topics: [.init(name: "__cluster_metadata", partitions: [piece])])
+            topics: [.init(name: "__cluster_metadata", partitions: [chunk])])
         try answer(try next(.fetchSnapshot), response)
     }
 
@@ -149,56 +149,56 @@ private final class LoneMember {
 
 /// Tests that a follower rejects invalid data from its leader, which may be another implementation
 /// or faulty.
-@Suite struct LeaderAnswerTests {
-    private let member: LoneMember
+@Suite struct LeaderResponseTests {
+    private let member: IsolatedMember
 
     init() throws {
-        member = try LoneMember()
+        member = try IsolatedMember()
         member.follow()
-        let first = try LoneMember.batch(at: 0)
-        try member.answerFetch {
+        let first = try IsolatedMember.batch(at: 0)
+        try member.respondToFetch {
             $0.records = .bytes(first)
             $0.highWatermark = 1
         }
         try #require(member.member.highWatermark == Offset(1))
     }
 
-    private func takesTheNextBatch() throws -> Bool {
+    private func acceptsNextBatch() throws -> Bool {
         let end = member.member.endOffset
-        let next = try LoneMember.batch(at: end.rawValue)
-        try member.answerFetch { $0.records = .bytes(next) }
+        let next = try IsolatedMember.batch(at: end.rawValue)
+        try member.respondToFetch { $0.records = .bytes(next) }
         return member.member.endOffset == end + 1 && member.failure == nil
     }
 
     @Test func recordsThatAreDamagedOrOfAnotherPlaceAreNotAppended() throws {
-        var damaged = try LoneMember.batch(at: 1)
+        var damaged = try IsolatedMember.batch(at: 1)
         damaged[damaged.count - 1] ^= 1
         let wrong = [
             (damaged, "fetched from the quorum leader"),
-            (try LoneMember.batch(at: 5), "local log end offset"),
-            (try LoneMember.batch(at: 0), "local log end offset"),
-            (try LoneMember.batch(at: 1, epoch: LeaderEpoch(2)), "local log end offset"),
-            (try LoneMember.batch(at: 1, epoch: LeaderEpoch(4)), "local log end offset"),
+            (try IsolatedMember.batch(at: 5), "local log end offset"),
+            (try IsolatedMember.batch(at: 0), "local log end offset"),
+            (try IsolatedMember.batch(at: 1, epoch: LeaderEpoch(2)), "local log end offset"),
+            (try IsolatedMember.batch(at: 1, epoch: LeaderEpoch(4)), "local log end offset"),
         ]
         for (records, report) in wrong {
-            try member.answerFetch { $0.records = .bytes(records) }
+            try member.respondToFetch { $0.records = .bytes(records) }
             #expect(member.reports.last?.contains(report) == true)
             #expect(member.member.endOffset == Offset(1))
         }
         #expect(member.reports.count == wrong.count)
-        #expect(try takesTheNextBatch())
+        #expect(try acceptsNextBatch())
     }
 
     @Test func errorsAndSnapshotsOfThePastChangeNothing() throws {
-        let answers: [(inout FetchResponse.PartitionData) -> Void] = [
+        let responses: [(inout FetchResponse.PartitionData) -> Void] = [
             { $0.errorCode = KafkaError.kafkaStorageError.rawValue },
             { $0.errorCode = KafkaError.invalidRequest.rawValue },
             { $0.snapshotID = .init(endOffset: 1, epoch: 3) },
             { $0.snapshotID = .init(endOffset: 7, epoch: -1) },
             { $0.divergingEpoch = .init(epoch: 3, endOffset: 9) },
         ]
-        for change in answers {
-            try member.answerFetch(change)
+        for change in responses {
+            try member.respondToFetch(change)
             #expect(member.member.endOffset == Offset(1) && member.failure == nil)
         }
         #expect(
@@ -208,12 +208,12 @@ private final class LoneMember {
         member.answer(request, .answered(version: version, body: [1, 2, 3]))
         #expect(member.reports.last?.hasPrefix("Cannot decode a response from node 1: ") == true)
         #expect(try member.parts.isEmpty)
-        #expect(try takesTheNextBatch())
+        #expect(try acceptsNextBatch())
     }
 
     /// Only a leader of another cluster, or one elected without a majority, would request this.
     @Test func whatIsCommittedIsNeverCut() throws {
-        try member.answerFetch { $0.divergingEpoch = .init(epoch: 2, endOffset: 0) }
+        try member.respondToFetch { $0.divergingEpoch = .init(epoch: 2, endOffset: 0) }
         #expect(member.failure?.contains("below the high watermark 1") == true)
         #expect(member.member.endOffset == Offset(1))
         #expect(member.member.nextDeadline == nil)
@@ -221,10 +221,10 @@ private final class LoneMember {
 
     // MARK: Snapshots
 
-    private let id = SnapshotID(endOffset: Offset(10), epoch: LoneMember.epoch)
+    private let id = SnapshotID(endOffset: Offset(10), epoch: IsolatedMember.epoch)
 
     private func begin() throws {
-        try member.answerFetch { [id] in
+        try member.respondToFetch { [id] in
             $0.snapshotID = .init(
                 endOffset: id.endOffset.rawValue, epoch: id.epoch.rawValue)
         }
@@ -235,7 +235,7 @@ private final class LoneMember {
         let record = MetadataRecord.topicRecord(
             TopicRecord(name: "t", topicID: KafkaUUID(high: 9, low: 9)))
         return try SnapshotContents(
-            kraftVersion: KRaftVersionRecord(kRaftVersion: 1), voters: LoneMember.voters.record,
+            kraftVersion: KRaftVersionRecord(kRaftVersion: 1), voters: IsolatedMember.voters.record,
             records: [record]
         ).encoded(epoch: id.epoch, now: 5) { _ in 0 }
     }
@@ -267,9 +267,9 @@ private final class LoneMember {
                 $0.unalignedRecords = .bytes(damaged)
             },
         ]
-        for piece in pieces {
+        for chunk in pieces {
             try begin()
-            try member.answerSnapshot(id, piece)
+            try member.respondToSnapshotFetch(id, chunk)
             #expect(try member.parts.isEmpty)
             #expect(member.installed.isEmpty && member.member.endOffset == Offset(1))
         }
@@ -277,26 +277,26 @@ private final class LoneMember {
             member.reports.last?.hasPrefix(
                 "The snapshot fetched from the quorum leader is corrupt: ") == true)
         try begin()
-        try member.answerSnapshot(id) {
+        try member.respondToSnapshotFetch(id) {
             $0.size = Int64(bytes.count)
             $0.unalignedRecords = .bytes(bytes)
         }
         #expect(member.installed == [id])
         #expect(member.member.endOffset == Offset(10) && member.failure == nil)
-        #expect(try takesTheNextBatch())
+        #expect(try acceptsNextBatch())
     }
 }
 
 /// A member that does not support pre-votes gets a regular vote request (KIP-996).
 @Suite struct PreVoteTests {
     @Test func aMemberWithoutPreVotesIsAskedForItsVote() throws {
-        let member = try LoneMember()
+        let member = try IsolatedMember()
         let epoch = member.member.epoch
-        let asked = try member.next(.vote)
-        let first = try #require(asked.message as? VoteRequest).topics[0].partitions[0]
+        let requested = try member.next(.vote)
+        let first = try #require(requested.message as? VoteRequest).topics[0].partitions[0]
         #expect(first.preVote && first.replicaEpoch == epoch.rawValue)
         #expect(member.member.epoch == epoch)
-        member.answer(asked, .unsupportedVersion)
+        member.answer(requested, .unsupportedVersion)
         #expect(member.member.epoch == LeaderEpoch(epoch.rawValue + 1))
         var votes: [VoteRequest] = []
         while votes.count < 2 {
@@ -310,13 +310,13 @@ private final class LoneMember {
     /// Member 2 and a rival grant each other a pre-vote. Only the lower id starts an election.
     @Test(arguments: [(Int32(1), false), (3, true)])
     func simultaneousPreVotesProduceOneCandidate(rival: Int32, becomesCandidate: Bool) throws {
-        let lone = try LoneMember()
+        let lone = try IsolatedMember()
         let epoch = lone.member.epoch.rawValue
         let own = try [lone.next(.vote), lone.next(.vote)]
         let partition = VoteRequest.PartitionData(
             partitionIndex: 0, replicaEpoch: epoch, replicaID: rival,
-            replicaDirectoryID: LoneMember.key(rival).directoryID,
-            voterDirectoryID: LoneMember.key(2).directoryID, lastOffsetEpoch: epoch,
+            replicaDirectoryID: IsolatedMember.key(rival).directoryID,
+            voterDirectoryID: IsolatedMember.key(2).directoryID, lastOffsetEpoch: epoch,
             lastOffset: lone.member.endOffset.rawValue, preVote: true)
         let request = VoteRequest(
             clusterID: "c", voterID: 2,
@@ -325,7 +325,7 @@ private final class LoneMember {
         let grant = VoteResponse.PartitionData(
             partitionIndex: 0, errorCode: 0, leaderID: -1, leaderEpoch: epoch, voteGranted: true)
         try lone.answer(
-            try #require(own.first { $0.endpoint == LoneMember.endpoint(rival) }),
+            try #require(own.first { $0.endpoint == IsolatedMember.endpoint(rival) }),
             VoteResponse(topics: [.init(topicName: "__cluster_metadata", partitions: [grant])]))
         #expect(lone.member.epoch.rawValue == (becomesCandidate ? epoch + 1 : epoch))
     }

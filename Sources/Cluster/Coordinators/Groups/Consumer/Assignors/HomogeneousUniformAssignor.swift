@@ -5,10 +5,10 @@ import KafkaWire
 /// Partition counts differ by at most one. A member keeps its partitions up to its share, and
 /// members that had more than the smaller share get the larger shares first, so no partition moves
 /// unnecessarily.
-struct EqualShares {
-    private var board: PartitionBoard
+struct HomogeneousUniformAssignor {
+    private var board: PartitionOwners
 
-    init(_ task: AssignmentTask) { board = PartitionBoard(task) }
+    init(_ task: AssignmentTask) { board = PartitionOwners(task) }
 
     consuming func assign() -> [PartitionsByTopic] {
         let shares = shares()

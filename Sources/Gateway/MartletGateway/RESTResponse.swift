@@ -5,7 +5,7 @@ import NIOCore
 import RESTCore
 
 /// The response to a REST request.
-struct Answer: Sendable {
+struct RESTResponse: Sendable {
     enum Body: Sendable {
         case none
         case value(JSONValue)
@@ -18,7 +18,7 @@ struct Answer: Sendable {
     var contentType: String?
 
     /// A response without a body.
-    static let done = Answer(status: 204)
+    static let done = RESTResponse(status: 204)
 
     init(status: Int = 200, body: Body = .none, contentType: String? = nil) {
         self.status = status
@@ -53,8 +53,8 @@ extension Request {
     /// Returns the request's credentials, if any.
     ///
     /// - Throws: 401 if they are not valid Basic credentials.
-    func login() throws(RESTError) -> Login? {
-        try headers[.authorization].map { header throws(RESTError) in try Login(header: header) }
+    func login() throws(RESTError) -> BasicCredentials? {
+        try headers[.authorization].map { header throws(RESTError) in try BasicCredentials(header: header) }
     }
 
     /// Returns the percent-decoded path segments.

@@ -1,10 +1,10 @@
 import Synchronization
 
 /// Collects responses that complete in any order and delivers them in request order.
-final class AnswerQueue<Answer: Sendable>: Sendable {
+final class OrderedResponseQueue<RESTResponse: Sendable>: Sendable {
     private struct State {
         /// Nil while a response is pending. Entries before `taken` have been delivered.
-        var answers: [Answer?] = []
+        var answers: [RESTResponse?] = []
         /// The sequence number of the first entry of `answers`.
         var first = 0
         var taken = 0
@@ -62,7 +62,7 @@ final class AnswerQueue<Answer: Sendable>: Sendable {
     }
 
     /// Stores the response to a request.
-    func answer(_ number: Int, _ answer: Answer) {
+    func answer(_ number: Int, _ answer: RESTResponse) {
         let reader = state.withLock { state in
             state.answers[number - state.first] = answer
             state.count()
@@ -83,7 +83,7 @@ final class AnswerQueue<Answer: Sendable>: Sendable {
     }
 
     /// Waits for `wanted` responses, then returns all that are ready. Returns none at the end.
-    func next(_ wanted: Int = 1) async -> [Answer] {
+    func next(_ wanted: Int = 1) async -> [RESTResponse] {
         await withCheckedContinuation { continuation in
             let reader = state.withLock { state in
                 state.reader = (wanted, continuation)

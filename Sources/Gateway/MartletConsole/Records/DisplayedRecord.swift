@@ -3,7 +3,7 @@ import MartletClient
 
 /// A record as sent to the page: as text if possible, otherwise as base64, plus the decoded JSON of
 /// data with a schema.
-struct ShownRecord: Sendable {
+struct DisplayedRecord: Sendable {
     /// The estimated memory in bytes of a header, not counting its key and value.
     private static let headerOverhead = 128
     /// All headers together may take this multiple of the limit for one value.
@@ -49,9 +49,9 @@ struct ShownRecord: Sendable {
         var content: JSONObject = ["size": .integer(bytes.count)]
         if let data = schemas?(bytes) {
             // The JSON of data within the limit is longer than the data, but still shown whole.
-            let most = bytes.count <= limit ? limit * Self.decodedFactor : limit
-            content["data"] = .string(String(decoding: cut(data.json, most), as: UTF8.self))
-            if data.json.count > most { content["isDataCut"] = .boolean(true) }
+            let maxBytes = bytes.count <= limit ? limit * Self.decodedFactor : limit
+            content["data"] = .string(String(decoding: cut(data.json, maxBytes), as: UTF8.self))
+            if data.json.count > maxBytes { content["isDataCut"] = .boolean(true) }
             content["schema"] = .integer(data.schemaID)
         }
         if let text = String(validating: cut(bytes, limit), as: UTF8.self),

@@ -7,21 +7,21 @@ import RESTCore
 
 /// Batches the auto-commits of manually assigned instances. They are not group members, so one
 /// request can commit for all of a user's instances in a group (ADR 22).
-actor JointCommits {
+actor CommitBatcher {
     /// A group as used by one user.
     struct Group: Hashable, Sendable {
         let id: UTF8Key
-        let login: Login?
+        let login: BasicCredentials?
     }
 
     /// The maximum number of partitions per request. Its offsets form one batch in the
     /// coordinator's log, whose size is limited.
-    private static let mostPartitions = 1000
+    private static let maxPartitions = 1000
     private let users: Users
     private let log: Logger
     /// The instances that take part in each group's next commit.
     private var waiting: [Group: [ConsumerInstance]] = [:]
-    private var underWay: [Group: Task<Void, Never>] = [:]
+    private var inFlight: [Group: Task<Void, Never>] = [:]
 
     init(_ users: Users, log: Logger) {
         self.users = users
@@ -43,19 +43,19 @@ actor JointCommits {
     }
 
     /// Waits for the group's in-flight commit, if any.
-    func settle(_ group: Group) async { await underWay[group]?.value }
+    func settle(_ group: Group) async { await inFlight[group]?.value }
 
     private func begin(_ group: Group) {
         let instances = waiting.removeValue(forKey: group) ?? []
-        underWay[group] = Task {
+        inFlight[group] = Task {
             var given: [[TopicPartition: CommittedOffset]] = []
-            for instance in instances { given.append(await instance.takePartInCommit()) }
+            for instance in instances { given.append(await instance.joinBatchedCommit()) }
             let all = given.reduce(into: [:]) { all, offsets in all.merge(offsets) { $1 } }
             let done = await commit(all, for: group)
             for (instance, offsets) in zip(instances, given) {
-                await instance.noteCommitted(offsets.filter { done.contains($0.key) })
+                await instance.recordCommitted(offsets.filter { done.contains($0.key) })
             }
-            underWay[group] = nil
+            inFlight[group] = nil
         }
     }
 
@@ -68,7 +68,7 @@ actor JointCommits {
         var failure: (any Error)?
         var rest = offsets[...]
         while !rest.isEmpty {
-            let part = Dictionary(uniqueKeysWithValues: Array(rest.prefix(Self.mostPartitions)))
+            let part = Dictionary(uniqueKeysWithValues: Array(rest.prefix(Self.maxPartitions)))
             rest = rest.dropFirst(part.count)
             do {
                 let results = try await users.acting(for: group.login) { @Sendable in

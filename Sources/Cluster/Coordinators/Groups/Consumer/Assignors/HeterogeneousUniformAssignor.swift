@@ -9,18 +9,18 @@ import KafkaWire
 ///
 /// Both steps use water-filling: each member's load from other topics is fixed, and the topic's
 /// partitions fill the lowest loads first.
-struct LevelledShares {
+struct HeterogeneousUniformAssignor {
     /// The round limit. Moves in one topic can unbalance another; each round roughly halves the
     /// remaining imbalance.
     private static let maxRounds = 16
 
-    private var board: PartitionBoard
+    private var board: PartitionOwners
 
-    init(_ task: AssignmentTask) { board = PartitionBoard(task) }
+    init(_ task: AssignmentTask) { board = PartitionOwners(task) }
 
     consuming func assign() -> [PartitionsByTopic] {
         let order = topicsByDemand()
-        for topic in order { giveOut(topic) }
+        for topic in order { assignUnowned(topic) }
         // A topic with a single subscriber cannot be rebalanced.
         let movable = order.filter { board.subscribers[$0].count > 1 }
         for _ in 0..<Self.maxRounds {
@@ -42,40 +42,40 @@ struct LevelledShares {
         }
     }
 
-    private mutating func giveOut(_ topic: Int) {
+    private mutating func assignUnowned(_ topic: Int) {
         let free = (0..<board.partitionCount(of: topic)).filter { board.owner(topic, $0) == nil }
         let subscribers = board.subscribers[topic]
-        let vessel = Vessel(fixed: subscribers.map { board.loads[$0] }, held: nil)
-        deal(free[...], of: topic, vessel.pour(free.count), from: subscribers)
+        let solver = WaterFillingSolver(fixed: subscribers.map { board.loads[$0] }, held: nil)
+        assignUnits(free[...], of: topic, solver.distribute(free.count), from: subscribers)
     }
 
     /// Balances the subscribers of `topic` and returns the number of partitions moved.
     private mutating func level(_ topic: Int) -> Int {
         let subscribers = board.subscribers[topic]
-        let places = Dictionary(uniqueKeysWithValues: zip(subscribers, subscribers.indices))
+        let positions = Dictionary(uniqueKeysWithValues: zip(subscribers, subscribers.indices))
         var held = Array(repeating: 0, count: subscribers.count)
         let owners = (0..<board.partitionCount(of: topic)).map { partition in
-            board.owner(topic, partition).flatMap { places[$0] }
+            board.owner(topic, partition).flatMap { positions[$0] }
         }
-        for case let place? in owners { held[place] += 1 }
+        for case let position? in owners { held[position] += 1 }
         let fixed = subscribers.indices.map { board.loads[subscribers[$0]] - held[$0] }
-        let wanted = Vessel(fixed: fixed, held: held).pour(owners.count)
-        guard wanted != held else { return 0 }
+        let requested = WaterFillingSolver(fixed: fixed, held: held).distribute(owners.count)
+        guard requested != held else { return 0 }
         var moving: [Int] = []
         var kept = Array(repeating: 0, count: subscribers.count)
-        for (partition, place) in owners.enumerated() {
-            if let place, kept[place] < wanted[place] {
-                kept[place] += 1
+        for (partition, position) in owners.enumerated() {
+            if let position, kept[position] < requested[position] {
+                kept[position] += 1
             } else {
                 moving.append(partition)
             }
         }
-        let missing = zip(wanted, kept).map { $0 - $1 }
-        deal(moving[...], of: topic, missing, from: subscribers)
+        let missing = zip(requested, kept).map { $0 - $1 }
+        assignUnits(moving[...], of: topic, missing, from: subscribers)
         return moving.count
     }
 
-    private mutating func deal(
+    private mutating func assignUnits(
         _ partitions: ArraySlice<Int>, of topic: Int, _ counts: [Int], from members: [Int]
     ) {
         var rest = partitions
@@ -88,7 +88,7 @@ struct LevelledShares {
 
 /// A water-filling solver, which distributes units over columns of different heights so that they
 /// end up level.
-private struct Vessel {
+private struct WaterFillingSolver {
     /// The initial height of each column.
     let fixed: [Int]
     /// The units that each column currently holds. Leftover units go first to columns that already
@@ -96,7 +96,7 @@ private struct Vessel {
     let held: [Int]?
 
     /// Returns the number of `units` that each column receives.
-    func pour(_ units: Int) -> [Int] {
+    func distribute(_ units: Int) -> [Int] {
         guard units > 0 else { return Array(repeating: 0, count: fixed.count) }
         let (level, odd) = level(units)
         var result = fixed.map { max(0, level - $0) }

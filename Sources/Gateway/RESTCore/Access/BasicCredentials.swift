@@ -4,7 +4,7 @@ import KafkaText
 /// A request's HTTP Basic credentials, with which the gateway authenticates to the cluster.
 ///
 /// User names and passwords are compared by their UTF-8 bytes, as Kafka compares them.
-public struct Login: Sendable, Hashable {
+public struct BasicCredentials: Sendable, Hashable {
     public let user: String
     public let password: Secret
 
@@ -28,7 +28,7 @@ public struct Login: Sendable, Hashable {
         self.password = Secret(password)
     }
 
-    public static func == (a: Login, b: Login) -> Bool {
+    public static func == (a: BasicCredentials, b: BasicCredentials) -> Bool {
         a.user.hasSameBytes(as: b.user) && a.password.text.hasSameBytes(as: b.password.text)
     }
 

@@ -2,8 +2,8 @@ import KafkaWire
 
 /// An assignor's working state: the owner of each partition. Members and topics are identified by
 /// their indexes in the task and in `topics`.
-struct PartitionBoard {
-    private static let nobody: Int32 = -1
+struct PartitionOwners {
+    private static let unowned: Int32 = -1
 
     /// All topics of the task, ascending.
     let topics: [KafkaUUID]
@@ -17,22 +17,22 @@ struct PartitionBoard {
     /// Creates a board on which each member owns the previous partitions that it can keep.
     init(_ task: AssignmentTask) {
         topics = task.partitionCounts.keys.sorted()
-        let places = Dictionary(uniqueKeysWithValues: zip(topics, topics.indices))
+        let positions = Dictionary(uniqueKeysWithValues: zip(topics, topics.indices))
         var subscribers = [[Int]](repeating: [], count: topics.count)
         owners = topics.map { topic in
-            Array(repeating: Self.nobody, count: Int(task.partitionCounts[topic] ?? 0))
+            Array(repeating: Self.unowned, count: Int(task.partitionCounts[topic] ?? 0))
         }
         loads = Array(repeating: 0, count: task.members.count)
         for (number, member) in task.members.enumerated() {
             for topic in member.topics {
-                guard let place = places[topic] else { continue }
-                subscribers[place].append(number)
+                guard let position = positions[topic] else { continue }
+                subscribers[position].append(number)
                 for partition in member.previous[topic] ?? [] {
                     let index = Int(partition)
-                    guard owners[place].indices.contains(index),
-                        owners[place][index] == Self.nobody
+                    guard owners[position].indices.contains(index),
+                        owners[position][index] == Self.unowned
                     else { continue }
-                    owners[place][index] = Int32(number)
+                    owners[position][index] = Int32(number)
                     loads[number] += 1
                 }
             }
@@ -48,7 +48,7 @@ struct PartitionBoard {
     /// Returns the owner of a partition, if any.
     func owner(_ topic: Int, _ partition: Int) -> Int? {
         let owner = owners[topic][partition]
-        return owner == Self.nobody ? nil : Int(owner)
+        return owner == Self.unowned ? nil : Int(owner)
     }
 
     mutating func give(_ topic: Int, _ partition: Int, to member: Int) {
@@ -59,14 +59,14 @@ struct PartitionBoard {
 
     mutating func take(_ topic: Int, _ partition: Int) {
         if let owner = owner(topic, partition) { loads[owner] -= 1 }
-        owners[topic][partition] = Self.nobody
+        owners[topic][partition] = Self.unowned
     }
 
     /// Returns the partitions of each member.
     func assignment() -> [PartitionsByTopic] {
         var result = [PartitionsByTopic](repeating: [:], count: loads.count)
-        for (place, topic) in topics.enumerated() {
-            for (partition, owner) in owners[place].enumerated() where owner != Self.nobody {
+        for (position, topic) in topics.enumerated() {
+            for (partition, owner) in owners[position].enumerated() where owner != Self.unowned {
                 result[Int(owner)][topic, default: []].append(Int32(partition))
             }
         }

@@ -7,7 +7,7 @@ import KafkaWire
 /// It is stored in the cluster-wide broker config `martlet.internal.topics` as a list of
 /// `TOPIC:NOTE`, because no other metadata record can hold it without interference from Apache
 /// Kafka nodes.
-struct InternalTopicNotes {
+struct InternalTopicMarkers {
     enum Note: String {
         /// An operator has chosen the replicas, so none are added.
         case manualReplicas = "manual-replicas"
@@ -58,10 +58,10 @@ extension Controller {
     /// - Parameters:
     ///   - replicas: Topics to which an operator gives fewer replicas than the controller would.
     ///   - minimum: Topics whose `min.insync.replicas` an operator sets or removes.
-    func recordsNoting(
+    func recordsMarking(
         manualReplicas replicas: Set<String> = [], manualMinimum minimum: Set<String> = []
     ) -> [MetadataRecord] {
-        var notes = InternalTopicNotes(image)
+        var notes = InternalTopicMarkers(image)
         for topic in InternalTopic.allCases where !isReplicationConfigured(of: topic) {
             if replicas.contains(topic.name) { notes.add(.manualReplicas, of: topic) }
             if minimum.contains(topic.name) {

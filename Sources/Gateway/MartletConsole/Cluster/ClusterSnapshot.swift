@@ -1,7 +1,7 @@
 import MartletClient
 
 /// A snapshot of the cluster's topics, partitions, offsets and sizes.
-struct ClusterLook: Sendable {
+struct ClusterSnapshot: Sendable {
     struct Partition: Sendable {
         let number: Int32
         let leader: BrokerID?
@@ -73,19 +73,19 @@ struct ClusterLook: Sendable {
 }
 
 /// The end offsets of all partitions at one instant, used to compute rates.
-struct EndsMark: Sendable {
+struct EndOffsetsSample: Sendable {
     let time: ContinuousClock.Instant
     let ends: [TopicPartition: Int64]
 }
 
-extension ClusterLook {
+extension ClusterSnapshot {
     /// Takes a snapshot with a few requests per broker, regardless of the number of topics. Omits
     /// data that the user may not see or that a broker does not report.
     ///
     /// - Throws: if no broker responds.
     static func take(
-        _ admin: Admin, since mark: EndsMark?
-    ) async throws(ClientError) -> (look: ClusterLook, ends: EndsMark) {
+        _ admin: Admin, since mark: EndOffsetsSample?
+    ) async throws(ClientError) -> (snapshot: ClusterSnapshot, ends: EndOffsetsSample) {
         let cluster = try await admin.describeCluster(includingFenced: true)
         let topics = try await admin.describeTopics().values.compactMap { try? $0.get() }
             .sorted { $0.name < $1.name }
@@ -96,7 +96,7 @@ extension ClusterLook {
         async let directories = admin.describeLogDirs(
             of: cluster.nodes.filter { !$0.isFenced }.map(\.id))
         async let starts = offsets(admin, partitions, .earliest)
-        let ends = EndsMark(time: .now, ends: await offsets(admin, partitions, .latest))
+        let ends = EndOffsetsSample(time: .now, ends: await offsets(admin, partitions, .latest))
         var found: [BrokerID: Result<[String: LogDirDescription], ClientError>] = [:]
         do { found = try await directories } catch {
             for node in cluster.nodes {
@@ -105,7 +105,7 @@ extension ClusterLook {
         }
         let sizes = Sizes(found)
         let startOffsets = await starts
-        let look = ClusterLook(
+        let snapshot = ClusterSnapshot(
             cluster: cluster,
             topics: topics.map { topic in
                 Topic(
@@ -119,7 +119,7 @@ extension ClusterLook {
                             bytes: part.leader.flatMap { sizes.logs[id]?[$0] })
                     })
             }, disks: sizes.disks, bytes: sizes.brokers)
-        return (look, ends)
+        return (snapshot, ends)
     }
 
     private static func offsets(
@@ -131,8 +131,8 @@ extension ClusterLook {
     }
 }
 
-extension EndsMark {
-    fileprivate func rate(of id: TopicPartition, since mark: EndsMark?) -> Double? {
+extension EndOffsetsSample {
+    fileprivate func rate(of id: TopicPartition, since mark: EndOffsetsSample?) -> Double? {
         guard let mark, let before = mark.ends[id], let now = ends[id] else { return nil }
         let seconds = (time - mark.time) / .seconds(1)
         return seconds > 0 ? Double(max(0, now - before)) / seconds : nil

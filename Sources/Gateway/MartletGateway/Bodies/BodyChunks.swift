@@ -5,13 +5,13 @@ import RESTCore
 /// Reads a request body piece by piece, and does not let a stalled client hold reserved memory.
 ///
 /// The unchecked conformance holds because each `next` waits for the child task that it starts.
-final class BodyPieces: @unchecked Sendable {
-    private var pieces: RequestBody.AsyncIterator
+final class BodyChunks: @unchecked Sendable {
+    private var chunks: RequestBody.AsyncIterator
     private let timeout: Duration
 
     /// - Parameter timeout: how long a client may pause in the middle of a large body or record.
     init(_ body: RequestBody, timeout: Duration = .seconds(30)) {
-        pieces = body.makeAsyncIterator()
+        chunks = body.makeAsyncIterator()
         self.timeout = timeout
     }
 
@@ -21,9 +21,9 @@ final class BodyPieces: @unchecked Sendable {
     ///   larger than a small request.
     /// - Throws: 408 after the timeout; the connection's error.
     func next(holding memory: MemoryBudget.Reservation) async throws -> ByteBuffer? {
-        guard memory.bytes > MemoryBudget.smallRequestBytes else { return try await pieces.next() }
+        guard memory.bytes > MemoryBudget.smallRequestBytes else { return try await chunks.next() }
         let error = RESTError(
             408, "Timed out waiting for the rest of the request body. Send the request again")
-        return try await withTimeout(timeout, throwing: error) { try await self.pieces.next() }
+        return try await withTimeout(timeout, throwing: error) { try await self.chunks.next() }
     }
 }

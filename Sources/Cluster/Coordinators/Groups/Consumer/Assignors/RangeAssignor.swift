@@ -4,7 +4,7 @@ import KafkaWire
 /// The range assignor, which splits each topic's partitions into one range per subscriber, the
 /// longer ranges first. Static members are ordered first, by instance id, so that they keep their
 /// ranges as other members join and leave.
-struct RangeShares {
+struct RangeAssignor {
     private let task: AssignmentTask
 
     init(_ task: AssignmentTask) { self.task = task }
@@ -21,8 +21,8 @@ struct RangeShares {
             let partitions = Int(task.partitionCounts[topic] ?? 0)
             let (share, longer) = partitions.quotientAndRemainder(dividingBy: members.count)
             var next = 0
-            for (place, member) in members.enumerated() {
-                let end = next + share + (place < longer ? 1 : 0)
+            for (position, member) in members.enumerated() {
+                let end = next + share + (position < longer ? 1 : 0)
                 if next < end { result[member][topic] = (next..<end).map(Int32.init) }
                 next = end
             }

@@ -4,10 +4,10 @@ import MartletClient
 ///
 /// Only one snapshot is taken at a time. A larger cluster's snapshot is cached for longer, so that
 /// snapshots never take more than a tenth of the brokers' time.
-actor ClusterLooks {
+actor ClusterSnapshotCache {
     private static let least = Duration.seconds(1)
     /// The maximum age of a snapshot that is served while a refresh is in progress.
-    private static let mostAge = Duration.seconds(60)
+    private static let maxAge = Duration.seconds(60)
     /// The maximum age on a cluster with authentication, where a snapshot reflects the user's ACLs
     /// at the time it started.
     private static let maxAuthorizedAge = Duration.seconds(5)
@@ -16,11 +16,11 @@ actor ClusterLooks {
 
     private let admin: Admin
     private let isSecured: Bool
-    private var latest: (look: ClusterLook, time: ContinuousClock.Instant, took: Duration)?
-    private var running: (task: Task<ClusterLook, any Error>, number: Int)?
+    private var latest: (snapshot: ClusterSnapshot, time: ContinuousClock.Instant, took: Duration)?
+    private var running: (task: Task<ClusterSnapshot, any Error>, number: Int)?
     private var number = 0
     /// The latest end offsets, and earlier ones that precede them by at least `rateSpan`.
-    private var marks: (older: EndsMark?, newer: EndsMark?)
+    private var marks: (older: EndOffsetsSample?, newer: EndOffsetsSample?)
 
     /// - Parameter isSecured: whether the clients authenticate, so that ACLs may hide topics.
     init(_ admin: Admin, isSecured: Bool) {
@@ -31,13 +31,13 @@ actor ClusterLooks {
     /// Returns a snapshot that is as recent as the cluster's size allows.
     ///
     /// - Throws: `ClientError` if no broker responds.
-    func current() async throws -> ClusterLook {
+    func current() async throws -> ClusterSnapshot {
         guard let latest else { return try await next().value }
         let age = ContinuousClock.now - latest.time
         if isSecured, age + latest.took >= Self.maxAuthorizedAge { return try await next().value }
-        if age < max(Self.least, latest.took * 10) { return latest.look }
+        if age < max(Self.least, latest.took * 10) { return latest.snapshot }
         let task = next()
-        return age < Self.mostAge ? latest.look : try await task.value
+        return age < Self.maxAge ? latest.snapshot : try await task.value
     }
 
     /// Invalidates the snapshot after a change, so that the next request waits for a new one.
@@ -46,7 +46,7 @@ actor ClusterLooks {
         running = nil
     }
 
-    private func next() -> Task<ClusterLook, any Error> {
+    private func next() -> Task<ClusterSnapshot, any Error> {
         if let running { return running.task }
         number += 1
         let mine = number
@@ -55,18 +55,18 @@ actor ClusterLooks {
         return task
     }
 
-    private func take(_ mine: Int) async throws -> ClusterLook {
+    private func take(_ mine: Int) async throws -> ClusterSnapshot {
         let start = ContinuousClock.now
         defer { if running?.number == mine { running = nil } }
         let mark = [marks.older, marks.newer].compactMap(\.self)
-            .first { start - $0.time < Self.mostAge }
-        let (look, ends) = try await ClusterLook.take(admin, since: mark)
-        if running?.number == mine { latest = (look, .now, .now - start) }
+            .first { start - $0.time < Self.maxAge }
+        let (snapshot, ends) = try await ClusterSnapshot.take(admin, since: mark)
+        if running?.number == mine { latest = (snapshot, .now, .now - start) }
         guard let newer = marks.newer else {
             marks.newer = ends
-            return look
+            return snapshot
         }
         if ends.time - newer.time >= Self.rateSpan { marks = (newer, ends) }
-        return look
+        return snapshot
     }
 }
