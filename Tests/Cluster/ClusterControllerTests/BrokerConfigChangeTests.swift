@@ -71,7 +71,7 @@ import Testing
         ("unclean.leader.election.enable", "TRUE ", "true"),
     ]
 
-    @Test func whatIsTakenIsInForceAndShown() throws {
+    @Test func acceptedConfigIsEffectiveAndDescribed() throws {
         for (key, text, shown) in Self.taken {
             var cluster = try TestCluster()
             // With eligible leader replicas, `min.insync.replicas` is cluster-wide; cordons are per
@@ -87,7 +87,7 @@ import Testing
         }
     }
 
-    @Test func whatIsNotTakenIsRefused() throws {
+    @Test func rejectsUnsupportedDynamicConfig() throws {
         let taken = Set(Self.taken.map(\.key))
         var cluster = try TestCluster()
         for definition in BrokerConfigs.all where !definition.isReadOnly {
@@ -110,7 +110,7 @@ import Testing
         }
     }
 
-    @Test func theReasonFitsTheKey() throws {
+    @Test func rejectionReasonDependsOnKey() throws {
         var cluster = try TestCluster()
         for (key, reason) in [
             (
@@ -129,7 +129,7 @@ import Testing
     }
 
     /// Earlier releases accepted such values but ignored them.
-    @Test func whatWasStoredAndIsNotTakenIsNotShownAsInForce() throws {
+    @Test func storedUnsupportedConfigIsNotDescribedAsEffective() throws {
         var cluster = try TestCluster()
         cluster.controller.settings.staticConfigs = ["num.replica.fetchers": "3"]
         try cluster.append([
@@ -172,7 +172,7 @@ import Testing
         #expect(synonyms.map(\.name) == [type, "ssl.keystore.type"])
     }
 
-    @Test func aBrokerChecksAgainstItsOwnFile() throws {
+    @Test func brokerValidatesAgainstItsStaticConfig() throws {
         var cluster = try TestCluster(brokers: 2)
         cluster.controller.settings.staticConfigs = ["num.io.threads": "2"]
         let own = try set(&cluster, .broker(1), ["num.io.threads": "5"])
@@ -185,7 +185,7 @@ import Testing
         expectError(other.errorCode, other.errorMessage, is: .none)
     }
 
-    @Test func whatTheMachineGivesIsShown() throws {
+    @Test func describesHostDependentDefaults() throws {
         var cluster = try TestCluster()
         cluster.controller.settings.givenConfigs = ["num.network.threads": "6", "broker.id": "1"]
         let threads = try describe(cluster, .broker(1), "num.network.threads")
@@ -195,7 +195,7 @@ import Testing
     }
 
     /// Earlier releases and Apache Kafka store values exactly as they were given.
-    @Test func storedTextsAreReadAsKafkaReadsThem() throws {
+    @Test func parsesStoredValuesLikeKafka() throws {
         var cluster = try TestCluster(brokers: 2)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2]])
         try cluster.append([
@@ -213,7 +213,7 @@ import Testing
         )
     }
 
-    @Test func entriesOfListsAreFoundWithTheirBlanks() throws {
+    @Test func matchesListEntriesDespiteWhitespace() throws {
         var cluster = try TestCluster()
         try cluster.create("t", configs: ["cleanup.policy": "delete , compact"])
         let request = IncrementalAlterConfigsRequest(resources: [
@@ -225,7 +225,7 @@ import Testing
         #expect(cluster.controller.topicConfigs(of: "t").list("cleanup.policy") == ["delete"])
     }
 
-    @Test func groupsHaveTheirBoundsFromWhatBrokersAllow() throws {
+    @Test func groupConfigBoundsComeFromBrokerConfigs() throws {
         var cluster = try TestCluster()
         cluster.controller.settings.staticConfigs = [
             "group.consumer.max.session.timeout.ms": " 70000 "

@@ -25,7 +25,7 @@ import Testing
         #expect(cluster.image.brokers[1]?.isFenced == false)
     }
 
-    @Test func registrationsAreChecked() throws {
+    @Test func validatesRegistrations() throws {
         let cluster = try TestCluster(brokers: 1)
         func code(
             hasValidSession: Bool = false, _ change: (inout BrokerRegistrationRequest) -> Void
@@ -57,7 +57,7 @@ import Testing
         #expect(code(hasValidSession: false, other) == .some(.none))
     }
 
-    @Test func anAmendmentKeepsTheEpoch() throws {
+    @Test func amendedRegistrationKeepsEpoch() throws {
         var cluster = try TestCluster(brokers: 1)
         let epoch = try #require(cluster.image.brokers[1]).epoch
         let response = try cluster.register(1)
@@ -65,7 +65,7 @@ import Testing
         #expect(cluster.image.brokers[1]?.isFenced == false)
     }
 
-    @Test func aStaleHeartbeatIsRefused() throws {
+    @Test func rejectsStaleHeartbeat() throws {
         let cluster = try TestCluster(brokers: 1)
         let sessions = BrokerSessions(image: .empty, timeoutMs: 1, now: 0)
         let decision = cluster.controller.heartbeat(
@@ -74,7 +74,7 @@ import Testing
         #expect(decision.records == [])
     }
 
-    @Test func aFencedBrokerHandsOver() throws {
+    @Test func fencedBrokerLosesLeadership() throws {
         var cluster = try TestCluster(brokers: 3)
         try cluster.create(
             "t", partitions: -1, replicas: -1, assignments: [[1, 2, 3], [2, 1, 3]])
@@ -91,7 +91,7 @@ import Testing
 
     /// Expects the records that Apache Kafka wrote when its only broker restarted (golden metadata
     /// log).
-    @Test func theOnlyReplicaStaysEligibleThroughARestart() throws {
+    @Test func soleReplicaStaysEligibleAcrossRestart() throws {
         var cluster = try TestCluster(brokers: 1)
         try cluster.create("t")
         let id = try #require(cluster.image.topics.id(of: "t"))
@@ -127,7 +127,7 @@ import Testing
     /// The registration response is lost and the process shuts down cleanly, so the next process
     /// presents the previous epoch. A broker that was unfenced in between may have lost newer data.
     @Test(arguments: [false, true])
-    func whoMissedItsRegistrationMayProveTheOneBefore(wasUnfenced: Bool) throws {
+    func acceptsPreviousEpochAfterLostRegistrationResponse(wasUnfenced: Bool) throws {
         var cluster = try TestCluster(brokers: 2)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1]])
         let first = try #require(cluster.image.brokers[1]).epoch
@@ -155,7 +155,7 @@ import Testing
         #expect(restored == cluster.image)
     }
 
-    @Test func anUncleanStopNeedsRecovery() throws {
+    @Test func uncleanShutdownRequiresRecovery() throws {
         var cluster = try TestCluster(brokers: 1)
         try cluster.create("t")
         try cluster.register(1, incarnation: 2)
@@ -175,7 +175,7 @@ import Testing
 
     /// The broker restarted without the log directory, and another replica may have the records.
     @Test(arguments: [[1, 2], [1]])
-    func aLastLeaderThatBeginsAnewDoesNotLeadBesideOthers(replicas: [Int32]) throws {
+    func emptyLastKnownLeaderIsNotElectedOverOtherReplicas(replicas: [Int32]) throws {
         var cluster = try TestCluster(brokers: 2)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [replicas])
         // Both brokers lose their unflushed data, the leader last.
@@ -193,7 +193,7 @@ import Testing
     }
 
     /// The replica moved to another directory, and the old directory's failure is reported first.
-    @Test func aLastLeaderThatHadMovedLeadsAgain() throws {
+    @Test func reelectsLastKnownLeaderAfterDirectoryMove() throws {
         var cluster = try TestCluster(brokers: 2)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2]])
         try cluster.register(2, incarnation: 2)
@@ -268,7 +268,7 @@ import Testing
         return request
     }
 
-    @Test func withoutEligibleLeadersTheLastOneStaysInSync() throws {
+    @Test func lastReplicaStaysInISRWithoutELR() throws {
         let version = try #require(MetadataVersion(name: "4.0", allowUnstable: false))
         var cluster = try TestCluster(brokers: 1, version: version)
         try cluster.create("t")
@@ -300,7 +300,7 @@ import Testing
         #expect(try cluster.partition("t").isr == [1, 2, 3])
     }
 
-    @Test func proposalsForTheISRAreChecked() throws {
+    @Test func validatesISRProposals() throws {
         var cluster = try TestCluster(brokers: 4)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2, 3]])
         func code(
@@ -417,7 +417,7 @@ import Testing
     }
 
     /// Directory assignments are stored from metadata version 3.7-IV2 (KIP-858).
-    @Test func beforeDirectoriesNoneIsAssigned() throws {
+    @Test func assignsNoDirectoriesAtOldMetadataVersion() throws {
         let version = try #require(MetadataVersion(name: "3.6", allowUnstable: false))
         let cluster = try TestCluster(version: version)
         var assign = AssignReplicasToDirsRequest(brokerID: 1)
@@ -429,7 +429,7 @@ import Testing
 
     /// Before 3.6, followers expected an ISR change to bump the leader epoch (KAFKA-15021).
     @Test(arguments: [("3.5", 1), ("3.6", 0)] as [(String, Int32)])
-    func aShrinkRaisesTheLeaderEpochOfOldLevels(release: String, epoch: Int32) throws {
+    func isrShrinkBumpsLeaderEpochAtOldMetadataVersion(release: String, epoch: Int32) throws {
         let version = try #require(MetadataVersion(name: release, allowUnstable: false))
         var cluster = try TestCluster(brokers: 3, version: version)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2, 3]])
@@ -444,7 +444,7 @@ import Testing
         #expect(try cluster.partition("t").leaderEpoch == epoch)
     }
 
-    @Test func unregisteringForgetsTheBroker() throws {
+    @Test func unregisteringRemovesBroker() throws {
         var cluster = try TestCluster(brokers: 2)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[2, 1]])
         let response = try cluster.apply(
@@ -460,7 +460,7 @@ import Testing
             "Broker ID 2 is not currently registered")
     }
 
-    @Test func producerIDsComeInBlocksOfAThousand() throws {
+    @Test func allocatesProducerIDsInBlocksOfOneThousand() throws {
         var cluster = try TestCluster(brokers: 1)
         var request = AllocateProducerIDsRequest(brokerID: 1)
         request.brokerEpoch = try #require(cluster.image.brokers[1]).epoch
@@ -494,7 +494,7 @@ import Testing
         #expect(rejected.response.errorCode == KafkaError.unsupportedVersion.rawValue)
     }
 
-    @Test func controllersAreForgotten() throws {
+    @Test func unregistersControllers() throws {
         let record = MetadataRecord.registerControllerRecord(.init(controllerID: 5))
         let request = UnregisterControllerRequest(controllerID: 5)
         var cluster = try TestCluster(version: .latest)
@@ -549,7 +549,7 @@ import Testing
         #expect(sessions.nextExpiry == 1150)
     }
 
-    @Test func aStoppingBrokerWaitsForTheOthersToKnow() throws {
+    @Test func controlledShutdownWaitsForOtherBrokersToCatchUp() throws {
         var cluster = try TestCluster(brokers: 2)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2]])
         var sessions = BrokerSessions(image: cluster.image, timeoutMs: 100, now: 0)

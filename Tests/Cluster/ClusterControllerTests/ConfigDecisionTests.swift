@@ -56,7 +56,7 @@ import Testing
         #expect(bytes.configSource == ConfigSource.defaultValue.rawValue)
     }
 
-    @Test func wrongConfigsRefuseTheTopic() throws {
+    @Test func invalidConfigsRejectTopicCreation() throws {
         var cluster = try TestCluster()
         for configs in [
             ["no.such": "1"], ["retention.ms": "x"], ["segment.bytes": "1"],
@@ -94,7 +94,7 @@ import Testing
         #expect(cluster.image.configs[t] == ["cleanup.policy": "compact"])
     }
 
-    @Test func theLegacyRequestReplacesAll() throws {
+    @Test func legacyAlterConfigsReplacesAllConfigs() throws {
         var cluster = try TestCluster()
         try cluster.create("t", configs: ["retention.ms": "5", "segment.ms": "6"])
         let t = ConfigResource.topic("t")
@@ -190,7 +190,7 @@ import Testing
         ),
     ]
 
-    @Test func changesAreChecked() throws {
+    @Test func validatesConfigChanges() throws {
         var cluster = try TestCluster()
         try cluster.create("t")
         for rejection in Self.refusals {
@@ -202,7 +202,7 @@ import Testing
     }
 
     @Test(arguments: [("4.2", false), ("4.3", true)])
-    func directoriesAreCordonedOnceAllCanTell(release: String, mayBeSet: Bool) throws {
+    func cordoningRequiresSupportingMetadataVersion(release: String, mayBeSet: Bool) throws {
         let version = try #require(MetadataVersion(name: release, allowUnstable: false))
         var cluster = try TestCluster(version: version)
         let result = try change(&cluster, .broker(1), [("cordoned.log.dirs", 0, "/a")])
@@ -216,7 +216,7 @@ import Testing
         }
     }
 
-    @Test func aListenersOwnConfigBeatsTheBrokers() throws {
+    @Test func listenerConfigOverridesBrokerConfig() throws {
         var cluster = try TestCluster()
         let key = "max.connections"
         func value(_ listener: String) -> String? {
@@ -263,7 +263,7 @@ import Testing
         #expect(match.configSource == ConfigSource.defaultValue.rawValue)
     }
 
-    @Test func aResourceTwiceIsRefused() throws {
+    @Test func rejectsDuplicateResource() throws {
         let cluster = try TestCluster()
         let resource = IncrementalAlterConfigsRequest.AlterConfigsResource(
             resourceType: 4, resourceName: "", configs: [])
@@ -293,7 +293,7 @@ import Testing
         #expect(cluster.delta.configs == [.broker(1)])
     }
 
-    @Test func aNewMinimumClearsEligibleLeaders() throws {
+    @Test func changingMinISRClearsELR() throws {
         var cluster = try TestCluster(brokers: 2)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2]])
         _ = try change(&cluster, .topic("t"), [("min.insync.replicas", 0, "2")])
@@ -338,7 +338,7 @@ import Testing
         entry.synonyms.map { "\($0.source):\($0.name)=\($0.value ?? "")" }
     }
 
-    @Test func topicConfigsAreDescribedWithTheirLayers() throws {
+    @Test func describesTopicConfigsWithSynonyms() throws {
         var cluster = try TestCluster()
         try cluster.create("t", configs: ["max.message.bytes": "7"])
         cluster.controller.settings.staticConfigs = ["message.max.bytes": "9"]
@@ -404,7 +404,7 @@ import Testing
             ])
     }
 
-    @Test func whatCannotBeDescribedSaysSo() throws {
+    @Test func describeConfigsReportsInvalidResources() throws {
         let cluster = try TestCluster()
         for (resource, error) in [
             (.topic("no"), .unknownTopicOrPartition), (.topic("a b"), .invalidTopicException),

@@ -13,7 +13,7 @@ import Testing
         return try cluster.apply(cluster.controller.electLeaders(request))
     }
 
-    @Test func thePreferredLeaderComesBack() throws {
+    @Test func electsPreferredLeader() throws {
         var cluster = try TestCluster(brokers: 2)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2], [2, 1]])
         try cluster.apply(cluster.controller.fenceBroker(1))
@@ -68,7 +68,7 @@ import Testing
         #expect(cluster.controller.balanceLeaders().records.isEmpty)
     }
 
-    @Test func electionsAreChecked() throws {
+    @Test func validatesElectionRequests() throws {
         var cluster = try TestCluster(brokers: 1)
         try cluster.create("t")
         let unknown = try elect(&cluster, 7, nil)
@@ -85,7 +85,7 @@ import Testing
         #expect(results[2].errorMessage == "No such topic as no")
     }
 
-    @Test func anUncleanElectionTakesWhoIsThere() throws {
+    @Test func uncleanElectionPicksLiveReplica() throws {
         let version = try #require(MetadataVersion(name: "4.0", allowUnstable: false))
         var cluster = try TestCluster(brokers: 2, version: version)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2]])
@@ -102,7 +102,7 @@ import Testing
         #expect(elected.isRecovering)
     }
 
-    @Test func eligibleReplicasLeadWithoutLoss() throws {
+    @Test func electsFromELRWithoutDataLoss() throws {
         var cluster = try TestCluster(brokers: 3)
         try cluster.create(
             "t", partitions: -1, replicas: -1, configs: ["min.insync.replicas": "2"],
@@ -141,7 +141,7 @@ import Testing
 
     /// Kafka keeps a removed replica eligible and can elect it, with an empty log, when it is added
     /// back.
-    @Test func whoIsNoReplicaAnyMoreIsNotEligible() throws {
+    @Test func removedReplicaLeavesELR() throws {
         var cluster = try TestCluster(brokers: 3)
         try cluster.create(
             "t", partitions: -1, replicas: -1, configs: ["min.insync.replicas": "2"],
@@ -165,7 +165,7 @@ import Testing
         #expect(moved.eligibleLeaderReplicas == [2])
     }
 
-    @Test func aReassignmentRunsThroughItsStages() throws {
+    @Test func completesReassignmentInStages() throws {
         var cluster = try TestCluster(brokers: 3)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2]])
         let reply = try reassign(&cluster, "t", to: [2, 3])
@@ -204,7 +204,7 @@ import Testing
         #expect(!done.isReassigning)
     }
 
-    @Test func aReassignmentIsTakenBack() throws {
+    @Test func cancelsReassignment() throws {
         var cluster = try TestCluster(brokers: 3)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2]])
         let none = try reassign(&cluster, "t", to: nil)
@@ -221,7 +221,7 @@ import Testing
     /// By the time of the cancellation, the adding replicas may be the only ones that have all
     /// records.
     @Test(arguments: [false, true])
-    func aReassignmentIsNotTakenBackWithLoss(mayLose: Bool) throws {
+    func rejectsCancellationThatNeedsUncleanElection(mayLose: Bool) throws {
         let version = try #require(MetadataVersion(name: "4.0", allowUnstable: false))
         var cluster = try TestCluster(brokers: 4, version: version)
         try cluster.create(
@@ -246,7 +246,7 @@ import Testing
     }
 
     /// A removing replica may be kept, and an adding replica may be dropped.
-    @Test func aNewPlanLeavesNothingOfTheOneBefore() throws {
+    @Test func newReassignmentReplacesPreviousOne() throws {
         var cluster = try TestCluster(brokers: 4)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2]])
         _ = try reassign(&cluster, "t", to: [3, 2])
@@ -266,7 +266,7 @@ import Testing
         #expect(!back.isReassigning)
     }
 
-    @Test func reassignmentsAreChecked() throws {
+    @Test func validatesReassignments() throws {
         var cluster = try TestCluster(brokers: 3)
         try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1, 2]])
         let missing = try reassign(&cluster, "no", to: [1])

@@ -43,7 +43,7 @@ import Testing
         #expect(old.results.map(\.feature) == ["group.version"])
     }
 
-    @Test func onlySafeDowngradesAreMade() throws {
+    @Test func allowsOnlySafeDowngrades() throws {
         var cluster = try cluster("4.2")
         let unasked = try update(&cluster, [("metadata.version", 28, 1)])
         expectError(
@@ -70,7 +70,7 @@ import Testing
         #expect(cluster.image.features.levels["streams.version"] == nil)
     }
 
-    @Test func updatesAreAllOrNothing() throws {
+    @Test func updatesAreAtomic() throws {
         var cluster = try cluster("4.0")
         let response = try update(
             &cluster, [("metadata.version", 30, 1), ("group.version", 9, 1)])
@@ -90,7 +90,7 @@ import Testing
             ("share.version", 1, 2, "Can't downgrade to a newer version."),
             ("kraft.version", 0, 2, "Can't downgrade the version of this feature."),
         ] as [(String, Int16, Int8, String)])
-    func flawsAreNamed(feature: String, level: Int16, type: Int8, flaw: String) throws {
+    func reportsValidationErrors(feature: String, level: Int16, type: Int8, flaw: String) throws {
         var cluster = try cluster("4.0")
         let response = try update(&cluster, [(feature, level, type)])
         expectError(
@@ -126,7 +126,7 @@ import Testing
                 + "registered, and may not support this feature")
     }
 
-    @Test func eligibleLeadersNeedOneMinimumForAll() throws {
+    @Test func elrRequiresClusterWideMinISR() throws {
         var cluster = try cluster("4.0")
         cluster.controller.settings.staticConfigs["min.insync.replicas"] = "2"
         try cluster.append([
@@ -139,7 +139,7 @@ import Testing
         #expect(cluster.image.features.keepsEligibleLeaders)
     }
 
-    @Test func dependenciesAreChecked() throws {
+    @Test func validatesFeatureDependencies() throws {
         var cluster = try cluster("3.9")
         let alone = try update(&cluster, [("eligible.leader.replicas.version", 1, 1)])
         expectError(

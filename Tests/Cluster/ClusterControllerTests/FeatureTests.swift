@@ -19,7 +19,7 @@ import Testing
         ("3.9", 21), ("4.0", 25), ("4.0.1", 25), ("4.0-IV1", 23), ("4.1", 27), ("4.2", 29),
         ("4.3", 30), ("3.5", 11),
     ])
-    func readsReleasesAndNames(name: String, level: Int16) {
+    func parsesReleasesAndLevelNames(name: String, level: Int16) {
         #expect(MetadataVersion(name: name, allowUnstable: false)?.rawValue == level)
     }
 
@@ -30,7 +30,7 @@ import Testing
         #expect(MetadataVersion(name: "", allowUnstable: true) == nil)
     }
 
-    @Test func knowsWhereRecordsChanged() throws {
+    @Test func identifiesLevelsThatChangedRecords() throws {
         func differ(_ a: Int16, _ b: Int16) throws -> Bool {
             let from = try #require(MetadataVersion(rawValue: a))
             return from.recordsDiffer(from: try #require(MetadataVersion(rawValue: b)))
@@ -81,7 +81,7 @@ import Testing
 
     /// Nodes register support for features that they do not serve, so that they can join an Apache
     /// Kafka cluster that has those features enabled.
-    @Test func whatIsNotServedIsSupportedAndOff() throws {
+    @Test func unimplementedFeaturesAreSupportedButDisabled() throws {
         let supported = SupportedFeatures.ranges(allowUnstable: false)
         #expect(supported["share.version"] == VersionRange(0, 2))
         #expect(supported["streams.version"] == VersionRange(0, 1))
@@ -91,7 +91,7 @@ import Testing
         #expect(on.contains { $0.name == "share.version" && $0.level == 1 })
     }
 
-    @Test func clustersThatHaveThemOnTurnThemOff() throws {
+    @Test func unimplementedFeaturesCanBeDisabled() throws {
         var cluster = try TestCluster(features: ["share.version": 1, "streams.version": 1])
         try cluster.register(2)
         #expect(cluster.image.features.level(of: .share) == 1)
@@ -120,7 +120,7 @@ import Testing
         #expect(log.last == .endTransactionRecord(.init()))
     }
 
-    @Test func activationSetsTheMinimumWithEligibleLeaders() throws {
+    @Test func activationSetsMinISRWhenELRIsEnabled() throws {
         let records = try BootstrapRecords.records(at: .latestProduction)
         var image = MetadataImage.empty
         try image.replay(BootstrapRecords.activation(of: records, minInSyncReplicas: "2"))
@@ -129,7 +129,7 @@ import Testing
         #expect(!image.isInTransaction)
     }
 
-    @Test func bootstrapRefusesWhatCannotBe() throws {
+    @Test func bootstrapRejectsInvalidFeatures() throws {
         let old = try #require(MetadataVersion(name: "3.9", allowUnstable: false))
         #expect(throws: BootstrapRecords.Failure.self) {
             try BootstrapRecords.records(

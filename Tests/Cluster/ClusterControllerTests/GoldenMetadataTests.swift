@@ -89,7 +89,7 @@ private struct MetadataFiles {
 @Suite(.enabled(if: Golden.directory != nil, Golden.reason))
 struct GoldenMetadataTests {
     @Test(arguments: ["clean", "crashed"])
-    func theLogGivesWhatTheManifestSays(name: String) throws {
+    func replayedLogMatchesManifest(name: String) throws {
         let files = try MetadataFiles(name)
         let image = try files.image()
         #expect(!image.isInTransaction)
@@ -164,7 +164,7 @@ struct GoldenMetadataTests {
 
     /// Martlet's snapshot has the same record bytes as Kafka's, apart from their order.
     @Test(arguments: ["clean", "crashed"])
-    func snapshotsAreKafkasByteForByte(name: String) throws {
+    func snapshotsMatchKafkaByteForByte(name: String) throws {
         let files = try MetadataFiles(name)
         for (end, records) in files.snapshots where end > 0 {
             let image = try files.image(upTo: end)

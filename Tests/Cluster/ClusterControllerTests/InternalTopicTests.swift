@@ -26,7 +26,7 @@ import Testing
         return cluster
     }
 
-    @Test func brokersThatJoinGetReplicas() throws {
+    @Test func newBrokersGetReplicas() throws {
         var cluster = try young()
         try cluster.join(2)
         #expect(try cluster.grow() == [.groups, .transactions])
@@ -45,7 +45,7 @@ import Testing
         #expect(cluster.image.configs[.allBrokers][InternalTopicMarkers.key] == nil)
     }
 
-    @Test func replicasAreSpreadAsThoseOfNewTopics() throws {
+    @Test func spreadsReplicasLikeNewTopics() throws {
         var cluster = try young()
         for id in 2...4 as ClosedRange<Int32> {
             try cluster.join(id, rack: Self.racks[Int(id) - 1])
@@ -60,7 +60,7 @@ import Testing
         #expect(Set(partitions.map(\.preferredLeader)).count > 1)
     }
 
-    @Test func theSameSeedPlacesTheSame() throws {
+    @Test func placementIsDeterministicForSeed() throws {
         var one = try young()
         for id in 2...4 as ClosedRange<Int32> { try one.join(id) }
         var other = one
@@ -69,7 +69,7 @@ import Testing
         #expect(one.image == other.image)
     }
 
-    @Test func theMinimumFollowsOnceAllAreInSync() throws {
+    @Test func raisesMinISROnceAllReplicasAreInSync() throws {
         var cluster = try young(["min.insync.replicas": "2"])
         try cluster.append([
             .configRecord(ConfigRecord(.allBrokers, "min.insync.replicas", "2"))
@@ -85,7 +85,7 @@ import Testing
         #expect(cluster.image.configs[.allBrokers][InternalTopicMarkers.key] == nil)
     }
 
-    @Test func nothingChangesWhileABrokerIsAway() throws {
+    @Test func doesNotGrowWhileBrokerIsFenced() throws {
         var cluster = try young()
         try cluster.join(2)
         try cluster.register(3)
@@ -98,7 +98,7 @@ import Testing
         #expect(cluster.minimum(of: .transactions) == "1")
     }
 
-    @Test func configuredTopicsStayAsTheyAre() throws {
+    @Test func leavesConfiguredTopicsUnchanged() throws {
         var cluster = try young([
             "offsets.topic.replication.factor": "1",
             "transaction.state.log.replication.factor": "1",
@@ -107,7 +107,7 @@ import Testing
         #expect(try cluster.grow() == [])
     }
 
-    @Test func aConfiguredFactorIsNotUndercut() throws {
+    @Test func neverGoesBelowConfiguredReplicationFactor() throws {
         var cluster = try TestCluster()
         cluster.controller.settings.staticConfigs["offsets.topic.replication.factor"] = "2"
         let request = CreateTopicsRequest(topics: [cluster.controller.creation(of: .groups)])
@@ -117,7 +117,7 @@ import Testing
         #expect(try cluster.createTopics(request).topics.map(\.errorCode) == [0])
     }
 
-    @Test func anOperatorsReplicasStay() throws {
+    @Test func keepsOperatorAssignment() throws {
         var cluster = try young()
         for id in 2...3 as ClosedRange<Int32> { try cluster.join(id) }
         try cluster.grow()
@@ -136,7 +136,7 @@ import Testing
         #expect(try cluster.grow() == [.groups])
     }
 
-    @Test func aPlanThatAnOperatorGivesUpStaysGivenUp() throws {
+    @Test func doesNotRestartCancelledReassignment() throws {
         var cluster = try young()
         try cluster.join(2)
         try cluster.grow()
@@ -148,7 +148,7 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func anOperatorsMinimumStays(isIncremental: Bool) throws {
+    func keepsOperatorMinISR(isIncremental: Bool) throws {
         var cluster = try young()
         // The operator pins the minimum at its current value of 1, even for more replicas.
         try cluster.setMinimum(of: .transactions, to: "1", isIncremental: isIncremental)

@@ -60,7 +60,7 @@ import Testing
         }
     }
 
-    @Test func aLonelyRackOfFencedBrokersGivesNoLeader() throws {
+    @Test func rackWithOnlyFencedBrokersProvidesNoLeader() throws {
         var three = brokers(3) { $0 == 0 ? "away" : "here" }
         three[0].isFenced = true
         for seed in 0..<20 as Range<UInt64> {
@@ -73,7 +73,7 @@ import Testing
 
     /// For any layout of up to 6 brokers in up to 3 racks, placement yields the requested number of
     /// distinct replicas.
-    @Test func everyShapeEnds() throws {
+    @Test func terminatesForEveryClusterShape() throws {
         for seed in 0..<300 as Range<UInt64> {
             var generator = SplitMix64(seed: seed)
             let count = Int32.random(in: 1...6, using: &generator)
@@ -90,7 +90,7 @@ import Testing
         }
     }
 
-    @Test func errorsSayWhy() throws {
+    @Test func errorsGiveTheReason() throws {
         #expect(throws: DecisionFailure.self) {
             try place(brokers(2), partitions: 1, replicas: 3)
         }
@@ -100,7 +100,7 @@ import Testing
         #expect(throws: DecisionFailure.self) { try place([], partitions: 1, replicas: 1) }
     }
 
-    @Test func theSameSeedPlacesTheSame() throws {
+    @Test func placementIsDeterministicForSeed() throws {
         let a = try place(brokers(7), partitions: 40, replicas: 3, seed: 9)
         #expect(try place(brokers(7), partitions: 40, replicas: 3, seed: 9) == a)
         #expect(try place(brokers(7), partitions: 40, replicas: 3, seed: 10) != a)

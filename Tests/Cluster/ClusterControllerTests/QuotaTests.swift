@@ -87,14 +87,14 @@ import Testing
                 "a b is not a valid IP or resolvable host."
             ),
         ] as [([Part], String, Double, String)])
-    func flawsAreNamed(parts: [Part], key: String, value: Double, flaw: String) throws {
+    func reportsValidationErrors(parts: [Part], key: String, value: Double, flaw: String) throws {
         var cluster = try TestCluster()
         let result = try alter(&cluster, parts, [(key, value)])
         expectError(result.errorCode, result.errorMessage, is: .invalidRequest, flaw)
         #expect(cluster.image.quotas.entities == [])
     }
 
-    @Test func whatComesTwiceIsRefused() throws {
+    @Test func rejectsDuplicates() throws {
         var cluster = try TestCluster()
         let keys = try alter(
             &cluster, [("user", "a")], [("consumer_byte_rate", 1), ("consumer_byte_rate", 2)])
@@ -114,7 +114,7 @@ import Testing
         #expect(cluster.image.quotas.entities.count == 1)
     }
 
-    @Test func anAddressHasItsOwnRateOrThatOfAll() throws {
+    @Test func addressQuotaFallsBackToDefault() throws {
         var cluster = try TestCluster()
         #expect(cluster.image.quotas.connectionRate(of: "1.1.1.1") == nil)
         for (name, rate) in [("1.1.1.1", 7), (nil, 3)] as [(String?, Double)] {
@@ -158,7 +158,7 @@ import Testing
         #expect(describe(image, [("ip", 0, "1.1.1.1")]) == ["ip=1.1.1.1"])
     }
 
-    @Test func malformedFiltersAreRefused() {
+    @Test func rejectsMalformedFilters() {
         for filter in [
             [("", 0, "x")], [("user", 0, nil)], [("user", 1, "x")], [("user", 2, "x")],
             [("user", 9, nil)], [("user", 0, "x"), ("user", 0, "y")],
@@ -186,7 +186,7 @@ import Testing
         (.some(nil), .some(nil)), (.some(nil), nil), (nil, "app"), (nil, .some(nil)),
     ]
 
-    @Test(arguments: 0..<8) func theMostSpecificCounts(first: Int) throws {
+    @Test(arguments: 0..<8) func mostSpecificQuotaWins(first: Int) throws {
         var image = ClientQuotasImage()
         for (level, entity) in Self.levels.enumerated().dropFirst(first) {
             var parts: [ClientQuotaRecord.EntityData] = []

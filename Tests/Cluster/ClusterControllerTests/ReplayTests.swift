@@ -23,7 +23,7 @@ import Testing
         .configRecord(ConfigRecord(.topic("t"), "retention.ms", value))
     }
 
-    @Test func topicsComeAndGoWithTheirConfigs() throws {
+    @Test func deletingTopicRemovesItsConfigs() throws {
         var image = MetadataImage.empty
         var delta = MetadataDelta()
         for record in [
@@ -48,7 +48,7 @@ import Testing
         #expect(removal.configs == [.topic("t")])
     }
 
-    @Test func aTopicThatCameAndWentIsNoChange() throws {
+    @Test func topicCreatedAndDeletedLeavesNoDelta() throws {
         var image = MetadataImage.empty
         var delta = MetadataDelta()
         try image.replay(.topicRecord(.init(name: "t", topicID: topicID)), noting: &delta)
@@ -68,7 +68,7 @@ import Testing
         #expect(image == .empty)
     }
 
-    @Test func partitionChangesRaiseEpochs() throws {
+    @Test func partitionChangesBumpEpochs() throws {
         var image = MetadataImage.empty
         try image.replay([
             .topicRecord(.init(name: "t", topicID: topicID)), partition(0, [1, 2]),
@@ -95,7 +95,7 @@ import Testing
         #expect(!after.isRecovering)
     }
 
-    @Test func aPartitionThatComesAgainTakesThePlaceOfTheFirst() throws {
+    @Test func repeatedPartitionRecordReplacesEarlierOne() throws {
         var image = MetadataImage.empty
         try image.replay([
             .topicRecord(.init(name: "t", topicID: topicID)), partition(0), partition(1),
@@ -107,7 +107,7 @@ import Testing
 
     /// A record from a metadata version without directories lists none; any other record lists one
     /// per replica.
-    @Test func directoriesGoWithTheReplicas() throws {
+    @Test func directoriesFollowReplicas() throws {
         var image = MetadataImage.empty
         try image.replay([
             .topicRecord(.init(name: "t", topicID: topicID)), partition(0, [1, 2]),
@@ -149,7 +149,7 @@ import Testing
         #expect(delta.sortedChangedPartitions.map(\.partitions) == [[0]])
     }
 
-    @Test func contradictionsAreErrorsAndChangeNothing() throws {
+    @Test func inconsistentRecordsFailWithoutEffect() throws {
         var image = MetadataImage.empty
         try image.replay([.topicRecord(.init(name: "t", topicID: topicID))])
         let before = image
@@ -261,7 +261,7 @@ import Testing
         }
     }
 
-    @Test func producerIDsNeverGoBack() throws {
+    @Test func producerIDsNeverDecrease() throws {
         var image = MetadataImage.empty
         func record(_ next: Int64) -> MetadataRecord {
             .producerIDsRecord(.init(brokerID: 1, brokerEpoch: 1, nextProducerID: next))

@@ -23,7 +23,7 @@ import Testing
         return try cluster.apply(cluster.controller.alterUserScramCredentials(request)).results
     }
 
-    @Test func whatIsKeptChecksThePassword() throws {
+    @Test func storedCredentialVerifiesPassword() throws {
         var cluster = try TestCluster()
         let responses = try alter(&cluster, set: [("alice", 1, 4096), ("bob", 2, 16_384)])
         #expect(responses.map(\.user) == ["alice", "bob"])
@@ -36,7 +36,7 @@ import Testing
         #expect(cluster.image.security.scram.sortedKeys.map(\.user) == ["alice"])
     }
 
-    @Test func eachUserIsRefusedByItself() throws {
+    @Test func rejectsEachUserIndependently() throws {
         var cluster = try TestCluster()
         let responses = try alter(
             &cluster,

@@ -101,7 +101,7 @@ import Testing
         }
     }
 
-    @Test func recordsComeInKafkasOrder() throws {
+    @Test func recordsAreInKafkasOrder() throws {
         var cluster = try TestCluster()
         try cluster.create("b")
         try cluster.create("a", partitions: 2)
@@ -118,7 +118,7 @@ import Testing
         #expect(types == [12, 0, 2, 3, 2, 3, 4, 15])
     }
 
-    @Test func anOlderLevelLeavesOutWhatItCannotHold() throws {
+    @Test func olderMetadataVersionOmitsUnsupportedState() throws {
         var cluster = try TestCluster(version: .latestProduction)
         try cluster.create("t")
         try cluster.heartbeat(1, wantShutDown: true)

@@ -30,7 +30,7 @@ import Testing
         #expect(cluster.image.topics["t"] == nil)
     }
 
-    @Test func namesAreChecked() throws {
+    @Test func validatesTopicNames() throws {
         var cluster = try TestCluster()
         let long = String(repeating: "a", count: 250)
         for (name, problem) in [
@@ -83,7 +83,7 @@ import Testing
         #expect(try cluster.create("a_b").errorCode == 0)
     }
 
-    @Test func aNameTwiceIsRefusedOnce() throws {
+    @Test func duplicateNameGetsOneError() throws {
         var cluster = try TestCluster()
         let topic = CreateTopicsRequest.CreatableTopic(
             name: "t", numPartitions: 1, replicationFactor: 1)
@@ -95,7 +95,7 @@ import Testing
         #expect(cluster.image.topics["t"] == nil)
     }
 
-    @Test func countsAreChecked() throws {
+    @Test func validatesPartitionAndReplicaCounts() throws {
         var cluster = try TestCluster(brokers: 2)
         let none = try cluster.create("t", partitions: 0)
         expectError(
@@ -119,7 +119,7 @@ import Testing
         #expect(cluster.image.topics.partitionCount == 10_000)
     }
 
-    @Test func nothingIsPlacedOnFencedBrokers() throws {
+    @Test func placesNoReplicasOnFencedBrokers() throws {
         var cluster = try TestCluster()
         try cluster.heartbeat(1, wantFence: true)
         let result = try cluster.create("t")
@@ -129,7 +129,7 @@ import Testing
                 + "have all their log directories cordoned.")
     }
 
-    @Test func assignmentsAreTaken() throws {
+    @Test func acceptsManualAssignments() throws {
         var cluster = try TestCluster(brokers: 3)
         let result = try cluster.create(
             "t", partitions: -1, replicas: -1, assignments: [[1, 2], [3, 1]])
@@ -138,7 +138,7 @@ import Testing
         #expect(try cluster.partition("t", 1).leader == 3)
     }
 
-    @Test func assignmentsAreChecked() throws {
+    @Test func validatesManualAssignments() throws {
         var cluster = try TestCluster(brokers: 3)
         let prefix = "The manual partition assignment includes "
         for (assignment, message) in [
@@ -175,7 +175,7 @@ import Testing
             "Found multiple manual partition assignments for partition 1")
     }
 
-    @Test func anAssignmentNeedsABrokerThatServes() throws {
+    @Test func manualAssignmentNeedsActiveBroker() throws {
         var cluster = try TestCluster(brokers: 3)
         try cluster.create("u")
         try cluster.apply(cluster.controller.fenceBroker(2))
@@ -204,7 +204,7 @@ import Testing
                 + "cordoned.")
     }
 
-    @Test func configsAreHiddenFromThoseWhoMayNotSeeThem() throws {
+    @Test func hidesConfigsFromUnauthorizedClients() throws {
         let cluster = try TestCluster()
         var generator = SplitMix64(seed: 3)
         let context = DecisionContext(
@@ -242,7 +242,7 @@ import Testing
         #expect(cluster.image.topics.names == ["c"])
     }
 
-    @Test func oneTopicTwiceIsNotDeleted() throws {
+    @Test func rejectsDuplicateTopicInDeletion() throws {
         var cluster = try TestCluster()
         try cluster.create("a")
         let id = try #require(cluster.image.topics.id(of: "a"))
@@ -285,7 +285,7 @@ import Testing
         #expect(try cluster.partition("t", 5).replicas == [3, 2])
     }
 
-    @Test func partitionsAreOnlyAdded() throws {
+    @Test func partitionCountCanOnlyIncrease() throws {
         var cluster = try TestCluster(brokers: 3)
         try cluster.create("t", partitions: 2, replicas: 2)
         for (count, message) in [
@@ -312,7 +312,7 @@ import Testing
         #expect(try grow(&cluster, "t", to: 10_002).errorCode == 0)
     }
 
-    @Test func aTopicThatIsToGrowTwiceDoesNot() throws {
+    @Test func rejectsDuplicateTopicInCreatePartitions() throws {
         var cluster = try TestCluster()
         for name in ["t", "u"] { try cluster.create(name) }
         var request = CreatePartitionsRequest()

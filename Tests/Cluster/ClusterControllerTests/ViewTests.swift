@@ -41,7 +41,7 @@ import Testing
         #expect(view.metadata(request([]), version: 1).topics == [])
     }
 
-    @Test func endpointsAreThoseOfTheListener() throws {
+    @Test func endpointsMatchRequestListener() throws {
         let cluster = try cluster()
         let response = view(cluster, listener: "INTERNAL").metadata(request([]), version: 9)
         #expect(response.brokers.map(\.host) == ["inner1", "inner2", "inner3"])
@@ -58,7 +58,7 @@ import Testing
             old.topics[0].partitions[0].errorCode == KafkaError.leaderNotAvailable.rawValue)
     }
 
-    @Test func unknownTopicsAreNamed() throws {
+    @Test func reportsUnknownTopics() throws {
         let view = view(try cluster())
         let response = view.metadata(request(["a", "nope", "a", "no good"]), version: 9)
         #expect(response.topics.map(\.name) == ["a", "nope", "no good"])
@@ -92,7 +92,7 @@ import Testing
             hidden.topics[0].errorCode == KafkaError.topicAuthorizationFailed.rawValue)
     }
 
-    @Test func topicsThatMayNotBeSeenAreLeftOut() throws {
+    @Test func omitsUnauthorizedTopics() throws {
         let view = view(try cluster())
         let all = view.metadata(request(nil), version: 9, mayDescribe: { $0 == "a" })
         #expect(all.topics.map(\.name) == ["a"])
@@ -104,7 +104,7 @@ import Testing
             })
     }
 
-    @Test func fencedBrokersAreAway() throws {
+    @Test func fencedBrokersAreOffline() throws {
         var cluster = try cluster()
         try cluster.apply(cluster.controller.fenceBroker(2))
         let response = view(cluster).metadata(request(["b"]), version: 9)
@@ -201,7 +201,7 @@ import Testing
         #expect(pages == 4 || pages == 3)
     }
 
-    @Test func aPageThatEndsWithATopicGoesOnWithTheNext() throws {
+    @Test func cursorAtTopicEndContinuesWithNextTopic() throws {
         let view = view(try cluster())
         var request = DescribeTopicPartitionsRequest()
         request.responsePartitionLimit = 2
@@ -214,7 +214,7 @@ import Testing
         #expect(last.nextCursor == nil)
     }
 
-    @Test func topicsThatMayNotBeDescribedAreRefusedByName() throws {
+    @Test func deniesUnauthorizedTopicsRequestedByName() throws {
         let view = view(try cluster())
         var request = DescribeTopicPartitionsRequest()
         request.topics = ["a", "b"].map { .init(name: $0) }
@@ -248,7 +248,7 @@ import Testing
         #expect(response.nextCursor == nil)
     }
 
-    @Test func cursorsAreChecked() throws {
+    @Test func validatesCursors() throws {
         let view = view(try cluster())
         var request = DescribeTopicPartitionsRequest()
         request.topics = [.init(name: "a")]

@@ -32,7 +32,7 @@ import Testing
         }
     }
 
-    @Test mutating func anAnswerWaitsForWhatWasWrittenBeforeIt() {
+    @Test mutating func responseWaitsForEarlierWritesToCommit() {
         activate()
         let first = run { $0.add([1, 2], for: Caller(loop: 0, request: 1)) }
         #expect(first.replies.isEmpty)
@@ -46,7 +46,7 @@ import Testing
         #expect(sums(run { $0.tell(Caller(loop: 0, request: 3)) }) == [3])
     }
 
-    @Test mutating func aLogThatFailsGivesUpTheMachine() {
+    @Test mutating func logFailureUnloadsMachine() {
         let machine = CounterMachine()
         activate(machine)
         _ = run { $0.add([1], for: Caller(loop: 0, request: 1)) }
@@ -58,7 +58,7 @@ import Testing
         #expect(shard.refusal == .notCoordinator)
     }
 
-    @Test mutating func aProducerThatTheLogRefusesHarmsNobodyElse() {
+    @Test mutating func rejectedProducerDoesNotAffectOthers() {
         activate()
         log.refusal = .invalidProducerEpoch
         let writer = RecordWriter.producer(ProducerID(9), epoch: 1)
@@ -69,7 +69,7 @@ import Testing
         #expect(sums(run { $0.add([1], for: Caller(loop: 0, request: 2)) }) == [1])
     }
 
-    @Test mutating func aReplayedLogGivesTheSameState() throws {
+    @Test mutating func replayRestoresState() throws {
         activate()
         log.highWatermark = Offset(100)
         let writer = RecordWriter.producer(ProducerID(9), epoch: 1)
@@ -92,7 +92,7 @@ import Testing
         #expect(machine.offsets == [Offset(0), Offset(1), Offset(2), Offset(4)])
     }
 
-    @Test mutating func timersRunInsideOfTheShard() {
+    @Test mutating func shardRunsTimers() {
         activate()
         #expect(shard.nextDeadline == 15)
         let due = Moment(wallMs: 1010, monotonicMs: 15)
@@ -101,14 +101,14 @@ import Testing
         #expect(log.endOffset == Offset(1))
     }
 
-    @Test mutating func anOldLoadIsIgnored() {
+    @Test mutating func ignoresStaleLoad() {
         _ = shard.beginLoading(LeaderEpoch(1))
         _ = shard.beginLoading(LeaderEpoch(2))
         _ = shard.finishLoading(LeaderEpoch(1), CounterMachine(), &log, now: now)
         #expect(shard.refusal == .coordinatorLoadInProgress)
     }
 
-    @Test func partitionsAreThoseOfJava() {
+    @Test func partitioningMatchesJava() {
         // Java: "ab".hashCode() is 97 * 31 + 98.
         #expect(CoordinatorPartition.of("ab", partitions: 50) == 3105 % 50)
         #expect(CoordinatorPartition.of("", partitions: 50) == 0)

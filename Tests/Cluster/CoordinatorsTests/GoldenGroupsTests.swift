@@ -12,7 +12,7 @@ import Testing
 @Suite(.enabled(if: GoldenGroups.directory != nil))
 struct GoldenGroupsTests {
     @Test(arguments: ["clean", "crashed"])
-    func groupsAndOffsetsAreThoseOfTheManifest(_ kind: String) throws {
+    func groupsAndOffsetsMatchManifest(_ kind: String) throws {
         let golden = try GoldenGroups(kind)
         defer { golden.remove() }
         var found: [String: GoldenGroups.Group] = [:]

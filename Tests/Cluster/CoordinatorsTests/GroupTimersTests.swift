@@ -11,7 +11,7 @@ import Testing
         GroupTimer(kind: .classicSession, group: "g", member: member)
     }
 
-    @Test mutating func timersAreDueInOrder() {
+    @Test mutating func timersFireInOrder() {
         timers.set(timer("b"), at: 20)
         timers.set(timer("a"), at: 10)
         timers.set(timer("c"), at: 20)
@@ -23,7 +23,7 @@ import Testing
         #expect(timers.popDue(by: .max) == nil && timers.next == nil)
     }
 
-    @Test mutating func oneThatIsPutOffIsNotDueBefore() {
+    @Test mutating func postponedTimerDoesNotFireEarly() {
         timers.set(timer("a"), at: 10)
         for deadline in Int64(11)...30 { timers.set(timer("a"), at: deadline) }
         #expect(timers.popDue(by: 29) == nil)
@@ -32,14 +32,14 @@ import Testing
         #expect(timers.popDue(by: .max) == nil)
     }
 
-    @Test mutating func oneThatIsBroughtForwardIsDueOnce() {
+    @Test mutating func advancedTimerFiresOnce() {
         timers.set(timer("a"), at: 30)
         timers.set(timer("a"), at: 10)
         #expect(timers.popDue(by: 10) == timer("a"))
         #expect(timers.popDue(by: .max) == nil)
     }
 
-    @Test mutating func oneThatIsCancelledIsNeverDue() {
+    @Test mutating func cancelledTimerNeverFires() {
         timers.set(timer("a"), at: 10)
         timers.cancel(timer("a"))
         #expect(timers.popDue(by: 10) == nil)

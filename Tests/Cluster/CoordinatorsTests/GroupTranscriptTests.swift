@@ -15,7 +15,7 @@ import Testing
     }
 
     @Test(arguments: names)
-    func whatHappensIsWhatIsWritten(_ name: String) throws {
+    func behaviorMatchesTranscript(_ name: String) throws {
         let file = Self.folder.appending(path: name)
         let requested = try String(contentsOf: file, encoding: .utf8)
         let transcript = GroupTranscript()
@@ -36,5 +36,5 @@ import Testing
         }
     }
 
-    @Test func thereAreTranscripts() { #expect(Self.names.count >= 8) }
+    @Test func transcriptsExist() { #expect(Self.names.count >= 8) }
 }

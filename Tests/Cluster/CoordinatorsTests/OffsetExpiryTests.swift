@@ -12,7 +12,7 @@ import Testing
     @Test(
         arguments: [(4999, [5000]), (5000, [5000, 1]), (10_000, [5000, 5000, 1])]
             as [(Int32, [Int])])
-    func tombstonesGoInBatchesThatAreLimited(_ count: Int32, _ expected: [Int]) throws {
+    func limitsTombstonesPerBatch(_ count: Int32, _ expected: [Int]) throws {
         #expect(GroupMachine.batchRecords == 5000)
         let harness = GroupHarness(["t": count])
         let request = OffsetCommitRequest(

@@ -16,7 +16,7 @@ import Testing
     }
 
     @Test(arguments: names)
-    func whatHappensIsWhatIsWritten(_ name: String) throws {
+    func behaviorMatchesTranscript(_ name: String) throws {
         let file = Self.folder.appending(path: name)
         let requested = try String(contentsOf: file, encoding: .utf8)
         let transcript = TransactionTranscript()
@@ -37,5 +37,5 @@ import Testing
         }
     }
 
-    @Test func thereAreTranscripts() { #expect(Self.names.count >= 8) }
+    @Test func transcriptsExist() { #expect(Self.names.count >= 8) }
 }

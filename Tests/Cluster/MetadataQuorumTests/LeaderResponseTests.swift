@@ -170,7 +170,7 @@ private final class IsolatedMember {
         return member.member.endOffset == end + 1 && member.failure == nil
     }
 
-    @Test func recordsThatAreDamagedOrOfAnotherPlaceAreNotAppended() throws {
+    @Test func rejectsCorruptOrNoncontiguousRecords() throws {
         var damaged = try IsolatedMember.batch(at: 1)
         damaged[damaged.count - 1] ^= 1
         let wrong = [
@@ -189,7 +189,7 @@ private final class IsolatedMember {
         #expect(try acceptsNextBatch())
     }
 
-    @Test func errorsAndSnapshotsOfThePastChangeNothing() throws {
+    @Test func ignoresErrorsAndStaleSnapshots() throws {
         let responses: [(inout FetchResponse.PartitionData) -> Void] = [
             { $0.errorCode = KafkaError.kafkaStorageError.rawValue },
             { $0.errorCode = KafkaError.invalidRequest.rawValue },
@@ -212,7 +212,7 @@ private final class IsolatedMember {
     }
 
     /// Only a leader of another cluster, or one elected without a majority, would request this.
-    @Test func whatIsCommittedIsNeverCut() throws {
+    @Test func neverTruncatesCommittedRecords() throws {
         try member.respondToFetch { $0.divergingEpoch = .init(epoch: 2, endOffset: 0) }
         #expect(member.failure?.contains("below the high watermark 1") == true)
         #expect(member.member.endOffset == Offset(1))
@@ -240,7 +240,7 @@ private final class IsolatedMember {
         ).encoded(epoch: id.epoch, now: 5) { _ in 0 }
     }
 
-    @Test func aSnapshotThatCannotBeRightIsDropped() throws {
+    @Test func discardsInvalidSnapshot() throws {
         let bytes = try contents()
         var damaged = bytes
         damaged[bytes.count / 2] ^= 1
@@ -289,7 +289,7 @@ private final class IsolatedMember {
 
 /// A member that does not support pre-votes gets a regular vote request (KIP-996).
 @Suite struct PreVoteTests {
-    @Test func aMemberWithoutPreVotesIsAskedForItsVote() throws {
+    @Test func fallsBackToVoteWhenPreVoteIsUnsupported() throws {
         let member = try IsolatedMember()
         let epoch = member.member.epoch
         let requested = try member.next(.vote)

@@ -28,17 +28,17 @@ import Testing
     }
 
     /// The follower already has the snapshot, and would never progress if it had to fetch it again.
-    @Test func whoEndsWhereTheLogBeginsReadsOn() throws {
+    @Test func followerAtLogStartFetchesRecords() throws {
         #expect(try position(20, 3) == .valid)
     }
 
-    @Test func whoEndsBeforeItNeedsTheSnapshot() throws {
+    @Test func followerBeforeLogStartNeedsSnapshot() throws {
         for (offset, epoch) in [(0, 0), (10, 1), (19, 3)] as [(Int64, Int32)] {
             #expect(try position(offset, epoch) == .snapshot(Self.newer))
         }
     }
 
-    @Test func whoHasAnotherRecordThereNeedsTheSnapshot() throws {
+    @Test func followerDivergingAtLogStartNeedsSnapshot() throws {
         for (offset, epoch) in [(20, 2), (20, 1), (25, 2)] as [(Int64, Int32)] {
             #expect(try position(offset, epoch) == .snapshot(Self.newer))
         }

@@ -78,7 +78,7 @@ import Testing
 
     private func expected(_ count: Int) -> [String] { (0..<count).map { "t\($0)" } }
 
-    @Test func whatIsAppendedIsReadBack() throws {
+    @Test func readsBackAppendedRecords() throws {
         let disk = try makeDisk()
         let first = try open(disk)
         #expect(first.topics.isEmpty && first.quorum.endOffset == Offset(1))
@@ -87,7 +87,7 @@ import Testing
         #expect(try open(disk.afterKill()).topics == expected(3))
     }
 
-    @Test func aBatchIsAllOrNothing() throws {
+    @Test func batchIsAtomic() throws {
         let disk = try makeDisk()
         let quorum = try open(disk).quorum
         let last = try quorum.append((0..<4).map(topic), now: Self.now) { _ in 0 }
@@ -124,7 +124,7 @@ import Testing
         }
     }
 
-    @Test func aSnapshotStandsForTheLogBeforeIt() throws {
+    @Test func snapshotReplacesLogPrefix() throws {
         let disk = try makeDisk()
         let quorum = try open(disk).quorum
         try append(0..<4, to: quorum)
@@ -158,7 +158,7 @@ import Testing
         )
     }
 
-    @Test func snapshotsThatTakeTooMuchGoWithTheLogBeforeThem() throws {
+    @Test func sizeRetentionDeletesSnapshotsAndLogPrefix() throws {
         let disk = try makeDisk()
         let (quorum, ends) = try snapshots(5, on: disk) {
             $0.retentionBytes = 0
@@ -174,13 +174,13 @@ import Testing
         #expect(next.quorum.log.startOffset == Offset(9))
     }
 
-    @Test func snapshotsThatAreTooOldGo() throws {
+    @Test func timeRetentionDeletesSnapshots() throws {
         let (quorum, ends) = try snapshots(5, on: try makeDisk()) { $0.retentionMs = 2500 }
         #expect(ends == [7, 9, 11], "snapshots of the last 2.5 s are retained")
         #expect(quorum.log.startOffset == Offset(7))
     }
 
-    @Test func whatIsWithinItsLimitsStays() throws {
+    @Test func retainsDataWithinLimits() throws {
         for unlimited in [false, true] {
             let (quorum, ends) = try snapshots(5, on: try makeDisk()) {
                 if unlimited { ($0.retentionBytes, $0.retentionMs) = (-1, -1) }
@@ -190,7 +190,7 @@ import Testing
         }
     }
 
-    @Test func aSnapshotThatWasNotFinishedIsPassedOver() throws {
+    @Test func ignoresIncompleteSnapshot() throws {
         let disk = try makeDisk()
         let quorum = try open(disk).quorum
         try append(0..<4, to: quorum)
@@ -207,7 +207,7 @@ import Testing
         }
     }
 
-    @Test func aDamagedSnapshotStopsTheStart() throws {
+    @Test func corruptSnapshotFailsStartup() throws {
         let disk = try makeDisk()
         let quorum = try open(disk).quorum
         try append(0..<4, to: quorum)
@@ -226,7 +226,7 @@ import Testing
         }
     }
 
-    @Test func aDamagedQuorumStateIsNamed() throws {
+    @Test func reportsCorruptQuorumState() throws {
         let disk = try makeDisk()
         _ = try open(disk)
         for text in ["", "{}", "garbage", "{\"leaderEpoch\":1,\"data_version\":7}"] {
@@ -238,7 +238,7 @@ import Testing
     }
 
     /// A torn tail is truncated, and the data before it is kept.
-    @Test func aTornTailIsCut() throws {
+    @Test func truncatesTornTail() throws {
         let disk = try makeDisk()
         let quorum = try open(disk).quorum
         try append(0..<4, to: quorum)
@@ -255,7 +255,7 @@ import Testing
     }
 
     /// The records before the log's start existed only in the snapshots.
-    @Test func aLogWithoutTheSnapshotBeforeItIsRefused() throws {
+    @Test func rejectsLogWithoutPrecedingSnapshot() throws {
         let disk = try makeDisk()
         _ = try snapshots(5, on: disk) {
             $0.retentionBytes = 0
@@ -273,14 +273,14 @@ import Testing
     }
 
     /// It is unknown whether the member voted in the log's last epoch.
-    @Test func withoutItsStateAMemberVotesInNoEpochOfItsLog() throws {
+    @Test func missingQuorumStateResumesAfterLastLogEpoch() throws {
         let disk = try makeDisk()
         for _ in 0..<3 { try append(0..<1, to: try open(disk).quorum) }
         try disk.remove("\(Self.logPath)/quorum-state")
         #expect(try open(disk).quorum.epoch == LeaderEpoch(4))
     }
 
-    @Test func aRecordThatTheVersionCannotSayIsNotAppended() throws {
+    @Test func rejectsRecordThatVersionCannotEncode() throws {
         let quorum = try open(try makeDisk()).quorum
         let end = quorum.endOffset
         let error = #expect(throws: QuorumError.self) {
@@ -305,7 +305,7 @@ import Testing
         return false
     }
 
-    @Test func aReadThatFailsIsTold() throws {
+    @Test func reportsReadFailure() throws {
         let disk = try makeDisk()
         let quorum = try open(disk).quorum
         try append(0..<3, to: quorum)
@@ -325,7 +325,7 @@ import Testing
     }
 
     @Test(arguments: ["quorum-state", ".checkpoint"])
-    func aMemberWhoseFilesCannotBeReadDoesNotStart(suffix: String) throws {
+    func unreadableFilesFailStartup(suffix: String) throws {
         let disk = try makeDisk()
         let quorum = try open(disk).quorum
         try append(0..<4, to: quorum)
@@ -336,7 +336,7 @@ import Testing
         #expect(try open(disk).topics == expected(4))
     }
 
-    @Test func aFormatThatFailsIsTold() throws {
+    @Test func reportsFormatFailure() throws {
         let voter = QuorumFormat.Voter(
             nodeID: BrokerID(1), directoryID: Self.directoryID, listener: "CONTROLLER",
             host: "localhost", port: 9093)
@@ -363,7 +363,7 @@ import Testing
         }
     }
 
-    @Test func aSnapshotThatANewerHasOvertakenGoes() throws {
+    @Test func discardsSupersededSnapshot() throws {
         let disk = try makeDisk()
         let quorum = try open(disk).quorum
         try append(0..<2, to: quorum)
@@ -379,7 +379,7 @@ import Testing
         #expect(try open(disk.afterKill()).topics == expected(4))
     }
 
-    @Test func formattingLeavesVotersAndFirstRecords() throws {
+    @Test func formattingWritesVotersAndBootstrapRecords() throws {
         let disk = try makeDisk()
         try QuorumFormat.write(
             [
@@ -400,7 +400,7 @@ import Testing
         #expect(try open(after.afterKill()).controls.map(\.type) == [2])
     }
 
-    @Test func kafkasQuorumStateIsRead() {
+    @Test func parsesKafkasQuorumState() {
         let one = QuorumState(
             text: """
                 {"leaderId":1,"leaderEpoch":7,"votedId":-1,\
@@ -421,7 +421,7 @@ import Testing
         }
     }
 
-    @Test func namesOfSnapshotsAreReadStrictly() {
+    @Test func parsesSnapshotNamesStrictly() {
         let id = SnapshotID(endOffset: Offset(64), epoch: LeaderEpoch(3))
         #expect(id.fileName == "00000000000000000064-0000000003.checkpoint")
         #expect(SnapshotID(fileName: id.fileName) == id)

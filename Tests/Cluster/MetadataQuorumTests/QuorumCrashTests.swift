@@ -20,7 +20,7 @@ import Testing
         ProcessInfo.processInfo.environment["POWER_CUTS"].flatMap(Int.init) ?? 4
 
     @Test(arguments: Script.allCases)
-    func aPowerCutAtAnyCallIsRecoveredFrom(_ script: Script) throws {
+    func recoversFromPowerLossAtAnyCall(_ script: Script) throws {
         var (calls, cases, complete) = (0, 0, 0)
         while true {
             let life = try QuorumScenario()

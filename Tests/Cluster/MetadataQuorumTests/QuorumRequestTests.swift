@@ -55,7 +55,7 @@ import Testing
         return (partition?.errorCode ?? response.errorCode, partition?.voteGranted)
     }
 
-    @Test func votesOfOthersAreRefused() throws {
+    @Test func rejectsInvalidOrMisdirectedVoteRequests() throws {
         let before = follower.member?.state
         func expect(_ error: KafkaError, _ change: (inout VoteRequest) -> Void) throws {
             let (code, isGranted) = try vote(change, of: follower)
@@ -84,7 +84,7 @@ import Testing
     }
 
     /// A working leader and its followers reject pre-votes (KIP-996).
-    @Test func preVotesAreRefusedWhileALeaderWorks() throws {
+    @Test func rejectsPreVotesWhileLeaderIsAlive() throws {
         for node in [leader, follower] {
             let (code, isGranted) = try vote(
                 {
@@ -115,7 +115,7 @@ import Testing
         }
     }
 
-    @Test func thereIsOneVoteInAnEpoch() throws {
+    @Test func grantsOneVotePerEpoch() throws {
         #expect(try vote(of: follower).isGranted == true)
         let epoch = follower.member?.epoch.rawValue ?? 0
         let (code, isGranted) = try vote(
@@ -151,7 +151,7 @@ import Testing
         return try ask(.fetch(request), version: 18, of: node)
     }
 
-    @Test func fetchesThatMakeNoSenseAreRefused() throws {
+    @Test func rejectsInvalidFetches() throws {
         func expect(
             _ error: KafkaError, of node: SimulatedQuorum.Node? = nil,
             _ change: (inout FetchRequest) -> Void
@@ -175,7 +175,7 @@ import Testing
         #expect(known.nodeEndpoints.map(\.host) == [leader.endpoint.host])
     }
 
-    @Test func whoHasOtherRecordsIsToldWhereTheyPart() throws {
+    @Test func divergingFollowerGetsDivergingEpoch() throws {
         let end = try #require(leader.member?.endOffset)
         let response = try fetch(
             {
@@ -186,7 +186,7 @@ import Testing
         #expect(diverging == .init(epoch: epoch, endOffset: end.rawValue))
     }
 
-    @Test func whoDoesNotWaitIsAnsweredAtOnce() throws {
+    @Test func fetchWithoutWaitReturnsImmediately() throws {
         let end = try #require(leader.member?.endOffset)
         let response = try fetch(
             {
@@ -200,7 +200,7 @@ import Testing
     }
 
     /// In version 0 a leader that resigns names its successors without their directories.
-    @Test func theFirstSuccessorStandsAtOnce() throws {
+    @Test func firstSuccessorStartsElectionImmediately() throws {
         let third = try #require(
             quorum.sorted.first { $0.id != leader.id && $0.id != follower.id })
         let request = EndQuorumEpochRequest(
@@ -228,7 +228,7 @@ import Testing
 
     // MARK: FetchSnapshot, voters
 
-    @Test func piecesOfASnapshotThatAreNotThereAreRefused() throws {
+    @Test func rejectsSnapshotPositionOutOfRange() throws {
         try quorum.append("t", on: leader)
         try quorum.run(ms: 1_000)
         try quorum.snapshot(leader)
@@ -261,7 +261,7 @@ import Testing
         #expect(try ask(0) == whole)
     }
 
-    @Test func aSnapshotThatIsNotThereIsNotFound() throws {
+    @Test func reportsMissingSnapshot() throws {
         for (partitions, error) in [
             (
                 [
@@ -281,7 +281,7 @@ import Testing
         }
     }
 
-    @Test func votersThatCannotChangeStay() throws {
+    @Test func rejectsInvalidVoterChanges() throws {
         func remove(_ id: Int32, _ directory: KafkaUUID, of node: SimulatedQuorum.Node) throws
             -> KafkaError?
         {
@@ -306,7 +306,7 @@ import Testing
         #expect(leader.member?.voters.count == 3)
     }
 
-    @Test func aVoterWithoutANameOrAnAddressIsNotAdded() throws {
+    @Test func rejectsVoterWithoutIDOrListener() throws {
         for (id, directory, listener) in [
             (-1, KafkaUUID(high: 7, low: 9), "CONTROLLER"), (9, .zero, "CONTROLLER"),
             (9, KafkaUUID(high: 7, low: 9), "OTHER"),
@@ -322,7 +322,7 @@ import Testing
         #expect(leader.member?.voters.count == 3)
     }
 
-    @Test func aVoterThatCannotDoWhatTheQuorumDoesIsNotAdded() throws {
+    @Test func rejectsVoterWithUnsupportedKRaftVersion() throws {
         let node = try quorum.add(4)
         try quorum.format([], others: [node])
         try quorum.start(node)
@@ -343,7 +343,7 @@ import Testing
         #expect(leader.member?.voters.count == 3)
     }
 
-    @Test func onlyTheMetadataIsDescribed() throws {
+    @Test func describesOnlyMetadataPartition() throws {
         for topics in [
             [("t", [0])], [("__cluster_metadata", [1])], [("__cluster_metadata", [0, 0])],
             [("__cluster_metadata", [0]), ("t", [2, 3])],

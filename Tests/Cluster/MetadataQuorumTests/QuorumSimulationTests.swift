@@ -44,7 +44,7 @@ import Testing
         return quorum
     }
 
-    @Test func aLeaderIsElectedAndRecordsReachEverybody() throws {
+    @Test func electsLeaderAndReplicatesToAllMembers() throws {
         let quorum = try makeQuorum(1, voters: 3, observers: 2)
         try quorum.run(ms: 10_000) { quorum.leader != nil }
         let leader = try #require(quorum.leader)
@@ -58,7 +58,7 @@ import Testing
     }
 
     /// With long polls an append is committed within round trips, not timeouts.
-    @Test func aCommitTakesRoundTrips() throws {
+    @Test func commitLatencyIsBoundedByRoundTrips() throws {
         let quorum = try makeQuorum(2, voters: 3, observers: 1)
         quorum.longestDelay = 1
         try quorum.run(ms: 10_000) { quorum.leader != nil }
@@ -70,7 +70,7 @@ import Testing
         #expect(quorum.now - before <= 8)
     }
 
-    @Test func aLeaderThatResignsIsSucceededAtOnce() throws {
+    @Test func resignedLeaderIsReplacedImmediately() throws {
         let quorum = try makeQuorum(3, voters: 3)
         try quorum.run(ms: 10_000) { quorum.leader != nil }
         let leader = try #require(quorum.leader)
@@ -84,7 +84,7 @@ import Testing
 
     /// A leader without a majority resigns, and the records that it appended in the meantime are
     /// truncated.
-    @Test func aLeaderThatIsCutOffResignsAndItsRecordsGo() throws {
+    @Test func partitionedLeaderResignsAndIsTruncated() throws {
         let quorum = try makeQuorum(4, voters: 3)
         try quorum.run(ms: 10_000) { quorum.leader != nil }
         let old = try #require(quorum.leader)
@@ -101,7 +101,7 @@ import Testing
     }
 
     /// An isolated member does not bump its epoch, so it does not depose the leader (KIP-996).
-    @Test func aFollowerThatComesBackDoesNotDisturb() throws {
+    @Test func returningFollowerCausesNoElection() throws {
         let quorum = try makeQuorum(5, voters: 3)
         try quorum.run(ms: 10_000) { quorum.leader != nil }
         let leader = try #require(quorum.leader)
@@ -115,7 +115,7 @@ import Testing
         #expect(away.member?.leaderAndEpoch.leader == leader.id)
     }
 
-    @Test func aMemberThatLagsFetchesASnapshot() throws {
+    @Test func laggingMemberFetchesSnapshot() throws {
         let quorum = try makeQuorum(6, voters: 3, observers: 1)
         quorum.tune = { $0.fetchSnapshotMaxBytes = 100 }
         try quorum.run(ms: 10_000) { quorum.leader != nil }
@@ -143,7 +143,7 @@ import Testing
         #expect(quorum.leader?.member?.kraftVersion == 0)
     }
 
-    @Test func aVoterThatCannotKeepsTheOthersFixed() throws {
+    @Test func unsupportedVoterBlocksKRaftUpgrade() throws {
         let quorum = SimulatedQuorum(seed: 8)
         for id in Int32(1)...3 { try quorum.add(id).isStatic = true }
         try quorum.startAll()
@@ -190,7 +190,7 @@ import Testing
 
     /// Raises `kraft.version` while members crash and are partitioned; a deposed leader's
     /// uncommitted upgrade is lost. Then changes the voters.
-    @Test func fixedVotersBecomeVotersThatChange() throws {
+    @Test func upgradesStaticQuorumToDynamic() throws {
         var raised = 0
         for seed in UInt64(0)..<60 {
             let quorum = SimulatedQuorum(seed: seed &* 15_485_863 &+ 3)
@@ -285,7 +285,7 @@ import Testing
     }
 
     /// A long-time sole voter must not resign before a newly added voter has had time to fetch.
-    @Test func aLoneVoterGivesASecondOneTimeToFetch() throws {
+    @Test func soleVoterGivesNewVoterTimeToFetch() throws {
         let quorum = SimulatedQuorum(seed: 31)
         let first = try quorum.add(1)
         let second = try quorum.add(2)
@@ -343,7 +343,7 @@ import Testing
     }
 
     /// A controller with a new disk replaces its old voter entry (KIP-1186).
-    @Test func aControllerWithANewDiskJoinsByItself() throws {
+    @Test func controllerWithNewDiskAutoJoins() throws {
         let quorum = SimulatedQuorum(seed: 9)
         let voters = try (Int32(1)...3).map { try quorum.add($0, autoJoin: true) }
         try quorum.format(voters)
@@ -363,7 +363,7 @@ import Testing
 
     /// A broker that crashed after discovering the leader but before receiving records knows the
     /// leader's id but not its endpoint. The leader responds to it as to any follower in its epoch.
-    @Test func anObserverThatForgotWhereItsLeaderIsFindsIt() throws {
+    @Test func observerRediscoversLeaderEndpoint() throws {
         let quorum = try makeQuorum(12, voters: 1)
         try quorum.run(ms: 10_000) { quorum.leader != nil }
         let leader = try #require(quorum.leader)
@@ -383,7 +383,7 @@ import Testing
     }
 
     /// The same seed gives the same run.
-    @Test func aRunIsRepeatable() throws {
+    @Test func runIsDeterministic() throws {
         func trace() throws -> [String] {
             let quorum = try makeQuorum(11, voters: 3, observers: 1)
             quorum.lossPercent = 10

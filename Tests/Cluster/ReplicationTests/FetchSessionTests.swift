@@ -48,7 +48,7 @@ import Testing
         #expect(last.nextEpoch == 1)
     }
 
-    @Test func aFullCacheGivesWayOnlyToIdleSessions() throws {
+    @Test func fullCacheEvictsOnlyIdleSessions() throws {
         var cache = FetchSessionCache(slots: 2)
         let old = try makeSession(&cache, now: 0)
         let young = try makeSession(&cache, now: 10)
@@ -65,7 +65,7 @@ import Testing
         _ = try cache.resume(id: young.id, epoch: 1, usesTopicIDs: true, now: now).get()
     }
 
-    @Test func aSessionThatEndedIsGone() throws {
+    @Test func closedSessionIsRemoved() throws {
         var cache = FetchSessionCache(slots: 2)
         let session = try makeSession(&cache)
         cache.remove(id: session.id)
@@ -92,7 +92,7 @@ import Testing
         #expect(session.interests.map(\.partition) == [3, 4, 5])
     }
 
-    @Test func thoseThatWereServedWaitForTheOthers() {
+    @Test func servedPartitionsMoveToBack() {
         let session = FetchSession.sessionless(
             (Int32(0)..<4).map { interest($0) }, usesTopicIDs: true)
         func serve(_ partitions: Int32...) {
@@ -112,7 +112,7 @@ import Testing
     }
 
     /// Compares a session with a plain list as the model, over many random requests.
-    @Test func theOrderIsThatOfAPlainList() {
+    @Test func orderMatchesReferenceList() {
         var random = SplitMix64(seed: 11)
         let session = FetchSession.sessionless([], usesTopicIDs: true)
         var expected: [Int32] = []
@@ -135,7 +135,7 @@ import Testing
         }
     }
 
-    @Test func topicsOfOneNumberAreToldApart() {
+    @Test func distinguishesTopicsWithSamePartitionNumber() {
         let session = FetchSession.sessionless(
             [interest(0, topic: 1), interest(0, topic: 2)], usesTopicIDs: true)
         #expect(Array(session.interests).count == 2)

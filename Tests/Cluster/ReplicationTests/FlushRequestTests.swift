@@ -34,13 +34,13 @@ import Testing
     private let producer = WaitTicket(loop: 0, request: 1)
     private let consumer = WaitTicket(loop: 0, request: 2)
 
-    @Test func nothingIsAskedWhileAllIsOnDisk() throws {
+    @Test func requestsNoFlushWhenSynced() throws {
         #expect(request() == nil)
         try append()
         #expect(replica.takeFlushRequest(durability: .replicated, mostBytes: 0) == nil)
     }
 
-    @Test func aSyncIsAskedOnceUntilSomebodyWaits() throws {
+    @Test func requestsFlushOnceUntilThereIsAWaiter() throws {
         try append()
         #expect(request() == .paced)
         try append()
@@ -53,7 +53,7 @@ import Testing
         #expect(request() == nil)
     }
 
-    @Test func tooManyUnsyncedBytesDoNotWait() throws {
+    @Test func unsyncedByteLimitMakesFlushUrgent() throws {
         try append()
         let bytes = replica.log.appendedBytes
         #expect(request(mostBytes: 2 * bytes) == .paced)
@@ -61,7 +61,7 @@ import Testing
         #expect(request(mostBytes: 2 * bytes) == .required)
     }
 
-    @Test func aSyncUnderWayServesThoseBelowItsEnd() throws {
+    @Test func flushInProgressCoversEarlierWaiters() throws {
         try append()
         let ticket = try #require(replica.beginFlush())
         replica.awaitHighWatermark(Offset(1), ticket: producer)
@@ -74,7 +74,7 @@ import Testing
         #expect(replica.highWatermark == Offset(1))
     }
 
-    @Test func theHighWatermarkCountsOnlyWhatIsSynced() throws {
+    @Test func highWatermarkCoversOnlySyncedRecords() throws {
         try append()
         #expect(replica.advanceHighWatermark(durability: .flushed) == [])
         #expect(replica.highWatermark == .zero)
@@ -85,7 +85,7 @@ import Testing
         #expect(request() == .paced)
     }
 
-    @Test func aFollowerForgetsTheSyncUnderWay() throws {
+    @Test func becomingFollowerDiscardsFlushInProgress() throws {
         try append()
         _ = try #require(replica.beginFlush())
         _ = replica.becomeFollower(of: BrokerID(2), epoch: LeaderEpoch(2))

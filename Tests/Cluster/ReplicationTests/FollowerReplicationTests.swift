@@ -54,7 +54,7 @@ import Testing
 
     private let ticket = WaitTicket(loop: 0, request: 1)
 
-    @Test func theNextOffsetIsAskedForOnlyOnceAllIsOnDisk() throws {
+    @Test func fetchesNextOffsetOnlyAfterSync() throws {
         try append(3, epoch: 1)
         #expect(replica.fetchPosition(durability: .flushed, ticket: ticket) == nil)
         #expect(
@@ -71,7 +71,7 @@ import Testing
 
     /// The first batch starts below the log start offset, so the log is restarted, and the disk
     /// fails meanwhile.
-    @Test func aLogThatCannotBeginAnewIsAFailedDisk() throws {
+    @Test func failedLogResetIsDiskFailure() throws {
         try replica.truncateFullyAndStart(at: Offset(5))
         files.fail(.init(operation: "create"))
         let error = #expect(throws: AppendError.self) { try append(3, epoch: 1, at: 4) }
@@ -82,14 +82,14 @@ import Testing
         #expect(cause.operation == "create" && replica.log.failure == cause)
     }
 
-    @Test func aLogThatKnowsNoEpochIsCutWhereTheLeaderSays() throws {
+    @Test func logWithoutEpochsTruncatesToLeaderOffset() throws {
         #expect(cut(epoch: 3, end: 5) == 0)
         try append(3, epoch: -1)
         #expect(cut(epoch: 3, end: 2) == 2)
         #expect(cut(epoch: 3, end: 5) == 3)
     }
 
-    @Test func theHighWatermarkFollowsTheLeadersAsFarAsTheLogGoes() throws {
+    @Test func highWatermarkFollowsLeaderUpToLogEnd() throws {
         try append(3, epoch: 1)
         replica.awaitData(ticket: ticket)
         #expect(try replica.learn(highWatermark: Offset(5), logStartOffset: .zero) == [ticket])
@@ -101,7 +101,7 @@ import Testing
         #expect(replica.log.logStartOffset == Offset(2))
     }
 
-    @Test func batchesOfALaterEpochAreLeftOut() throws {
+    @Test func skipsBatchesOfLaterEpoch() throws {
         let bytes =
             try batch(2, at: 0, epoch: 9) + batch(2, at: 2, epoch: 10)
             + batch(2, at: 4, epoch: 9)
@@ -109,7 +109,7 @@ import Testing
         #expect(replica.log.logEndOffset == Offset(2))
     }
 
-    @Test func whatIsMoreThanASegmentIsTakenInParts() throws {
+    @Test func splitsAppendLargerThanSegment() throws {
         let first = try batch(2, at: 0, epoch: 1)
         replica.log.config.segmentBytes = first.count + 10
         let bytes = try first + batch(2, at: 2, epoch: 1)
@@ -119,7 +119,7 @@ import Testing
         #expect(replica.log.logEndOffset == Offset(4))
     }
 
-    @Test func anEmptyLogMayBeginWithinABatch() throws {
+    @Test func emptyLogMayStartInsideBatch() throws {
         try replica.truncateFullyAndStart(at: Offset(102))
         try append(5, epoch: 3, at: 100)
         #expect(replica.log.logStartOffset == Offset(100))
@@ -128,7 +128,7 @@ import Testing
         #expect(replica.log.logStartOffset == Offset(102))
     }
 
-    @Test func aChangedEpochWakesAllAndTheSameOneNobody() throws {
+    @Test func onlyEpochChangeWakesWaiters() throws {
         replica.awaitData(ticket: ticket)
         #expect(follow(epoch: 9).isEmpty)
         #expect(follow(epoch: 10) == [ticket])
@@ -136,7 +136,7 @@ import Testing
 
     // MARK: KIP-101 and KIP-279
 
-    @Test func kip101CutsToWhereTheLeadersEpochEnded() throws {
+    @Test func kip101TruncatesToLeaderEpochEnd() throws {
         try append(10, epoch: 1)
         try append(5, epoch: 2)
         // The leader never had epoch 2; its epoch 1 ended at 8.
@@ -145,7 +145,7 @@ import Testing
         #expect(cut(epoch: 1, end: 30) == 10)
     }
 
-    @Test func kip279CutsToTheLastEpochThatBothMayHave() throws {
+    @Test func kip279TruncatesToLastCommonEpoch() throws {
         try append(10, epoch: 1)
         try append(5, epoch: 3)
         // The leader reports epoch 2, which this log never had, so nothing after epoch 1 is shared.
@@ -153,19 +153,19 @@ import Testing
         #expect(cut(epoch: 1, end: 20) == 10)
     }
 
-    @Test func anEpochBelowAllOfThisLogCutsToTheLeadersEnd() throws {
+    @Test func epochBeforeLocalLogTruncatesToLeaderEndOffset() throws {
         try replica.truncateFullyAndStart(at: Offset(50))
         try append(10, epoch: 5)
         #expect(cut(epoch: 2, end: 55) == 50)
     }
 
-    @Test func anUnknownEndCutsToTheHighWatermark() throws {
+    @Test func unknownEndOffsetTruncatesToHighWatermark() throws {
         try append(10, epoch: 1)
         _ = try replica.learn(highWatermark: Offset(4), logStartOffset: .zero)
         #expect(cut(epoch: -1, end: -1) == 4)
     }
 
-    @Test func aTruncationTakesTheHighWatermarkAlong() throws {
+    @Test func truncationLowersHighWatermark() throws {
         try append(4, epoch: 1)
         try append(4, epoch: 1)
         _ = try replica.learn(highWatermark: Offset(8), logStartOffset: .zero)
@@ -175,7 +175,7 @@ import Testing
         #expect(replica.highWatermark == Offset(4))
     }
 
-    @Test func aFlushThatWasUnderWayDoesNotCountAfterATruncation() throws {
+    @Test func truncationInvalidatesFlushInProgress() throws {
         try append(4, epoch: 1)
         let flush = try #require(replica.beginFlush())
         #expect(try !replica.prepareTruncation(to: .zero))
@@ -186,7 +186,7 @@ import Testing
         #expect(replica.log.flushedOffset == .zero, "the whole batch is truncated")
     }
 
-    @Test func anEpochWithoutRecordsGoesWithoutTruncation() throws {
+    @Test func dropsEmptyEpochWithoutTruncation() throws {
         try append(4, epoch: 1)
         // This replica led epoch 10 without appending any records.
         _ = replica.adopt(

@@ -85,7 +85,7 @@ import Testing
 
     // MARK: High watermark
 
-    @Test func theHighWatermarkIsTheLeastOfTheInSyncSet() throws {
+    @Test func highWatermarkIsMinimumOfISR() throws {
         lead()
         try append(5)
         #expect(replica.highWatermark == .zero)
@@ -101,7 +101,7 @@ import Testing
         #expect(replica.highWatermark == Offset(4))
     }
 
-    @Test func aReplicaOutOfTheSetDoesNotHoldItBack() throws {
+    @Test func replicaOutsideISRDoesNotDelayHighWatermark() throws {
         lead(isr: [1, 2])
         try append(5)
         fetch(by: 2, at: 5)
@@ -119,7 +119,7 @@ import Testing
         #expect(replica.highWatermark == Offset(5))
     }
 
-    @Test func aloneTheLeaderNeedsNobody() throws {
+    @Test func soleReplicaCommitsAlone() throws {
         lead(replicas: [1], isr: [1])
         try append(2)
         #expect(replica.highWatermark == Offset(2))
@@ -181,7 +181,7 @@ import Testing
         #expect(fetch(by: 3, at: 5).proposal != nil)
     }
 
-    @Test func whoIsNotEligibleDoesNotJoin() throws {
+    @Test func ineligibleReplicaDoesNotJoinISR() throws {
         lead(isr: [1, 2])
         #expect(fetch(by: 3, at: 0, isEligible: false).proposal == nil)
         #expect(fetch(by: 4, at: 0).proposal == nil)
@@ -190,7 +190,7 @@ import Testing
         #expect(fetch(by: 3, at: 0).proposal == nil)
     }
 
-    @Test func theHighWatermarkWaitsForWhoIsAboutToJoin() throws {
+    @Test func highWatermarkWaitsForPendingISRAddition() throws {
         lead(isr: [1, 2])
         try append(5)
         fetch(by: 2, at: 5, now: 10)
@@ -208,7 +208,7 @@ import Testing
         #expect(replica.highWatermark == Offset(10))
     }
 
-    @Test func nobodyWaitsForWhoHasLeftUntilItHasCaughtUp() throws {
+    @Test func ignoresRemovedReplicaUntilItCatchesUp() throws {
         lead()
         try append(5)
         fetch(by: 2, at: 5, now: 10)
@@ -226,7 +226,7 @@ import Testing
 
     // MARK: Shrink
 
-    @Test func aFollowerThatLagsForTooLongLeaves() throws {
+    @Test func laggingFollowerLeavesISR() throws {
         lead()
         try append(5)
         fetch(by: 2, at: 5, now: 0)
@@ -241,7 +241,7 @@ import Testing
         #expect(replica.highWatermark == Offset(5))
     }
 
-    @Test func aFollowerThatFollowsCloselyStays() throws {
+    @Test func followerThatKeepsUpStaysInISR() throws {
         lead(replicas: [1, 2], isr: [1, 2])
         var now: Int64 = 0
         for offset in 0..<10 {
@@ -254,7 +254,7 @@ import Testing
         }
     }
 
-    @Test func anIdleFollowerThatHasAllStays() throws {
+    @Test func idleCaughtUpFollowerStaysInISR() throws {
         lead(replicas: [1, 2], isr: [1, 2])
         try append(1)
         fetch(by: 2, at: 1, now: 0)
@@ -263,7 +263,7 @@ import Testing
 
     // MARK: Responses
 
-    @Test func aRefusedProposalIsForgottenOrWaitsForMetadata() throws {
+    @Test func rejectedProposalIsDroppedOrAwaitsMetadata() throws {
         lead(isr: [1, 2])
         let first = try #require(fetch(by: 3, at: 0).proposal)
         refuse(first, .ineligibleReplica)
@@ -275,7 +275,7 @@ import Testing
         #expect(fetch(by: 3, at: 0).proposal != nil)
     }
 
-    @Test func aProposalWhoseAnswerIsLostIsSentAgain() throws {
+    @Test func resendsProposalAfterLostResponse() throws {
         lead(isr: [1, 2])
         let proposal = try #require(fetch(by: 3, at: 0).proposal)
         refuse(proposal, .networkException)
@@ -285,7 +285,7 @@ import Testing
         #expect(isr == [1, 2, 3])
     }
 
-    @Test func answersToOldProposalsChangeNothing() throws {
+    @Test func ignoresResponsesToStaleProposals() throws {
         lead(isr: [1, 2])
         let proposal = try #require(fetch(by: 3, at: 0).proposal)
         // The metadata arrives before the response, and is followed by another ISR change.
@@ -301,7 +301,7 @@ import Testing
         #expect(isr == [1, 2])
     }
 
-    @Test func theEndIsUnknownUntilTheHighWatermarkReachesTheEpoch() throws {
+    @Test func latestOffsetIsUnknownUntilHighWatermarkReachesEpochStart() throws {
         lead()
         try append(3)
         lead(epoch: 2, partitionEpoch: 2)

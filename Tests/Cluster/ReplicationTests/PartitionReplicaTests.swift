@@ -34,7 +34,7 @@ import Testing
         _ = replica.becomeLeader(epoch: LeaderEpoch(1), durability: durability)
     }
 
-    @Test func flushedCountsWhatIsOnDisk() throws {
+    @Test func flushedDurabilityCountsSyncedRecords() throws {
         let replica = try makeReplica()
         lead(replica)
         try append(3, to: replica)
@@ -45,7 +45,7 @@ import Testing
         #expect(replica.highWatermark == Offset(3))
     }
 
-    @Test func replicatedCountsWhatIsWritten() throws {
+    @Test func replicatedDurabilityCountsWrittenRecords() throws {
         let replica = try makeReplica()
         lead(replica, durability: .replicated)
         try append(3, to: replica)
@@ -67,7 +67,7 @@ import Testing
         #expect(replica.advanceHighWatermark(durability: .replicated) == [ticket(4)])
     }
 
-    @Test func fetchesWakeAtAnyMove() throws {
+    @Test func fetchesWakeOnAnyAdvance() throws {
         let replica = try makeReplica()
         lead(replica, durability: .replicated)
         replica.awaitData(ticket: ticket(2))
@@ -80,7 +80,7 @@ import Testing
         #expect(replica.advanceHighWatermark(durability: .replicated).isEmpty)
     }
 
-    @Test func aChangeOfRoleWakesAllThatWait() throws {
+    @Test func roleChangeWakesAllWaiters() throws {
         for step in 0..<2 {
             let replica = try makeReplica()
             lead(replica)

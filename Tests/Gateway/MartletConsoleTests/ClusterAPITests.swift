@@ -5,7 +5,7 @@ import Testing
 @testable import MartletConsole
 
 @Suite(.martlet, .serialized) struct ClusterAPITests {
-    @Test func brokersAreShownWithTheirDisks() async throws {
+    @Test func listsBrokersWithLogDirectories() async throws {
         try await ConsolePage.with { page in
             try await page.post("topics", ["name": "birds", "partitions": .integer(3)])
             let broker = try #require(try await page.get("brokers").rows.first)
@@ -20,7 +20,7 @@ import Testing
         }
     }
 
-    @Test func usersGetPasswordsAndLoseThem() async throws {
+    @Test func createsAndDeletesScramCredentials() async throws {
         try await ConsolePage.with { page in
             let alice: JSONObject = [
                 "name": "alice", "password": "secret", "mechanism": "SCRAM-SHA-256",
@@ -36,7 +36,7 @@ import Testing
         }
     }
 
-    @Test func aClusterWithoutAuthorizerSaysSo() async throws {
+    @Test func reportsMissingAuthorizer() async throws {
         try await ConsolePage.with { page in
             let response = try await page.get("acls").json
             #expect(response["lacks"]?.string?.contains("SECURITY_DISABLED") == true)

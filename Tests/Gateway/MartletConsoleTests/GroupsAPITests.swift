@@ -21,7 +21,7 @@ import Testing
         await admin.close()
     }
 
-    @Test func lagIsToldInRecordsAndInTime() async throws {
+    @Test func reportsLagInRecordsAndTime() async throws {
         try await ConsolePage.with { page in
             try await read(page)
             let group = try #require(try await page.get("groups?search=watch").rows.first)
@@ -46,7 +46,7 @@ import Testing
             (["to": "offset", "at": .integer(99), "topic": "birds"], [10, 0]),
             (["to": "time", "at": .integer(0), "topic": "birds", "partition": .integer(0)], [0]),
         ] as [(JSONObject, [Int64])])
-    func offsetsAreSetAsThePlanSaid(_ plan: JSONObject, _ offsets: [Int64]) async throws {
+    func resetsOffsetsAsPlanned(_ plan: JSONObject, _ offsets: [Int64]) async throws {
         try await ConsolePage.with { page in
             try await read(page)
             let rows = try await page.post("groups/watchers%2F1/plan", plan)["rows"]
@@ -64,7 +64,7 @@ import Testing
         }
     }
 
-    @Test func aGroupInUseKeepsItsOffsets() async throws {
+    @Test func rejectsResetOfActiveGroup() async throws {
         try await ConsolePage.with { page in
             try await read(page)
             let consumer = try Consumer(bootstrap: try #require(Martlet.current).bootstrap) {

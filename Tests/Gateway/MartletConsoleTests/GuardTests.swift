@@ -8,7 +8,7 @@ import Testing
 @Suite(.martlet, .serialized) struct GuardTests {
     private let change: JSONObject = ["name": "birds"]
 
-    @Test func changesNeedTheOriginAndTheTokenOfThePage() async throws {
+    @Test func changesRequireOriginAndCSRFToken() async throws {
         try await ConsolePage.with { page in
             let wrong: [[String: String?]] = [
                 ["Origin": nil], ["Origin": "http://evil.example"], ["Origin": "null"],
@@ -27,7 +27,7 @@ import Testing
         }
     }
 
-    @Test func otherSitesReadNothing() async throws {
+    @Test func rejectsCrossSiteReads() async throws {
         try await ConsolePage.with { page in
             let rejected = try await page.send(
                 "GET", "/console/api/topics", headers: ["Sec-Fetch-Site": "cross-site"])
@@ -38,7 +38,7 @@ import Testing
     @Test(arguments: [
         "/console", "/console/files/main.js", "/console/api/topics", "/console/api/x",
     ])
-    func eachAnswerHasThePolicy(_ path: String) async throws {
+    func everyResponseHasContentSecurityPolicy(_ path: String) async throws {
         try await ConsolePage.with { page in
             let headers = try await page.send("GET", path).headers
             let policy = try #require(headers["content-security-policy"])
@@ -48,7 +48,7 @@ import Testing
         }
     }
 
-    @Test func aNameOfAnotherSiteDoesNotLeadHere() throws {
+    @Test func rejectsForeignHostName() throws {
         let requestGuard = RequestGuard(hosts: ["kafka.example.com"])
         for name in ["localhost:8082", "127.0.0.1:8082", "[::1]:8082", "Kafka.example.com"] {
             #expect(throws: Never.self, "\(name)") { try requestGuard.checkHost(name) }
@@ -68,7 +68,7 @@ import Testing
         }
     }
 
-    @Test func eachFileThatThePageNamesIsThere() async throws {
+    @Test func servesEveryReferencedFile() async throws {
         try await ConsolePage.with { page in
             var open = ["/console"]
             var seen: Set<String> = []

@@ -18,12 +18,12 @@ import Testing
             ("a b", [(.anywhere, "a", false), (.anywhere, "b", false)]),
             (#""a \"b\"""#, [(.anywhere, #"a "b""#, false)]),
         ] as [(String, [(RecordFilter.Part, String, Bool)])])
-    func termsAreRead(_ text: String, _ terms: [(RecordFilter.Part, String, Bool)]) throws {
+    func parsesTerms(_ text: String, _ terms: [(RecordFilter.Part, String, Bool)]) throws {
         #expect(
             try RecordFilter(text).terms == terms.map { term($0.0, $0.1, isWhole: $0.2) })
     }
 
-    @Test func aTermThatSaysNothingIsRefused() {
+    @Test func rejectsEmptyTermAndTooManyTerms() {
         #expect(throws: ConsoleError.self) { try RecordFilter("key:") }
         let maxCount = RecordFilter.maxTerms
         #expect(throws: Never.self) {
@@ -68,7 +68,7 @@ import Testing
         #expect(found == isMatch)
     }
 
-    @Test func textsAreFoundAtBothEnds() {
+    @Test func matchesAtStartAndEnd() {
         let bytes = Array("The Dodo".utf8)
         func finds(_ text: String, isWhole: Bool = false) -> Bool {
             term(.value, text, isWhole: isWhole).matches(bytes.span)

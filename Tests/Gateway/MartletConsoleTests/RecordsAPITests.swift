@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test func theNewestOfAllPartitionsComeFirstAndNoneTwice() async throws {
+    @Test func returnsNewestFirstWithoutDuplicates() async throws {
         try await ConsolePage.with { page in
             try await fill(page, partitions: 3, count: 100)
             var found: [String] = []
@@ -97,7 +97,7 @@ import Testing
             (["from": "oldest"], 0, 50), (["from": "offset", "at": .integer(90)], 90, 10),
             (["from": "time", "at": .integer(1_000_095)], 95, 5),
         ] as [(JSONObject, Int, Int)])
-    func searchesBeginWhereTheyAreToldTo(
+    func searchStartsAtRequestedPosition(
         _ start: JSONObject, _ first: Int, _ count: Int
     ) async throws {
         try await ConsolePage.with { page in
@@ -112,7 +112,7 @@ import Testing
         ("header.source:web1 key:k9", 6), ("header.other:web1", 0), ("k99", 1),
         ("\"kind\\\": \\\"Dodo\"", 50), ("source:web", 0),
     ])
-    func filtersFindWhatTheySay(_ filter: String, _ count: Int) async throws {
+    func filtersSelectMatchingRecords(_ filter: String, _ count: Int) async throws {
         try await ConsolePage.with { page in
             try await fill(page, count: 100)
             let response = try await page.post(
@@ -121,7 +121,7 @@ import Testing
         }
     }
 
-    @Test func whatIsProducedIsReadAsItWas() async throws {
+    @Test func producedRecordsRoundTrip() async throws {
         try await ConsolePage.with { page in
             try await page.post("topics", ["name": "birds"])
             let script = "<script>alert(1)</script>"
@@ -146,7 +146,7 @@ import Testing
         }
     }
 
-    @Test func anOffsetBeyondTheEndIsNamedWithTheLast() async throws {
+    @Test func offsetBeyondEndReportsLastOffset() async throws {
         try await ConsolePage.with { page in
             try await fill(page, count: 10)
             let rejected = try await page.send(

@@ -9,7 +9,7 @@ import Testing
         response.rows.compactMap { $0["name"]?.string }
     }
 
-    @Test func topicsAreMadeFoundChangedAndDeleted() async throws {
+    @Test func createsListsAltersAndDeletesTopics() async throws {
         try await ConsolePage.with { page in
             for name in ["birds", "orders", "orders.dead"] {
                 try await page.post(
@@ -34,7 +34,7 @@ import Testing
         }
     }
 
-    @Test func configsComeWithWhatTheyMean() async throws {
+    @Test func configsIncludeDocumentation() async throws {
         try await ConsolePage.with { page in
             try await page.post(
                 "topics", ["name": "birds", "configs": .object(["retention.ms": "60000"])])
@@ -63,7 +63,7 @@ import Testing
         ("configs/topics/birds", 400, "retention.ms"),
         ("configs/birds/birds", 404, "expected topics"),
     ])
-    func whatIsWrongIsNamed(_ path: String, _ status: Int, _ part: String) async throws {
+    func errorsNameTheCause(_ path: String, _ status: Int, _ part: String) async throws {
         try await ConsolePage.with { page in
             try await page.post("topics", ["name": "birds"])
             let rejected = try await page.send(
@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test func badQueriesAndBodiesAreRefused() async throws {
+    @Test func rejectsInvalidQueriesAndBodies() async throws {
         try await ConsolePage.with { page in
             for query in ["count=0", "count=501", "from=-1", "from=x", "sort=colour"] {
                 #expect(try await page.get("topics?\(query)").status == 400, "\(query)")

@@ -58,7 +58,7 @@ import Testing
 
     private static let json: HTTPFields = [.contentType: "application/vnd.kafka.json.v2+json"]
 
-    @Test func topicsComeAndGo() async throws {
+    @Test func createsAndDeletesTopics() async throws {
         let cluster = try await cluster()
         let body = """
             {"topic_name":"birds","partitions_count":2,
@@ -87,7 +87,7 @@ import Testing
         #expect(other.status == 404 && other.text.contains("other cannot be found"))
     }
 
-    @Test func recordsGoInAndComeOut() async throws {
+    @Test func producesAndConsumesRecords() async throws {
         let body = #"{"records":[{"key":"a","value":{"n":1}},{"value":[1.50]}]}"#
         let produced = try await ask(.post, "/topics/seeds", body, Self.json)
         #expect(produced.status == 200, "\(produced)")
@@ -131,7 +131,7 @@ import Testing
         #expect(try await ask(.delete, path)["error_code"]?.integer == 40403)
     }
 
-    @Test func documentsAreAnsweredInTheirOrder() async throws {
+    @Test func respondsToDocumentsInOrder() async throws {
         let cluster = try await cluster()
         let path = "\(cluster)/topics/stream/records"
         let documents = (0..<200).map { #"{"value":{"type":"JSON","data":\#($0)}}"# }

@@ -4,7 +4,7 @@ import Testing
 @testable import RESTCore
 
 @Suite struct AccessTests {
-    @Test func credentialsAreRead() throws {
+    @Test func parsesCredentials() throws {
         let login = try BasicCredentials(header: "Basic YWxpY2U6YTpi")
         #expect(login.user == "alice" && login.password.text == "a:b")
         #expect(try login == BasicCredentials(header: "basic YWxpY2U6YTpi"))
@@ -44,7 +44,7 @@ import Testing
         ("GET", "evil.example:8082", nil, false), ("GET", "127.evil.example", nil, false),
         ("GET", "[::1]:8082", nil, true), ("GET", "console.example", nil, true),
     ])
-    func pagesOfOtherSitesChangeNothing(
+    func rejectsCrossOriginChanges(
         _ method: String, _ host: String, _ origin: String?, _ isAllowed: Bool
     ) {
         let rules = OriginRules(allowed: ["https://console.example"], isLocal: true)
@@ -57,14 +57,14 @@ import Testing
         }
     }
 
-    @Test func aNetworksGatewayHasAnyName() throws {
+    @Test func nonLoopbackGatewayAcceptsAnyHost() throws {
         let rules = OriginRules(allowed: [], isLocal: false)
         try rules.check("POST", host: "kafka.example", origin: "http://kafka.example")
         #expect(!rules.allows("http://kafka.example"))
         #expect(OriginRules(allowed: ["*"], isLocal: true).allows("http://a"))
     }
 
-    @Test func addressesAreRead() throws {
+    @Test func parsesListenerAddresses() throws {
         #expect(
             try HTTPListenerAddress(gatewayListener: "http://localhost:8082") == .gatewayDefault)
         #expect(try HTTPListenerAddress(gatewayListener: "localhost:0").port == 0)

@@ -18,7 +18,7 @@ private func text(_ bytes: [UInt8]?) -> String? {
     }
 
     /// Digits and member order are preserved; only whitespace is removed.
-    @Test func jsonStaysAsItIs() throws {
+    @Test func preservesJSON() throws {
         let body = """
             {"records": [
               {"key": "k", "value": {"z": 1.10, "a": [1, 2e3], "s": "a b\\" c\\u0041"}},
@@ -52,21 +52,21 @@ private func text(_ bytes: [UInt8]?) -> String? {
         (#"{"records":[{"value":1}]} x"#, 400, "not valid JSON"),
         (#"{"records":{"value":1}}"#, 400, "not valid JSON"),
     ])
-    func mistakesAreTold(_ body: String, _ status: Int, _ message: String) {
+    func reportsInvalidBody(_ body: String, _ status: Int, _ message: String) {
         let error = #expect(throws: RESTError.self) { try Self.records(body) }
         #expect(error?.status == status, "\(error?.message ?? "")")
         #expect(error?.message.contains(message) == true, "\(error?.message ?? "")")
     }
 
     @Test(arguments: ["5", #""@@@@""#, #""abc""#, #"{"a":1}"#])
-    func whatIsNotBase64IsTold(_ value: String) {
+    func rejectsInvalidBase64(_ value: String) {
         let error = #expect(throws: RESTError.self) {
             try Self.records(#"{"records":[{"value":\#(value)}]}"#, .binary)
         }
         #expect(error?.code == 42203)
     }
 
-    @Test func contentTypesNameFormats() throws {
+    @Test func contentTypeSelectsFormat() throws {
         #expect(try EmbeddedFormat.produced("application/vnd.kafka.json.v2+json") == .json)
         #expect(
             try EmbeddedFormat.produced("Application/vnd.kafka.binary.v2+json; charset=utf-8")
@@ -79,7 +79,7 @@ private func text(_ bytes: [UInt8]?) -> String? {
             EmbeddedFormat(header: "text/html, application/vnd.kafka.json.v2+json;q=1") == .json)
     }
 
-    @Test func placesAreTold() {
+    @Test func reportsPartitionsAndOffsets() {
         let position = RecordMetadata(topic: "t", partition: 1, offset: Offset(42), timestamp: 0)
         let reply = ProduceReply.offsets([.success(position), .failure(.timedOut("x"))])
         #expect(
@@ -96,7 +96,7 @@ private func text(_ bytes: [UInt8]?) -> String? {
         try RecordDocument(Array(body.utf8), to: "t")
     }
 
-    @Test func allPartsAreRead() throws {
+    @Test func parsesAllFields() throws {
         let document = try Self.read(
             """
             {"partition_id": 1, "headers": [{"name": "h", "value": "AAE="}, {"name": "n"}],
@@ -122,7 +122,7 @@ private func text(_ bytes: [UInt8]?) -> String? {
         #expect(text(document.record.key) == #"{"a":1}"# && text(document.record.value) == #""x""#)
     }
 
-    @Test func partsMayBeMissing() throws {
+    @Test func fieldsAreOptional() throws {
         let document = try Self.read(#"{"value":{"type":"BINARY"},"key":null}"#)
         #expect(document.record.value == nil && document.valueFormat == .binary)
         #expect(document.keyFormat == nil)
@@ -138,13 +138,13 @@ private func text(_ bytes: [UInt8]?) -> String? {
         (#"{"timestamp":"yesterday"}"#, 400, "timestamp must be an ISO 8601 time"),
         (#"{"headers":[{"value":"AAE="}]}"#, 422, "headers[0].name is missing"),
     ])
-    func mistakesAreTold(_ body: String, _ status: Int, _ message: String) {
+    func reportsInvalidBody(_ body: String, _ status: Int, _ message: String) {
         let error = #expect(throws: RESTError.self) { try Self.read(body) }
         #expect(error?.status == status, "\(error?.message ?? "")")
         #expect(error?.message.contains(message) == true, "\(error?.message ?? "")")
     }
 
-    @Test func aBatchTellsWhichEntryIsWrong() throws {
+    @Test func batchReportsInvalidEntry() throws {
         let body = """
             {"entries":[{"id":"1","value":{"type":"STRING","data":"a"}},
                         {"value":{"type":"STRING","data":5},"id":"2"}]}
@@ -158,14 +158,14 @@ private func text(_ bytes: [UInt8]?) -> String? {
     @Test(arguments: [
         #"{"entries":[]}"#, #"{"entries":[{"id":"1"},{"id":"1"}]}"#, #"{"entries":[{}]}"#,
     ])
-    func idsAreNeeded(_ body: String) {
+    func batchRequiresUniqueIDs(_ body: String) {
         let error = #expect(throws: RESTError.self) {
             try RecordDocument.batch(Array(body.utf8), to: "t")
         }
         #expect(error?.code == 42208)
     }
 
-    @Test func answersName() throws {
+    @Test func encodesRecordResponses() throws {
         let document = try Self.read(#"{"value":{"type":"JSON","data":[1]}}"#)
         let position = RecordMetadata(topic: "t", partition: 0, offset: Offset(7), timestamp: 1500)
         var bytes: [UInt8] = []
@@ -185,7 +185,7 @@ private func text(_ bytes: [UInt8]?) -> String? {
     private static let input = #"{"a":"}{\"\\"} , {"b":[{}]}"# + "\n{}"
 
     @Test(arguments: 1...12)
-    func piecesOfAnySizeAreTheSame(_ size: Int) throws {
+    func resultIsIndependentOfChunkSize(_ size: Int) throws {
         var splitter = DocumentSplitter(limit: 100)
         var found: [String?] = []
         var rest = Array(Self.input.utf8)[...]
@@ -197,14 +197,14 @@ private func text(_ bytes: [UInt8]?) -> String? {
         #expect(found == [#"{"a":"}{\"\\"}"#, #"{"b":[{}]}"#, "{}"])
     }
 
-    @Test func limitsHold() throws {
+    @Test func enforcesSizeLimit() throws {
         var splitter = DocumentSplitter(limit: 7)
         #expect(try splitter.take(Array(#"{"a":1}"#.utf8)).count == 1)
         let error = #expect(throws: RESTError.self) { try splitter.take(Array(#"{"a":12}"#.utf8)) }
         #expect(error?.status == 413)
     }
 
-    @Test func whatIsNoDocumentIsTold() throws {
+    @Test func rejectsMalformedJSON() throws {
         var splitter = DocumentSplitter(limit: 100)
         #expect(throws: RESTError.self) { try splitter.take(Array("x".utf8)) }
         var open = DocumentSplitter(limit: 100)
@@ -237,7 +237,7 @@ private func text(_ bytes: [UInt8]?) -> String? {
                 == #"[{"topic":"t","key":"AA==","value":"","partition":1,"offset":0}]"#)
     }
 
-    @Test func eventsGoOnWhereTheyWere() throws {
+    @Test func eventIDsAllowResuming() throws {
         var event = RecordEvent(positions: [1: 3, 0: 9])
         var bytes: [UInt8] = []
         event.append(
@@ -255,7 +255,7 @@ private func text(_ bytes: [UInt8]?) -> String? {
         #expect(start == .positions([0: 10, 1: 3]))
     }
 
-    @Test func startsAreRead() throws {
+    @Test func parsesStartPositions() throws {
         func start(_ text: String?, _ hasPartition: Bool = false) throws(RESTError) -> FollowStart {
             try FollowStart(text, lastEvent: "nonsense", hasPartition: hasPartition)
         }

@@ -59,13 +59,13 @@ import Testing
             ]
         ),
     ])
-    func resourcesHaveTheirMembers(_ path: String, _ members: [String]) throws {
+    func resourcesHaveExpectedFields(_ path: String, _ members: [String]) throws {
         let route = try #require(Route.all.first { $0.path == path && $0.method == "GET" })
         let example = try #require(route.reply.example?.object)
         #expect(example.members.map(\.name) == Self.own + members)
     }
 
-    @Test func linksAreWhole() throws {
+    @Test func linksAreAbsolute() throws {
         let resources = Resources(base: "http://h:1", cluster: "c")
         let group = resources.group(
             "a/b ü", isSimple: false, assignor: "range", state: "PreparingRebalance",
@@ -79,7 +79,7 @@ import Testing
             map["coordinator"]?.object?["related"]?.string == "http://h:1/v3/clusters/c/brokers/2")
     }
 
-    @Test func lagIsSummedUp() throws {
+    @Test func summarizesLag() throws {
         let resources = Resources(base: "", cluster: "c")
         #expect(resources.lagSummary([], of: "g") == nil)
         let lags = [
@@ -101,13 +101,13 @@ import Testing
         (.groupIDNotFound, 404, 40405), (.unknownServerError, 500, 50002),
         (.messageTooLarge, 413, 413),
     ])
-    func errorsOfKafkaHaveTheirNumbers(_ error: KafkaError, _ status: Int, _ code: Int) {
+    func mapsKafkaErrorsToCodes(_ error: KafkaError, _ status: Int, _ code: Int) {
         let rejection = RESTError(.broker(error, message: "why"))
         #expect(rejection.status == status && rejection.code == code)
         #expect(rejection.message.contains("why") && rejection.message.contains(error.name))
     }
 
-    @Test func otherFailuresHaveTheirNumbers() {
+    @Test func mapsClientErrorsToCodes() {
         #expect(RESTError(.timedOut("x")).code == 50003)
         #expect(RESTError(.security(.noCredentials("x"))).status == 401)
         #expect(RESTError(.invalidState("x")).code == 40903)

@@ -15,7 +15,7 @@ import Testing
 
     /// Each route accepts its documented example.
     @Test(arguments: Route.all.indices)
-    func examplesAreTaken(_ index: Int) throws {
+    func acceptsExampleBodies(_ index: Int) throws {
         let route = Route.all[index]
         var request = try RESTRequest(route.method, Self.path(of: route), [])
         #expect(request.route.path == route.path)
@@ -24,7 +24,7 @@ import Testing
         #expect(!route.summary.isEmpty && !route.summary.hasSuffix("."))
     }
 
-    @Test func noTwoRoutesAreTheSame() {
+    @Test func routesAreUnique() {
         let names = Route.all.map { "\($0.method) \($0.path)" }
         #expect(Set(names).count == names.count)
     }
@@ -35,12 +35,12 @@ import Testing
         ("GET", ["topics", "birds", "partitions", "-1"], 404),
         ("GET", ["v3", "clusters", "c", "brokers", "99999999999"], 404),
     ])
-    func othersAreRefused(_ method: String, _ path: [String], _ status: Int) {
+    func rejectsUnknownPathsAndMethods(_ method: String, _ path: [String], _ status: Int) {
         let error = #expect(throws: RESTError.self) { try RESTRequest(method, path, []) }
         #expect(error?.status == status)
     }
 
-    @Test func wrongOptionsAreRefused() {
+    @Test func rejectsInvalidQueryParameters() {
         let path = ["consumers", "g", "instances", "i", "records"]
         let error = #expect(throws: RESTError.self) {
             try RESTRequest("GET", path, [("timeout", "soon")])
@@ -49,7 +49,7 @@ import Testing
             error?.message == "timeout must be an integer between -1 and 600000, got \"soon\"")
     }
 
-    @Test func headIsLikeGet() throws {
+    @Test func headMatchesGetRoute() throws {
         #expect(try RESTRequest("HEAD", ["topics"], []).route.operation == .proxy(.topics))
         #expect(Route.methods(of: ["topics", "birds"]) == ["GET", "POST"])
     }
@@ -68,14 +68,14 @@ import Testing
         ("{", 400, "The request body is not valid JSON"),
         ("", 422, "Payload error. Request body is empty"),
     ])
-    func bodiesThatDoNotFitAreRefused(_ body: String, _ status: Int, _ message: String) throws {
+    func rejectsInvalidBodies(_ body: String, _ status: Int, _ message: String) throws {
         var request = try RESTRequest("POST", Self.create, [])
         let error = #expect(throws: RESTError.self) { try request.read(Array(body.utf8)) }
         #expect(error?.status == status)
         #expect(error?.message.contains(message) == true, "\(error?.message ?? "")")
     }
 
-    @Test func numbersMayBeTextAndTextNumbers() throws {
+    @Test func coercesBetweenNumbersAndStrings() throws {
         var request = try RESTRequest("POST", Self.create, [])
         let body = """
             {"topic_name":7,"partitions_count":"3","configs":[{"name":"retention.ms","value":1000}],
@@ -91,7 +91,7 @@ import Testing
 
     // MARK: Page
 
-    @Test func thePageHasAllRoutes() throws {
+    @Test func openAPIListsAllRoutes() throws {
         let page = try #require(OpenAPI.page(base: "http://localhost:8082", version: "1").object)
         let paths = try #require(page["paths"]?.object)
         for route in Route.all {

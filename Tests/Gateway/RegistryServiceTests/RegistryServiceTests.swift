@@ -58,7 +58,7 @@ private final class RunningRegistry: Sendable {
 }
 
 @Suite struct RegistryServiceTests {
-    @Test(.martlet) func schemasOutliveTheRegistry() async throws {
+    @Test(.martlet) func schemasSurviveRestart() async throws {
         let martlet = try #require(Martlet.current)
         var registry = try RunningRegistry(martlet.bootstrap)
         #expect(try await registry.register("A", under: "s%2F1") == 1)
@@ -83,7 +83,7 @@ private final class RunningRegistry: Sendable {
     }
 
     /// Each id maps to one schema, regardless of which registry assigned it.
-    @Test(.martlet) func severalRegistriesNeverGiveOneIDTwice() async throws {
+    @Test(.martlet) func concurrentRegistriesAssignUniqueIDs() async throws {
         let martlet = try #require(Martlet.current)
         let registries = [
             try RunningRegistry(martlet.bootstrap), try RunningRegistry(martlet.bootstrap),
@@ -108,7 +108,7 @@ private final class RunningRegistry: Sendable {
         for registry in registries { try await registry.close() }
     }
 
-    @Test func pathsAreTheRegistrysOrNot() {
+    @Test func recognizesRegistryPaths() {
         for path in ["/subjects", "/schemas/ids/1", "/config/", "/v1/metadata/id", "/contexts"] {
             #expect(RegistryResponder.owns(path), "\(path)")
         }

@@ -55,7 +55,7 @@ import Testing
         try registry.expect("DELETE /subjects/u", "…40401", status: 404)
     }
 
-    @Test func settingsOfSubjectsComeBeforeThoseOfAll() throws {
+    @Test func subjectSettingsOverrideGlobalOnes() throws {
         var registry = try registry(1)
         try registry.expect("GET /config", #"{"compatibilityLevel":"BACKWARD"}"#)
         try registry.expect("GET /config/s", "…40408", status: 404)
@@ -71,7 +71,7 @@ import Testing
         try registry.expect("GET /config", #"{"compatibilityLevel":"BACKWARD"}"#)
     }
 
-    @Test func modesSayWhoMayChangeWhat() throws {
+    @Test func modesRestrictChanges() throws {
         var registry = try registry(1)
         let schema = schemaBody(#""int""#)
         try registry.expect("GET /mode", #"{"mode":"READWRITE"}"#)
@@ -104,7 +104,7 @@ import Testing
         try registry.expect("POST /subjects/u/versions", schemaBody(#""long""#), #"…"id":41"#)
     }
 
-    @Test func otherPathsAndMethodsAreRefused() throws {
+    @Test func rejectsUnknownPathsAndMethods() throws {
         var registry = try registry(1)
         for (line, status) in [
             ("GET /x", 404), ("GET /subjects/s/x", 404), ("PUT /subjects", 405),

@@ -9,7 +9,7 @@ import Testing
     private let three = schemaBody(
         #"{"type":"record","name":"R","fields":[{"name":"b","type":"int"}]}"#)
 
-    @Test func versionsAndIDsCountUp() throws {
+    @Test func versionsAndIDsIncrease() throws {
         var registry = TestRegistry()
         try registry.expect("POST /subjects/s/versions", one, #"…"id":1,"version":1"#)
         try registry.expect("POST /subjects/s/versions", two, #"…"id":2,"version":2"#)
@@ -33,7 +33,7 @@ import Testing
         try registry.expect("POST /subjects/u", one, #"…"error_code":40401"#, status: 404)
     }
 
-    @Test func incompatibleSchemasAreRefusedWithFieldAndRule() throws {
+    @Test func incompatibilityErrorNamesFieldAndRule() throws {
         var registry = TestRegistry()
         try registry.call("POST /subjects/s/versions", one)
         for words in [
@@ -57,7 +57,7 @@ import Testing
         // Only transitive levels detect an incompatibility between non-adjacent versions.
         ("BACKWARD", true), ("BACKWARD_TRANSITIVE", false), ("FORWARD", true),
         ("FORWARD_TRANSITIVE", false), ("FULL", true), ("FULL_TRANSITIVE", false), ("NONE", true),
-    ]) func levels(_ level: String, _ isAllowed: Bool) throws {
+    ]) func enforcesCompatibilityLevel(_ level: String, _ isAllowed: Bool) throws {
         var registry = TestRegistry()
         try registry.call("PUT /config", #"{"compatibility":"NONE"}"#)
         func field(_ type: String) -> String {
@@ -74,7 +74,7 @@ import Testing
             isAllowed ? #"…"version":3"# : "…MISSING_UNION_BRANCH", status: isAllowed ? 200 : 409)
     }
 
-    @Test func badSchemasAreNamed() throws {
+    @Test func reportsInvalidSchemas() throws {
         var registry = TestRegistry()
         for (body, words) in [
             ("{", "The request body is not valid JSON"), (schemaBody(""), "the schema is empty"),
@@ -95,7 +95,7 @@ import Testing
         #expect(registry.topic.isEmpty)
     }
 
-    @Test func referencesKeepSchemasAlive() throws {
+    @Test func referencedSchemasCannotBeDeleted() throws {
         var registry = TestRegistry()
         try registry.call(
             "POST /subjects/wing/versions",

@@ -32,7 +32,7 @@ import Testing
         #expect(written == Self.examples.dropLast().map { [$0.key, $0.value ?? ""] })
     }
 
-    @Test func examplesAreRead() throws {
+    @Test func replaysExampleRecords() throws {
         var registry = TestRegistry()
         for (key, value) in Self.examples { try registry.append(key, value) }
         try registry.expect("GET /subjects?deleted=true", #"["Kafka-key"]"#)
@@ -40,7 +40,7 @@ import Testing
         try registry.expect("GET /config/test", #"{"compatibilityLevel":"FULL_TRANSITIVE"}"#)
     }
 
-    @Test func allKindsOfRecordsHaveTheirForm() throws {
+    @Test func encodesAllRecordTypes() throws {
         var registry = TestRegistry()
         try registry.call("PUT /mode", #"{"mode":"READWRITE"}"#)
         try registry.call("PUT /mode/:.c:", #"{"mode":"IMPORT"}"#)
@@ -85,7 +85,7 @@ import Testing
         try reread.expect("GET /config", #"{"compatibilityLevel":"BACKWARD"}"#)
     }
 
-    @Test func aTopicSaysTheSameBeforeAndAfterCompaction() throws {
+    @Test func compactionPreservesState() throws {
         var registry = TestRegistry()
         for subject in ["a", "b", ":.c:d"] {
             for type in ["int", "long", "double"] {
@@ -107,7 +107,7 @@ import Testing
         }
     }
 
-    @Test func brokenRecordsChangeNothing() throws {
+    @Test func malformedRecordsHaveNoEffect() throws {
         var registry = TestRegistry()
         for (key, value) in [
             ("x", "{}"), (#"{"keytype":"SCHEMA","magic":1}"#, "{}"),

@@ -17,7 +17,7 @@ import Testing
     }
 
     @Test(arguments: 0..<30)
-    func noPartitionIsReadTwice(_ seed: UInt64) throws {
+    func noPartitionHasTwoOwners(_ seed: UInt64) throws {
         var history = History(random: .init(seed: seed))
         if seed % 3 == 1 { history.harness.settings.consumer.assignmentIntervalMs = 1000 }
         if seed % 2 == 1 { history.harness.settings.consumerAssignors = ["range", "uniform"] }

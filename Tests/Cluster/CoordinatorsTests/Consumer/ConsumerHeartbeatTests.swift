@@ -14,7 +14,7 @@ import Testing
         response.assignment.map { $0.topicPartitions.flatMap(\.partitions) }
     }
 
-    @Test func theFirstMemberGetsAllAtOnce() throws {
+    @Test func firstMemberGetsAllPartitionsImmediately() throws {
         let harness = GroupHarness(["t": 3])
         var a = StubConsumer("a")
         let response = a.beat(harness)
@@ -35,7 +35,7 @@ import Testing
         ((try? record.encodedKey()) ?? []).prefix(2).reduce(0) { $0 << 8 | Int16($1) }
     }
 
-    @Test func partitionsMoveOnlyOnceTheyAreGivenUp() {
+    @Test func partitionsMoveOnlyAfterRevocation() {
         let harness = GroupHarness(["t": 4])
         var a = StubConsumer("a")
         var b = StubConsumer("b")
@@ -52,7 +52,7 @@ import Testing
         #expect(harness.describe("g")?.groupState == "Stable")
     }
 
-    @Test func whoDoesNotGiveUpInTimeIsPutOut() {
+    @Test func fencesMemberAfterRevocationTimeout() {
         let harness = GroupHarness(["t": 2])
         var a = StubConsumer("a")
         var b = StubConsumer("b")
@@ -70,7 +70,7 @@ import Testing
         #expect(b.owned.count == 2)
     }
 
-    @Test func whoIsSilentIsPutOut() {
+    @Test func fencesMemberAfterSessionTimeout() {
         let harness = GroupHarness(["t": 2])
         var a = StubConsumer("a")
         a.beat(harness)
@@ -82,7 +82,7 @@ import Testing
         #expect(partitions(a.beat(harness)) == [0, 1])
     }
 
-    @Test func anOldOrNewEpochIsFenced() {
+    @Test func fencesStaleOrFutureEpoch() {
         let harness = GroupHarness(["t": 2])
         var a = StubConsumer("a")
         a.beat(harness)
@@ -108,7 +108,7 @@ import Testing
         #expect(send(2, nil) == .fencedMemberEpoch)
     }
 
-    @Test func aMemberInAStateOfALaterVersionComesBackWithNothing() throws {
+    @Test func memberInUnknownStateRejoinsWithoutPartitions() throws {
         let harness = GroupHarness(["t": 2])
         var a = StubConsumer("a")
         a.beat(harness)
@@ -127,7 +127,7 @@ import Testing
         #expect(harness.describe("g")?.groupState == "Stable")
     }
 
-    @Test func requestsThatMakeNoSenseAreRefused() {
+    @Test func rejectsInvalidRequests() {
         let harness = GroupHarness(["t": 2])
         var join = StubConsumer("a").request()
         func refused(_ change: (inout ConsumerGroupHeartbeatRequest) -> Void) -> KafkaError? {
@@ -156,7 +156,7 @@ import Testing
         #expect(error(response) == KafkaError.none && response.memberID?.count == 22)
     }
 
-    @Test func aFullGroupTakesNobody() {
+    @Test func fullGroupRejectsNewMembers() {
         let harness = GroupHarness(["t": 2])
         harness.settings.consumer.maxSize = 2
         var members = ["a", "b", "c"].map { StubConsumer($0) }
@@ -166,7 +166,7 @@ import Testing
         #expect(error(members[1].beat(harness)) == KafkaError.none)
     }
 
-    @Test func aGroupMaySetItsOwnTimes() {
+    @Test func groupConfigsOverrideIntervals() {
         let harness = GroupHarness(["t": 2])
         harness.metadata.configs["g"] = [
             "consumer.session.timeout.ms": "50000", "consumer.heartbeat.interval.ms": "99999",
@@ -180,7 +180,7 @@ import Testing
         #expect(harness.describe("g")?.members.count == 0)
     }
 
-    @Test func assignmentsKeepTheirInterval() {
+    @Test func respectsAssignmentInterval() {
         let harness = GroupHarness(["t": 4])
         harness.settings.consumer.assignmentIntervalMs = 1000
         var a = StubConsumer("a")
@@ -195,7 +195,7 @@ import Testing
         #expect(partitions(b.beat(harness)) == [2, 3])
     }
 
-    @Test func anAssignmentByAClockThatIsAheadHoldsNothingUp() throws {
+    @Test func futureAssignmentTimestampCausesNoDelay() throws {
         let harness = GroupHarness(["t": 4])
         harness.settings.consumer.assignmentIntervalMs = 1000
         var a = StubConsumer("a")
@@ -212,7 +212,7 @@ import Testing
 
     // MARK: Static members
 
-    @Test func aStaticMemberComesBackToItsPartitions() {
+    @Test func rejoiningStaticMemberKeepsPartitions() {
         let harness = GroupHarness(["t": 4])
         var a = StubConsumer("a")
         a.instanceID = "i"
@@ -238,7 +238,7 @@ import Testing
         #expect(error(a.beat(harness)) == .fencedInstanceID)
     }
 
-    @Test func aStaticMemberThatStaysAwayIsPutOut() {
+    @Test func fencesStaticMemberThatDoesNotRejoin() {
         let harness = GroupHarness(["t": 4])
         var a = StubConsumer("a")
         a.instanceID = "i"
@@ -254,7 +254,7 @@ import Testing
 
     // MARK: Subscriptions
 
-    @Test func newTopicsReachPatterns() {
+    @Test func patternsMatchNewTopics() {
         let harness = GroupHarness(["orders-1": 1, "other": 1])
         var a = StubConsumer("a", topics: nil)
         a.regex = "orders-.*"
@@ -270,7 +270,7 @@ import Testing
         #expect(a.owned.count == 3)
     }
 
-    @Test func aPatternGoesWithItsLastMember() throws {
+    @Test func deletesPatternWithLastSubscriber() throws {
         let harness = GroupHarness(["t": 1])
         var a = StubConsumer("a", topics: nil)
         a.regex = "t.*"
@@ -284,7 +284,7 @@ import Testing
         #expect(harness.describe("g")?.groupState == "Empty")
     }
 
-    @Test func topicsThatChangeAreAssignedAnew() {
+    @Test func topicChangeTriggersNewAssignment() {
         let harness = GroupHarness(["t": 1, "u": 1])
         var a = StubConsumer("a")
         a.beat(harness)
@@ -299,7 +299,7 @@ import Testing
         #expect(a.owned.isEmpty && a.epoch == 4)
     }
 
-    @Test func anotherAssignorAsksForAnotherAssignment() {
+    @Test func assignorChangeTriggersNewAssignment() {
         let harness = GroupHarness(["t": 2])
         var a = StubConsumer("a")
         a.beat(harness)
@@ -309,7 +309,7 @@ import Testing
         #expect(harness.describe("g")?.assignorName == "range")
     }
 
-    @Test func whatIsNoLongerWantedIsGivenUp() {
+    @Test func revokesUnsubscribedTopics() {
         let harness = GroupHarness(["t": 1, "u": 1])
         var a = StubConsumer("a", topics: ["t", "u"])
         a.beat(harness)

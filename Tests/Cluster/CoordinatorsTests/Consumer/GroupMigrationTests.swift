@@ -53,7 +53,7 @@ import Testing
         }
     }
 
-    @Test func aRollingChangeThereAndBack() throws {
+    @Test func rollingUpgradeAndDowngrade() throws {
         var world = World()
         world.add(3)
         world.settle()
@@ -80,7 +80,7 @@ import Testing
         world.settle()
     }
 
-    @Test func aFailoverInTheMiddleChangesNothing() throws {
+    @Test func migrationSurvivesFailover() throws {
         var world = World()
         world.add(2)
         world.settle()
@@ -93,7 +93,7 @@ import Testing
         world.settle()
     }
 
-    @Test func aClassicMemberThatFallsSilentIsPutOut() {
+    @Test func fencesClassicMemberAfterSessionTimeout() {
         var world = World()
         world.add(1, ["a"])
         world.settle()
@@ -105,7 +105,7 @@ import Testing
         #expect(world.owned.count == 6)
     }
 
-    @Test func theLastConsumerThatCrashesLeavesAClassicGroup() {
+    @Test func downgradesWhenLastConsumerProtocolMemberExpires() {
         var world = World()
         world.add(2, ["a"])
         world.settle()
@@ -138,7 +138,7 @@ import Testing
         ("bidirectional", true, true, true), ("upgrade", true, true, false),
         ("downgrade", false, true, true), ("disabled", false, false, false),
     ])
-    func thePolicyDecides(_ policy: String, _ up: Bool, _ mixes: Bool, _ down: Bool) {
+    func migrationPolicyIsEnforced(_ policy: String, _ up: Bool, _ mixes: Bool, _ down: Bool) {
         var world = World()
         world.harness.settings.migrationPolicy = policy
         world.add(1)
@@ -177,12 +177,12 @@ import Testing
             assignment: StubClassicConsumer.coded(ConsumerProtocolAssignment(userData: [1]), 1),
             reason: "an unsupported custom assignor is in use"),
     ])
-    func whatCannotBeUpgradedStays(_ blocker: Obstacle) {
+    func ineligibleGroupIsNotUpgraded(_ blocker: Obstacle) {
         expectRefusal(group(of: blocker), blocker.reason)
     }
 
     /// librdkafka's assignor writes user data that the coordinator does not need.
-    @Test func aStickyGroupOfLibrdkafkaIsUpgraded() {
+    @Test func upgradesLibrdkafkaStickyGroup() {
         let harness = group(
             of: Obstacle(
                 assignor: "cooperative-sticky",
@@ -207,7 +207,7 @@ import Testing
         return harness
     }
 
-    @Test func aGroupThatIsTooLargeStays() {
+    @Test func oversizedGroupIsNotUpgraded() {
         let harness = GroupHarness(["t": 1])
         harness.settings.initialRebalanceDelayMs = 0
         harness.settings.consumer.maxSize = 1

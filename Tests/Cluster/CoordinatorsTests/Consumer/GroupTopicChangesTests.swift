@@ -7,7 +7,7 @@ import Testing
         GroupTopicChange(topic: "t\(version)", version: version, isCreation: true)
     }
 
-    @Test func theOldestIsForgottenFirst() {
+    @Test func evictsOldestChangeFirst() {
         let limit = Int64(GroupTopicChanges.limit)
         var changes = GroupTopicChanges(since: 7)
         for version in 8..<8 + limit { changes.note(change(version)) }
@@ -20,7 +20,7 @@ import Testing
         #expect(changes.since(8 + limit)?.isEmpty == true)
     }
 
-    @Test func thoseOfOneVersionAreForgottenTogether() {
+    @Test func evictsChangesOfOneVersionTogether() {
         var changes = GroupTopicChanges(since: 7)
         for _ in 0..<3 { changes.note(change(8)) }
         for _ in 3..<GroupTopicChanges.limit { changes.note(change(9)) }

@@ -39,7 +39,7 @@ import Testing
         #expect(MetadataHash.group([:]) == 0)
     }
 
-    @Test func racksCountWhateverTheirOrder() throws {
+    @Test func hashIncludesRacksRegardlessOfOrder() throws {
         var topic = try topic("t", "R4JPrkZcTUGtoX3PDLEoIA", 2)
         let without = MetadataHash.topic(topic)
         topic.racks = [["b", "a"], []]

@@ -103,7 +103,7 @@ import Testing
     }
 
     @Test(arguments: 0..<20)
-    func uniformLevelsDifferentSubscriptions(_ seed: UInt64) {
+    func uniformBalancesDifferentSubscriptions(_ seed: UInt64) {
         var random = SplitMix64(seed: seed)
         var topicsOf: [String: [Int]] = [:]
         var previous: [String: PartitionsByTopic] = [:]
@@ -136,7 +136,7 @@ import Testing
         }
     }
 
-    @Test func uniformMovesOnlyWhatANewMemberGets() {
+    @Test func uniformMovesPartitionsOnlyToNewMember() {
         let counts: [Int: Int32] = [0: 12, 1: 12]
         let first = task((0..<3).map { ("m\($0)", [0, 1]) }, counts)
         let before = PartitionAssignor.uniform.assign(first)
@@ -147,7 +147,7 @@ import Testing
         #expect(kept(second, after) == 18)
     }
 
-    @Test func whatIsGoneIsNotKept() {
+    @Test func dropsPartitionsThatNoLongerExist() {
         let gone: PartitionsByTopic = [Self.topic(0): [0, 1, 9], Self.topic(5): [0]]
         let task = task([("a", [0]), ("b", [0])], [0: 4], previous: ["a": gone, "b": gone])
         for assignor in PartitionAssignor.allCases {
@@ -174,7 +174,7 @@ import Testing
         #expect(result.map { $0[Self.topic(0)] ?? [] } == [[2], [], [1], [0]])
     }
 
-    @Test func nobodyOrNothingIsFine() {
+    @Test func handlesNoMembersOrNoPartitions() {
         for assignor in PartitionAssignor.allCases {
             #expect(assignor.assign(task([], [0: 3])).isEmpty)
             #expect(assignor.assign(task([("a", []), ("b", [])], [:])) == [[:], [:]])
@@ -182,7 +182,7 @@ import Testing
         }
     }
 
-    @Test func aHundredMembersAndAThousandPartitionsAreQuick() {
+    @Test func assignsThousandPartitionsToHundredMembers() {
         let counts = Dictionary(uniqueKeysWithValues: (0..<10).map { ($0, Int32(100)) })
         let members = (0..<100).map { (id: "member-\($0 + 100)", topics: Array(0..<10)) }
         let first = task(members, counts)

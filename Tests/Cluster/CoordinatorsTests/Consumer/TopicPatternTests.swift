@@ -44,7 +44,7 @@ import Testing
         #expect(try matches(pattern, names) == expected)
     }
 
-    @Test func bracesAndBracketsThatMeanNothingStandForThemselves() throws {
+    @Test func unmatchedBracesAndBracketsAreLiterals() throws {
         #expect(try matches("a{,2}", ["a", "aa", "a{,2}"]) == ["a{,2}"])
         #expect(try matches("a{1,b}", ["a", "a{1,b}"]) == ["a{1,b}"])
         #expect(try matches("[[:]+", ["[:[", ":", "]"]) == ["[:[", ":"])
@@ -58,7 +58,7 @@ import Testing
         "\\x{110000}", "\\x{-1}",
         "((a{1000}){1000})", "(((){1000}){1000}){1000}",
     ])
-    func refusesWhatIsNoPattern(_ pattern: String) {
+    func rejectsInvalidPatterns(_ pattern: String) {
         #expect(throws: TopicPatternError.self) { try TopicPattern(pattern) }
     }
 

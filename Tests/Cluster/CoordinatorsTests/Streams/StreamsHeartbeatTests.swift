@@ -15,7 +15,7 @@ import Testing
         Set(partitions.map { StreamsTask(subtopology: part, partition: $0) })
     }
 
-    @Test func topicsAreMadeAndThenTasksRun() throws {
+    @Test func assignsTasksAfterCreatingTopics() throws {
         let harness = GroupHarness(["words": 2])
         var a = StubThread("a")
         a.beat(harness)
@@ -37,7 +37,7 @@ import Testing
     }
 
     /// A response with a member's tasks may be lost when a connection breaks.
-    @Test func anAnswerThatWasLostIsGivenAgain() {
+    @Test func resendsAssignmentAfterLostResponse() {
         let harness = GroupHarness([
             "words": 2, "app-counts-changelog": 2, "app-counts-repartition": 2,
         ])
@@ -51,7 +51,7 @@ import Testing
         #expect(a.owned == reported)
     }
 
-    @Test func aNewGroupWaitsForOthers() {
+    @Test func newGroupWaitsForInitialRebalanceDelay() {
         let harness = GroupHarness([
             "words": 2, "app-counts-changelog": 2, "app-counts-repartition": 2,
         ])
@@ -70,7 +70,7 @@ import Testing
         #expect(a.owned.active.isDisjoint(with: b.owned.active))
     }
 
-    @Test func tasksMoveOnlyOnceTheyAreGivenUp() {
+    @Test func tasksMoveOnlyAfterRevocation() {
         let harness = GroupHarness([
             "words": 2, "app-counts-changelog": 2, "app-counts-repartition": 2,
         ])
@@ -92,7 +92,7 @@ import Testing
     }
 
     /// The process with the standby takes over the task of a dead process.
-    @Test func standbysTakeOver() {
+    @Test func promotesStandbyTasks() {
         let harness = GroupHarness([
             "words": 1, "app-counts-changelog": 1, "app-counts-repartition": 1,
         ])
@@ -115,7 +115,7 @@ import Testing
 
     /// Threads join and leave in random order. No task ever runs twice, none stays unassigned, and
     /// no standby shares a process with its active task.
-    @Test(arguments: 0..<40) func noTaskRunsTwice(seed: UInt64) {
+    @Test(arguments: 0..<40) func noTaskHasTwoOwners(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         let harness = GroupHarness([
             "words": 5, "app-counts-changelog": 5, "app-counts-repartition": 5,
@@ -151,7 +151,7 @@ import Testing
         #expect(harness.describeStreams()?.groupState == "Stable")
     }
 
-    @Test func topicsThatDoNotFitAreNamed() {
+    @Test func reportsMissingOrMismatchedTopics() {
         let harness = GroupHarness(["app-counts-repartition": 3, "app-counts-changelog": 2])
         var a = StubThread("a")
         let missing = a.beat(harness)
@@ -168,7 +168,7 @@ import Testing
         #expect(a.owned.active.count == 4)
     }
 
-    @Test func requestsThatMakeNoSenseAreRefused() {
+    @Test func rejectsInvalidRequests() {
         let harness = GroupHarness(["words": 2])
         let valid = StubThread("a").request()
         func refusal(_ change: (inout StreamsGroupHeartbeatRequest) -> Void) -> KafkaError? {
