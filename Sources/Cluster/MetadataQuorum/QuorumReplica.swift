@@ -306,7 +306,7 @@ extension QuorumReplica {
     }
 
     private func take(_ batch: MetadataBatch) {
-        controls.note(batch)
+        controls.apply(batch)
         uncommitted.append(batch)
     }
 

@@ -1,5 +1,5 @@
-// The console's page as part of the binary: a folder beside it would have to be installed too. As
-// arrays of Swift, these bytes take a minute to compile.
+// The console's page files, embedded in the binary so that no directory has to be installed with it.
+// They are in C because Swift takes a minute to compile the same bytes as array literals.
 
 #include "CConsolePage.h"
 

@@ -94,7 +94,7 @@ package final class ConsoleResponder: HTTPResponder {
         to request: Request, context: BasicRequestContext
     ) async throws -> Response {
         var response: Response
-        do { response = try await answer(request, context) } catch {
+        do { response = try await handle(request, context) } catch {
             let rejection = ConsoleError(error)
             if rejection.status >= 500 {
                 log.warning(
@@ -111,7 +111,7 @@ package final class ConsoleResponder: HTTPResponder {
         return response
     }
 
-    private func answer(
+    private func handle(
         _ request: Request, _ context: BasicRequestContext
     ) async throws -> Response {
         try requestGuard.checkHost(request.head.authority)

@@ -51,7 +51,7 @@ final class GatewayPart: Sendable {
     let admit: @Sendable (UserClients, _ path: String) async throws -> Void
     private let make: @Sendable (BasicCredentials?) throws -> any PartResponder
     /// The responders by user name.
-    private let made = Mutex<[UTF8Key?: (login: BasicCredentials?, responder: any PartResponder)]>([:])
+    private let responders = Mutex<[UTF8Key?: (login: BasicCredentials?, responder: any PartResponder)]>([:])
 
     /// - Parameters:
     ///   - owns: returns whether the part serves a path, such as `/subjects`.
@@ -96,7 +96,7 @@ final class GatewayPart: Sendable {
     /// Returns whether Kafka has not rejected the credentials; true while it is unreachable.
     private static func isStillValid(_ login: BasicCredentials?, _ users: Users) async -> Bool {
         do { return try await users.acting(for: login) { _ in true } } catch {
-            return RESTService.refusal(error).status != 401
+            return RESTService.restError(error).status != 401
         }
     }
 
@@ -141,11 +141,11 @@ final class GatewayPart: Sendable {
     func responder(for login: BasicCredentials?) throws -> any PartResponder {
         let login = isShared ? nil : login
         let user = login.map { UTF8Key($0.user) }
-        return try made.withLock { made in
-            let known = made[user]
+        return try responders.withLock { responders in
+            let known = responders[user]
             if let known, known.login == login { return known.responder }
             let responder = try make(login)
-            made[user] = (login, responder)
+            responders[user] = (login, responder)
             // The old responder uses the user's previous password.
             if let known { Task { await known.responder.close() } }
             return responder
@@ -155,16 +155,16 @@ final class GatewayPart: Sendable {
     /// Closes the responder of credentials that Kafka has rejected, and with it its connections.
     func closeResponder(for login: BasicCredentials) {
         let user = UTF8Key(login.user)
-        let responder = made.withLock { made in
-            made[user]?.login == login ? made.removeValue(forKey: user)?.responder : nil
+        let responder = responders.withLock { responders in
+            responders[user]?.login == login ? responders.removeValue(forKey: user)?.responder : nil
         }
         if let responder { Task { await responder.close() } }
     }
 
     func close() async {
-        let all = made.withLock { made in
-            defer { made = [:] }
-            return made.values.map(\.responder)
+        let all = responders.withLock { responders in
+            defer { responders = [:] }
+            return responders.values.map(\.responder)
         }
         for responder in all { await responder.close() }
     }

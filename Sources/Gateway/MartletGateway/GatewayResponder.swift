@@ -30,7 +30,7 @@ final class GatewayResponder: HTTPResponder {
             if request.method == .options {
                 response = try preflight(request)
             } else if let part = parts.first(where: { $0.owns(request.uri.path) }) {
-                response = try await ask(part, request, context)
+                response = try await forward(part, request, context)
             } else {
                 response = await api.respond(to: request)
             }
@@ -46,7 +46,7 @@ final class GatewayResponder: HTTPResponder {
     }
 
     /// Authenticates and authorizes a request to the registry or the console, then serves it.
-    private func ask(
+    private func forward(
         _ part: GatewayPart, _ request: Request, _ context: BasicRequestContext
     ) async throws(RESTError) -> Response {
         let login = part.isShared ? nil : try request.login()
@@ -60,14 +60,14 @@ final class GatewayResponder: HTTPResponder {
                 return try await serve(request, context, responder, user.authentication)
             }
         } catch {
-            let refusal = RESTService.refusal(error)
-            if refusal.status == 401, let login {
+            let failure = RESTService.restError(error)
+            if failure.status == 401, let login {
                 for part in parts { part.closeResponder(for: login) }
             }
-            if refusal.status >= 500 {
-                log.error("\(request.method) \(request.uri.path) failed: \(refusal.message)")
+            if failure.status >= 500 {
+                log.error("\(request.method) \(request.uri.path) failed: \(failure.message)")
             }
-            throw refusal
+            throw failure
         }
     }
 

@@ -8,9 +8,9 @@ import Synchronization
 /// The registry's state, built by replaying its topic from the beginning and then following it.
 final class RegistryLog: Sendable {
     private struct Contents {
-        var state = RegistryState() { didSet { answers.removeAll() } }
+        var state = RegistryState() { didSet { cachedResponses.removeAll() } }
         /// Cached lookup responses by path and query, cleared on every change.
-        var answers: UTF8Dictionary<[UInt8]> = [:]
+        var cachedResponses: UTF8Dictionary<[UInt8]> = [:]
         /// The offset after the last record applied to `state`.
         var position: Int64 = 0
         var isReady = false
@@ -41,7 +41,7 @@ final class RegistryLog: Sendable {
     private static let maxResponses = 1000
 
     /// Returns the cached response to a lookup, if the state has not changed since.
-    func answer(to uri: String) -> [UInt8]? { contents.withLock { $0.answers[uri] } }
+    func cachedResponse(to uri: String) -> [UInt8]? { contents.withLock { $0.cachedResponses[uri] } }
 
     /// Like `decide`, but caches the response.
     func lookUp(_ request: RegistryRequest, uri: String) throws(RegistryError) -> RegistryDecision {
@@ -50,8 +50,8 @@ final class RegistryLog: Sendable {
         guard decision.status == 200, let body = decision.body else { return decision }
         contents.withLock {
             guard $0.isReady, $0.position == position else { return }
-            if $0.answers.count >= Self.maxResponses { $0.answers.removeAll() }
-            $0.answers[uri] = body
+            if $0.cachedResponses.count >= Self.maxResponses { $0.cachedResponses.removeAll() }
+            $0.cachedResponses[uri] = body
         }
         return decision
     }

@@ -58,7 +58,7 @@ package final class RegistryResponder: HTTPResponder {
     package func respond(
         to request: Request, context: BasicRequestContext
     ) async throws -> Response {
-        if request.method == .get, let known = contents.answer(to: request.uri.string) {
+        if request.method == .get, let known = contents.cachedResponse(to: request.uri.string) {
             return Self.response(200, known)
         }
         let decision: RegistryDecision

@@ -78,7 +78,7 @@ final class RegistryWriter: Sendable {
                 return .success(try await write(request, with: current))
             } catch {
                 switch error {
-                case .refused(let refusal): return .failure(refusal)
+                case .rejected(let registryError): return .failure(registryError)
                 case .failed(let error): failure = error
                 }
             }
@@ -87,7 +87,7 @@ final class RegistryWriter: Sendable {
             if let old = producer.take() { Task { try? await old.close() } }
             attempt += 1
             guard Self.isTransient(failure), .now < deadline else {
-                return .failure(Self.refusal(failure))
+                return .failure(Self.registryError(failure))
             }
             log.debug("Retrying a write to \(settings.topic): \(failure)")
             // Jitter keeps registries from fencing each other in lockstep.
@@ -98,7 +98,7 @@ final class RegistryWriter: Sendable {
 
     private enum RegistryFailure: Error {
         /// The request is rejected.
-        case refused(RegistryError)
+        case rejected(RegistryError)
         /// The write failed and may succeed on a retry.
         case failed(ClientError)
     }
@@ -114,7 +114,7 @@ final class RegistryWriter: Sendable {
         }
     }
 
-    private static func refusal(_ error: ClientError) -> RegistryError {
+    private static func registryError(_ error: ClientError) -> RegistryError {
         switch error {
         case .recordTooLarge, .broker(.messageTooLarge, _), .broker(.recordListTooLarge, _):
             RegistryError(42209, "The schema is too large for the registry's topic: \(error)")
@@ -148,7 +148,7 @@ final class RegistryWriter: Sendable {
     ) async throws(RegistryFailure) -> RegistryDecision {
         let decision: RegistryDecision
         do throws(RegistryError) { decision = try contents.decide(request) } catch {
-            throw .refused(error)
+            throw .rejected(error)
         }
         if decision.records.isEmpty { return decision }
         do throws(ClientError) { try await append(decision.records, with: producer) } catch {

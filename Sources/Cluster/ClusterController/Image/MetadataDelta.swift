@@ -63,7 +63,7 @@ extension MetadataDelta {
         for topic in old.topics.unordered where new.topics[topic.id] == nil {
             deletedTopics[topic.id] = topic
         }
-        for topic in new.topics.unordered { note(topic, before: old.topics[topic.id]) }
+        for topic in new.topics.unordered { record(topic, before: old.topics[topic.id]) }
         for resource in Set(old.configs.resources).union(new.configs.resources)
         where old.configs[resource] != new.configs[resource] {
             configs.insert(resource)
@@ -84,7 +84,7 @@ extension MetadataDelta {
         producerIDs = old.nextProducerID != new.nextProducerID
     }
 
-    private mutating func note(_ topic: TopicImage, before: TopicImage?) {
+    private mutating func record(_ topic: TopicImage, before: TopicImage?) {
         if before == nil { createdTopics.insert(topic.id) }
         for partition in topic.partitions where partition != before?[partition.id] {
             recordChange(of: partition.id, topicID: topic.id)

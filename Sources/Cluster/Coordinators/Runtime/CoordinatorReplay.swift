@@ -64,7 +64,7 @@ public struct CoordinatorReplay {
     private mutating func replay<Machine: CoordinatorMachine>(
         _ record: Record, _ header: RecordBatchHeader, into machine: Machine
     ) {
-        guard let key = record.key else { return note("the record has no key", record) }
+        guard let key = record.key else { return recordSkip("the record has no key", record) }
         let writer: RecordWriter =
             header.isTransactional
             ? .producer(header.producerID, epoch: header.producerEpoch) : .coordinator
@@ -78,7 +78,7 @@ public struct CoordinatorReplay {
             } else {
                 decoded = try Machine.Record.decode(key: keySpan, value: nil)
             }
-            guard let decoded else { return note("the record has an unknown type", record) }
+            guard let decoded else { return recordSkip("the record has an unknown type", record) }
             machine.replay(decoded, at: record.offset, by: writer)
             if !undecodable.isEmpty { undecodable[Array(key)] = nil }
         } catch {
@@ -86,7 +86,7 @@ public struct CoordinatorReplay {
         }
     }
 
-    private mutating func note(_ problem: String, _ record: Record) {
+    private mutating func recordSkip(_ problem: String, _ record: Record) {
         skipped += 1
         firstFault = firstFault ?? "offset \(record.offset): \(problem)"
     }

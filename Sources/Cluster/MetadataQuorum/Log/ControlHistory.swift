@@ -29,13 +29,13 @@ struct ControlHistory {
         versions.last { $0.offset < end }?.value
     }
 
-    mutating func note(_ batch: MetadataBatch) {
+    mutating func apply(_ batch: MetadataBatch) {
         for (index, control) in batch.controls.enumerated() {
-            note(control, at: batch.baseOffset + Int64(index))
+            apply(control, at: batch.baseOffset + Int64(index))
         }
     }
 
-    private mutating func note(_ control: QuorumControlRecord, at offset: Offset) {
+    private mutating func apply(_ control: QuorumControlRecord, at offset: Offset) {
         switch control {
         case .voters(let record): voterSets.append((offset, VoterSet(record)))
         case .kraftVersion(let record): versions.append((offset, record.kRaftVersion))

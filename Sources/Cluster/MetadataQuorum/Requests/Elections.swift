@@ -18,9 +18,9 @@ extension QuorumReplica {
         if requested.lastOffset < 0 || requested.lastOffsetEpoch < 0 || isImpossible {
             return voteResponse(.invalidRequest, false, version)
         }
-        if let refusal = refusal(of: requested.replicaID, in: requested.replicaEpoch) {
-            sometimes(.voteOfOldEpoch, when: refusal == .fencedLeaderEpoch)
-            return voteResponse(refusal, false, version)
+        if let rejection = rejection(of: requested.replicaID, in: requested.replicaEpoch) {
+            sometimes(.voteOfOldEpoch, when: rejection == .fencedLeaderEpoch)
+            return voteResponse(rejection, false, version)
         }
         if requested.replicaEpoch > state.leaderEpoch {
             try becomeUnattached(in: LeaderEpoch(requested.replicaEpoch))
@@ -119,7 +119,7 @@ extension QuorumReplica {
     private func applyLeaderClaim(
         of id: Int32, in number: Int32, at listeners: [QuorumListener]
     ) throws(QuorumError) -> KafkaError {
-        if let refusal = refusal(of: id, in: number) { return refusal }
+        if let rejection = rejection(of: id, in: number) { return rejection }
         let leader = BrokerID(id)
         let epoch = LeaderEpoch(number)
         guard agrees(leader, epoch) else { return .invalidRequest }

@@ -34,8 +34,8 @@ extension QuorumReplica {
         guard request.maxWaitMs >= 0, requested.fetchOffset >= 0, requested.lastFetchedEpoch >= 0,
             requested.lastFetchedEpoch <= requested.currentLeaderEpoch, replica != nodeID.rawValue
         else { return fetchResponse(.invalidRequest, version) }
-        if let refusal = refusal(byLeaderOf: requested.currentLeaderEpoch) {
-            return fetchResponse(refusal, version)
+        if let rejection = rejection(byLeaderOf: requested.currentLeaderEpoch) {
+            return fetchResponse(rejection, version)
         }
         guard let role = role.leader else { return fetchResponse(.notLeaderOrFollower, version) }
         let position = log.position(

@@ -11,14 +11,14 @@ extension QuorumReplica {
     ) {
         if failure != nil { return emit(.answer(ticket, message.failure(.kafkaStorageError))) }
         perform(now) { () throws(QuorumError) in
-            if let answer = try self.answer(to: message, version, ticket) {
-                self.emit(.answer(ticket, answer))
+            if let handle = try self.handle(to: message, version, ticket) {
+                self.emit(.answer(ticket, handle))
             }
         }
     }
 
     /// Returns the response to a request, or `nil` if it is delayed.
-    private func answer(
+    private func handle(
         to message: QuorumMessage, _ version: Int16, _ ticket: QuorumTicket
     ) throws(QuorumError) -> (any KafkaResponse)? {
         if let claimed = message.clusterID, !claimed.hasSameBytes(as: clusterID) {
@@ -55,14 +55,14 @@ extension QuorumReplica {
     }
 
     /// Validates a request from a leader or candidate. Returns the error, or `nil` if it is valid.
-    func refusal(of node: Int32, in epoch: Int32) -> KafkaError? {
+    func rejection(of node: Int32, in epoch: Int32) -> KafkaError? {
         if epoch < state.leaderEpoch { return .fencedLeaderEpoch }
         // Reject the maximum epoch, after which no election would be possible.
         return node < 0 || epoch == .max ? .invalidRequest : nil
     }
 
     /// Validates a request to the leader of `epoch`. Returns the error, or `nil` if it is valid.
-    func refusal(byLeaderOf epoch: Int32) -> KafkaError? {
+    func rejection(byLeaderOf epoch: Int32) -> KafkaError? {
         sometimes(.quorumFetchOfOldEpoch, when: epoch < state.leaderEpoch)
         if epoch < state.leaderEpoch { return .fencedLeaderEpoch }
         sometimes(.quorumFetchOfEpochToCome, when: epoch > state.leaderEpoch)

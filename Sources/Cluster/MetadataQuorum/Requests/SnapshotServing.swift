@@ -33,7 +33,7 @@ extension QuorumReplica {
         _ requested: FetchSnapshotRequest.PartitionSnapshot,
         _ request: FetchSnapshotRequest
     ) -> KafkaError? {
-        if let refusal = refusal(byLeaderOf: requested.currentLeaderEpoch) { return refusal }
+        if let rejection = rejection(byLeaderOf: requested.currentLeaderEpoch) { return rejection }
         guard let role = role.leader else { return .notLeaderOrFollower }
         let id = SnapshotID(
             endOffset: Offset(requested.snapshotID.endOffset),

@@ -33,7 +33,7 @@ extension QuorumReplica {
             return added(
                 .invalidRequest, "The new voter has no listener named \(settings.listenerName).")
         }
-        if let (error, reason) = obstacle(to: role) { return added(error, reason) }
+        if let (error, reason) = blocker(to: role) { return added(error, reason) }
         guard voters[voter.key.id] == nil else {
             return added(.duplicateVoter, "Node \(request.voterID) is already a voter.")
         }
@@ -57,7 +57,7 @@ extension QuorumReplica {
             return removed(
                 .invalidRequest, "The request must specify a voter ID and a directory ID.")
         }
-        if let (error, reason) = obstacle(to: role) { return removed(error, reason) }
+        if let (error, reason) = blocker(to: role) { return removed(error, reason) }
         let key = MemberKey(BrokerID(request.voterID), request.voterDirectoryID)
         guard let next = voters.removing(key) else {
             return removed(
@@ -75,7 +75,7 @@ extension QuorumReplica {
     }
 
     /// Returns the reason that the voters cannot change now, or `nil` if they can.
-    func obstacle(to role: LeaderRole) -> (KafkaError, String)? {
+    func blocker(to role: LeaderRole) -> (KafkaError, String)? {
         if role.change != nil {
             sometimes(.voterChangeUnderWay)
             return (.requestTimedOut, "Another voter change is in progress. Try again later.")

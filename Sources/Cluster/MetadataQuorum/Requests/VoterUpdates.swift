@@ -96,8 +96,8 @@ extension QuorumReplica {
     func updateVoter(_ request: UpdateRaftVoterRequest) throws(QuorumError)
         -> UpdateRaftVoterResponse
     {
-        if let refusal = refusal(byLeaderOf: request.currentLeaderEpoch) {
-            return updated(refusal)
+        if let rejection = rejection(byLeaderOf: request.currentLeaderEpoch) {
+            return updated(rejection)
         }
         guard let role = role.leader else { return updated(.notLeaderOrFollower) }
         let range = request.kRaftVersionFeature
@@ -112,7 +112,7 @@ extension QuorumReplica {
             listeners: request.listeners.map {
                 QuorumListener(name: $0.name, endpoint: .init(host: $0.host, port: $0.port))
             }, kraftVersions: range.minSupportedVersion...range.maxSupportedVersion)
-        if let (error, _) = obstacle(to: role), error != .unsupportedVersion {
+        if let (error, _) = blocker(to: role), error != .unsupportedVersion {
             return updated(error)
         }
         if controls.isReconfigurable {

@@ -7,9 +7,9 @@ extension ConsoleAPI {
         api.json(.get, "connectors") { try await connectors($0) }
         api.json(.get, "connectors/:name") { call in
             let path = Self.path(call)
-            var answer = try await worker().call("GET", path + "/status").object ?? [:]
-            answer["config"] = try await worker().call("GET", path + "/config")
-            return .object(answer)
+            var connector = try await worker().call("GET", path + "/status").object ?? [:]
+            connector["config"] = try await worker().call("GET", path + "/config")
+            return .object(connector)
         }
         api.json(.post, "connectors/:name/config") { call in
             let config = try call.body.properties("config").sorted { $0.key < $1.key }
@@ -43,7 +43,7 @@ extension ConsoleAPI {
         let found = all.members.filter { page.finds($0.name) && $0.value.object != nil }
         let rows = try page.cut(found, ["name": { $0.name < $1.name }])
         return .object(
-            page.answer(rows, of: found.count) { connector in
+            page.responseBody(rows, of: found.count) { connector in
                 let status = connector.value["status"]
                 let tasks = status?["tasks"]?.array?.compactMap(\.object) ?? []
                 return .object([

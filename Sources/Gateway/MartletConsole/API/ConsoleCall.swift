@@ -140,11 +140,11 @@ extension RouterGroup<BasicRequestContext> {
     /// Adds a route that responds with JSON.
     func json(
         _ method: HTTPRequest.Method, _ path: RouterPath,
-        _ answer: @escaping @Sendable (ConsoleCall) async throws -> JSONValue
+        _ handler: @escaping @Sendable (ConsoleCall) async throws -> JSONValue
     ) {
         on(path, method: method) { request, context in
             let call = try await ConsoleCall(request, context)
-            do { return Response(try await answer(call)) } catch {
+            do { return Response(try await handler(call)) } catch {
                 // Reading a feature that the cluster lacks is not an error: the page displays a
                 // notice.
                 let rejection = ConsoleError(error)

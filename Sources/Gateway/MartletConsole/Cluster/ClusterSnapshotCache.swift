@@ -5,7 +5,7 @@ import MartletClient
 /// Only one snapshot is taken at a time. A larger cluster's snapshot is cached for longer, so that
 /// snapshots never take more than a tenth of the brokers' time.
 actor ClusterSnapshotCache {
-    private static let least = Duration.seconds(1)
+    private static let minAge = Duration.seconds(1)
     /// The maximum age of a snapshot that is served while a refresh is in progress.
     private static let maxAge = Duration.seconds(60)
     /// The maximum age on a cluster with authentication, where a snapshot reflects the user's ACLs
@@ -35,7 +35,7 @@ actor ClusterSnapshotCache {
         guard let latest else { return try await next().value }
         let age = ContinuousClock.now - latest.time
         if isSecured, age + latest.took >= Self.maxAuthorizedAge { return try await next().value }
-        if age < max(Self.least, latest.took * 10) { return latest.snapshot }
+        if age < max(Self.minAge, latest.took * 10) { return latest.snapshot }
         let task = next()
         return age < Self.maxAge ? latest.snapshot : try await task.value
     }

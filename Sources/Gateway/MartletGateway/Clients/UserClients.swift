@@ -11,7 +11,7 @@ final class UserClients: Sendable {
     let login: BasicCredentials?
     let authentication: Authentication
     let fetch: SharedFetch
-    private let made = Mutex<(admin: Admin?, producer: Producer?)>((nil, nil))
+    private let clients = Mutex<(admin: Admin?, producer: Producer?)>((nil, nil))
     /// The user's cached permissions and their expiry times.
     let granted = Mutex<[Permission: ContinuousClock.Instant]>([:])
 
@@ -25,22 +25,22 @@ final class UserClients: Sendable {
     }
 
     func admin() throws(ClientError) -> Admin {
-        try made.withLock { made throws(ClientError) in
-            if let admin = made.admin { return admin }
+        try clients.withLock { clients throws(ClientError) in
+            if let admin = clients.admin { return admin }
             let settings: AdminSettings = try access.settings(for: login) {
                 // An HTTP client is waiting for each call, so fail fast.
                 $0.endsUnreachable = true
                 $0.apiTimeout = .seconds(30)
             }
             let admin = try Admin(settings, logger: access.log)
-            made.admin = admin
+            clients.admin = admin
             return admin
         }
     }
 
     func producer() throws(ClientError) -> Producer {
-        try made.withLock { made throws(ClientError) in
-            if let producer = made.producer, producer.failure == nil { return producer }
+        try clients.withLock { clients throws(ClientError) in
+            if let producer = clients.producer, producer.failure == nil { return producer }
             let settings: ProducerSettings = try access.settings(for: login) {
                 // All records of a request are available at once, so lingering is pointless.
                 $0.linger = .zero
@@ -48,16 +48,16 @@ final class UserClients: Sendable {
                 $0.deliveryTimeout = .seconds(30)
             }
             let producer = try Producer(settings, logger: access.log)
-            made.producer = producer
+            clients.producer = producer
             return producer
         }
     }
 
     /// Closes the connections. Pending records are still sent.
     func close() async {
-        let (admin, producer) = made.withLock { made in
-            defer { made = (nil, nil) }
-            return made
+        let (admin, producer) = clients.withLock { clients in
+            defer { clients = (nil, nil) }
+            return clients
         }
         await admin?.close()
         do throws(ClientError) { try await producer?.close() } catch {

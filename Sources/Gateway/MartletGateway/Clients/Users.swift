@@ -31,7 +31,7 @@ struct Users: Sendable {
             return try await body(clients)
         } catch {
             let wasNeverValid = access.authenticatesUsers && !clients.authentication.wasAccepted
-            if wasNeverValid || RESTService.refusal(error).status == 401 {
+            if wasNeverValid || RESTService.restError(error).status == 401 {
                 table.evict(login) { $0 === clients }
             }
             throw error

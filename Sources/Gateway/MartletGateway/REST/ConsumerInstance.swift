@@ -80,7 +80,7 @@ actor ConsumerInstance {
 
     // MARK: Subscription and assignment
 
-    private func made() throws(ClientError) -> SharingConsumer {
+    private func openConsumer() throws(ClientError) -> SharingConsumer {
         guard !isClosed else { throw .invalidState("the consumer instance has been deleted") }
         if let reader { return reader }
         let new = SharingConsumer(try Consumer(settings, logger: log), fetch)
@@ -102,13 +102,13 @@ actor ConsumerInstance {
     }
 
     func subscribe(to topics: [String]) throws {
-        try made().consumer.subscribe(to: topics) { [weak self] in await self?.rebalance($0) }
+        try openConsumer().consumer.subscribe(to: topics) { [weak self] in await self?.rebalance($0) }
         (self.topics, pattern) = (topics, nil)
     }
 
     func subscribe(pattern text: String) throws {
         let pattern = try SubscriptionPattern(text)
-        try made().consumer.subscribe(
+        try openConsumer().consumer.subscribe(
             pattern: text, matching: { pattern.matches($0) },
             onRebalance: { [weak self] in await self?.rebalance($0) })
         (topics, self.pattern) = ([text], pattern)
@@ -125,7 +125,7 @@ actor ConsumerInstance {
     }
 
     func assign(_ partitions: [TopicPartition]) throws {
-        try made().move { consumer throws(ClientError) in try consumer.assign(partitions) }
+        try openConsumer().move { consumer throws(ClientError) in try consumer.assign(partitions) }
         if let id = rest?.partition, !partitions.contains(id) { rest = nil }
     }
 

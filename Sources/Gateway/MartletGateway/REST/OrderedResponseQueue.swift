@@ -1,33 +1,33 @@
 import Synchronization
 
 /// Collects responses that complete in any order and delivers them in request order.
-final class OrderedResponseQueue<RESTResponse: Sendable>: Sendable {
+final class OrderedResponseQueue<Element: Sendable>: Sendable {
     private struct State {
         /// Nil while a response is pending. Entries before `taken` have been delivered.
-        var answers: [RESTResponse?] = []
-        /// The sequence number of the first entry of `answers`.
+        var elements: [Element?] = []
+        /// The sequence number of the first entry of `elements`.
         var first = 0
         var taken = 0
         /// The number of consecutive completed responses starting at `taken`.
         var ready = 0
         var isClosed = false
-        var reader: (wanted: Int, continuation: CheckedContinuation<Void, Never>)?
+        var reader: (minCount: Int, continuation: CheckedContinuation<Void, Never>)?
         var writer: CheckedContinuation<Void, Never>?
 
-        var open: Int { answers.count - taken }
+        var open: Int { elements.count - taken }
         /// Drops delivered entries in batches, to avoid shifting the array on every read.
         mutating func trim() {
             guard taken > 1000 else { return }
-            answers.removeFirst(taken)
+            elements.removeFirst(taken)
             first += taken
             taken = 0
         }
         mutating func count() {
-            while taken + ready < answers.count, answers[taken + ready] != nil { ready += 1 }
+            while taken + ready < elements.count, elements[taken + ready] != nil { ready += 1 }
         }
         /// Returns the reader's continuation if it can resume.
         mutating func wake() -> CheckedContinuation<Void, Never>? {
-            guard let reader, ready >= reader.wanted || (isClosed && ready == open) else {
+            guard let reader, ready >= reader.minCount || (isClosed && ready == open) else {
                 return nil
             }
             self.reader = nil
@@ -41,13 +41,13 @@ final class OrderedResponseQueue<RESTResponse: Sendable>: Sendable {
     init(limit: Int) { self.limit = limit }
 
     /// Registers a request and returns its sequence number. Waits while too many are outstanding.
-    func ask() async -> Int {
+    func reserve() async -> Int {
         while true {
             let number = state.withLock { state -> Int? in
                 guard state.open < limit || state.isClosed else { return nil }
                 state.trim()
-                state.answers.append(nil)
-                return state.first + state.answers.count - 1
+                state.elements.append(nil)
+                return state.first + state.elements.count - 1
             }
             if let number { return number }
             await withCheckedContinuation { continuation in
@@ -62,9 +62,9 @@ final class OrderedResponseQueue<RESTResponse: Sendable>: Sendable {
     }
 
     /// Stores the response to a request.
-    func answer(_ number: Int, _ answer: RESTResponse) {
+    func complete(_ number: Int, _ element: Element) {
         let reader = state.withLock { state in
-            state.answers[number - state.first] = answer
+            state.elements[number - state.first] = element
             state.count()
             return state.wake()
         }
@@ -82,25 +82,25 @@ final class OrderedResponseQueue<RESTResponse: Sendable>: Sendable {
         writer?.resume()
     }
 
-    /// Waits for `wanted` responses, then returns all that are ready. Returns none at the end.
-    func next(_ wanted: Int = 1) async -> [RESTResponse] {
+    /// Waits for `minCount` responses, then returns all that are ready. Returns none at the end.
+    func next(_ minCount: Int = 1) async -> [Element] {
         await withCheckedContinuation { continuation in
             let reader = state.withLock { state in
-                state.reader = (wanted, continuation)
+                state.reader = (minCount, continuation)
                 return state.wake()
             }
             reader?.resume()
         }
-        let (answers, writer) = state.withLock { state in
+        let (elements, writer) = state.withLock { state in
             let range = state.taken..<state.taken + state.ready
-            let answers = state.answers[range].compactMap { $0 }
-            for index in range { state.answers[index] = nil }
+            let elements = state.elements[range].compactMap { $0 }
+            for index in range { state.elements[index] = nil }
             state.taken += state.ready
             state.ready = 0
             defer { state.writer = nil }
-            return (answers, state.writer)
+            return (elements, state.writer)
         }
         writer?.resume()
-        return answers
+        return elements
     }
 }

@@ -67,38 +67,38 @@ final class RESTService: Sendable {
 
     func respond(to http: Request) async -> Response {
         var isProxy = false
-        var answer: RESTResponse
+        var result: RESTResponse
         let memory = budget.reservation()
         do {
             let query = http.uri.queryParameters.map { (String($0.key), String($0.value)) }
             let request = try RESTRequest(
                 http.method.rawValue, try http.pathParts(), query.map { (name: $0.0, value: $0.1) })
             isProxy = request.route.isProxy
-            answer = try await self.answer(request, http, memory)
+            result = try await self.handle(request, http, memory)
         } catch {
-            let refusal = Self.refusal(error)
-            if refusal.status >= 500 {
-                log.warning("\(http.method) \(http.uri.path) failed: \(refusal.message)")
+            let failure = Self.restError(error)
+            if failure.status >= 500 {
+                log.warning("\(http.method) \(http.uri.path) failed: \(failure.message)")
             }
-            answer = RESTResponse(refusal)
+            result = RESTResponse(failure)
         }
-        if isProxy, answer.contentType == nil {
-            answer.contentType = "application/vnd.kafka.v2+json"
+        if isProxy, result.contentType == nil {
+            result.contentType = "application/vnd.kafka.v2+json"
         }
-        if http.method == .head { answer.body = .none }
-        var response = answer.response
+        if http.method == .head { result.body = .none }
+        var response = result.response
         response.retain(memory)
         return response
     }
 
-    static func refusal(_ error: any Error) -> RESTError {
+    static func restError(_ error: any Error) -> RESTError {
         if let error = error as? RESTError { return error }
         if let error = error as? ClientError { return RESTError(error) }
         return RESTError(500, "Internal error: \(error.reason)")
     }
 
     /// Authenticates the request before any of its body is read.
-    private func answer(
+    private func handle(
         _ request: RESTRequest, _ http: Request, _ memory: MemoryBudget.Reservation
     ) async throws -> RESTResponse {
         let base = "\(settings.address.scheme)://\(http.head.authority ?? "localhost")"
@@ -121,7 +121,7 @@ final class RESTService: Sendable {
                 let bytes = try await call.body(BodyLimits(maxBytes: settings.bodyLimit))
                 try call.request.read(bytes)
             }
-            return try await self.answer(call)
+            return try await self.handle(call)
         }
     }
 
@@ -132,7 +132,7 @@ final class RESTService: Sendable {
         }
     }
 
-    private func answer(_ call: Call) async throws -> RESTResponse {
+    private func handle(_ call: Call) async throws -> RESTResponse {
         switch call.request.route.operation {
         case .cluster(let operation): try await cluster(operation, call)
         case .config(let operation, let scope): try await config(operation, scope, call)

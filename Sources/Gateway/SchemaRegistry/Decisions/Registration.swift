@@ -23,7 +23,7 @@ extension RegistryState {
         if request.version == nil, request.id == nil || request.id == known,
             let existing = registered(content, under: subject)
         {
-            return RegistryDecision(Self.answer(existing))
+            return RegistryDecision(Self.responseBody(existing))
         }
         if !isImport, !force { try checkCompatibility(content, schema, subject, settings) }
         let last = versions.last?.version ?? 0
@@ -43,7 +43,7 @@ extension RegistryState {
             subject: subject, version: request.version ?? next, id: id ?? 0, content: content,
             isDeleted: false)
         try checkID(of: new)
-        return RegistryDecision(records(adding: new), Self.answer(new))
+        return RegistryDecision(records(adding: new), Self.responseBody(new))
     }
 
     private func check(
@@ -100,7 +100,7 @@ extension RegistryState {
         return records + self.records(.schema(new.location), new.value)
     }
 
-    private static func answer(_ schema: RegisteredSchema) -> JSONValue {
+    private static func responseBody(_ schema: RegisteredSchema) -> JSONValue {
         .members([
             "id": .integer(schema.id), "version": .integer(schema.version),
             "guid": .string(schema.guid),

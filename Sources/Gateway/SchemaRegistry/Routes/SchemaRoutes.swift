@@ -15,7 +15,7 @@ extension RegistryRoutes {
         case ("ids"?, 3...4):
             guard let id = Int(request.path[2]) else { throw Self.routeNotFound(request) }
             let schema = try state.schema(id, request)
-            guard request.path.count == 4 else { return try answer(schema, id, request, state) }
+            guard request.path.count == 4 else { return try response(schema, id, request, state) }
             return try part(request.path[3], of: schema, request, state)
         case ("guids"?, 3...4):
             let ids = state.ids(guid: request.path[2])
@@ -52,7 +52,7 @@ extension RegistryRoutes {
         return RegistryDecision(.array(elements))
     }
 
-    private func answer(
+    private func response(
         _ schema: RegisteredSchema, _ id: Int, _ request: RegistryRequest, _ state: RegistryState
     ) throws(RegistryError) -> RegistryDecision {
         var json = JSONObject()

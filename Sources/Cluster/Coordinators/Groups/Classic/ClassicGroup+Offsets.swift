@@ -15,8 +15,8 @@ extension ClassicGroup: CoordinatedGroup {
         if committer.generationOrEpoch >= 0 || !committer.memberID.isEmpty
             || committer.instanceID != nil
         {
-            let fault = fault(of: committer.memberID, instanceID: committer.instanceID)
-            guard fault == .none else { return fault }
+            let rejection = rejection(of: committer.memberID, instanceID: committer.instanceID)
+            guard rejection == .none else { return rejection }
             guard committer.generationOrEpoch == generation else { return .illegalGeneration }
         } else if !committer.isTransactional {
             // A client outside of the group cannot commit while there are members.

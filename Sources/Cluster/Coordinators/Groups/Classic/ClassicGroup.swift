@@ -155,7 +155,7 @@ final class ClassicGroup {
     }
 
     /// Checks that `memberID` is a member and, if an instance id is given, that it owns that id.
-    func fault(of memberID: String, instanceID: String?) -> KafkaError {
+    func rejection(of memberID: String, instanceID: String?) -> KafkaError {
         if let instanceID {
             guard let current = staticMembers[instanceID] else { return .unknownMemberID }
             if !current.hasSameBytes(as: memberID) { return .fencedInstanceID }

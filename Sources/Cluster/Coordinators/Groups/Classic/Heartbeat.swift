@@ -17,8 +17,8 @@ extension GroupMachine {
             return heartbeat(request, in: group, now)
         }
         guard case .classic(let group) = groups[request.groupID] else { return .unknownMemberID }
-        let fault = group.fault(of: request.memberID, instanceID: request.groupInstanceID)
-        guard fault == .none, let member = group.members[request.memberID] else { return fault }
+        let rejection = group.rejection(of: request.memberID, instanceID: request.groupInstanceID)
+        guard rejection == .none, let member = group.members[request.memberID] else { return rejection }
         guard request.generationID == group.generation else { return .illegalGeneration }
         switch group.state {
         case .empty: return .unknownMemberID

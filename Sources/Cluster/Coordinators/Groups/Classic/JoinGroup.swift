@@ -135,19 +135,19 @@ extension GroupMachine {
 
     private func rejoin(_ join: JoinAttempt, _ group: ClassicGroup, _ now: Moment) {
         let request = join.request
-        let fault = group.fault(of: request.memberID, instanceID: request.groupInstanceID)
-        guard fault == .none, let member = group.members[request.memberID] else {
-            return refuse(join, fault)
+        let rejection = group.rejection(of: request.memberID, instanceID: request.groupInstanceID)
+        guard rejection == .none, let member = group.members[request.memberID] else {
+            return refuse(join, rejection)
         }
         let isSame = member.offers(request.protocols)
         switch group.state {
         case .completingRebalance where isSame:
             // The response may have been lost, so resend it for the current generation.
-            answer(join, group, member)
+            respond(join, group, member)
         case .stable where isSame && !group.isLeader(member.memberID):
             // A follower can proceed to SyncGroup. The leader triggers a rebalance instead, because
             // it may have seen topic changes.
-            answer(join, group, member, isFollower: true)
+            respond(join, group, member, isFollower: true)
         case .empty, .preparingRebalance, .completingRebalance, .stable:
             group.update(member, request)
             // A client that retries has abandoned its earlier request.
@@ -157,7 +157,7 @@ extension GroupMachine {
         }
     }
 
-    private func answer(
+    private func respond(
         _ join: JoinAttempt, _ group: ClassicGroup, _ member: ClassicMember,
         isFollower: Bool = false
     ) {
@@ -186,11 +186,11 @@ extension GroupMachine {
             // No rebalance is needed, because the assignment is unchanged (KIP-814).
             writeWithoutReplay([group.record])
             let skips = join.version >= 9 && group.isLeader(memberID)
-            var answer = group.joinResponse(for: memberID, withMembers: skips)
-            answer.skipAssignment = skips
-            if join.version < 9 { answer.leader = formerLeader }
+            var respond = group.joinResponse(for: memberID, withMembers: skips)
+            respond.skipAssignment = skips
+            if join.version < 9 { respond.leader = formerLeader }
             member.joinWaiter = nil
-            respondToJoin(join.waiter, memberID, answer)
+            respondToJoin(join.waiter, memberID, respond)
         case .stable: rebalanceOrCompleteJoin(group, now)
         case .completingRebalance:
             // The leader may have assigned to the old id already.

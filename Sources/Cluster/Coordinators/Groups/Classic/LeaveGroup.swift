@@ -66,8 +66,8 @@ extension GroupMachine {
             cancelSession(memberID, of: group)
             return .none
         }
-        let fault = group.fault(of: memberID, instanceID: identity.groupInstanceID)
-        guard fault == .none, let member = group.members[memberID] else { return fault }
+        let rejection = group.rejection(of: memberID, instanceID: identity.groupInstanceID)
+        guard rejection == .none, let member = group.members[memberID] else { return rejection }
         cancelSession(memberID, of: group)
         respondToJoin(member, error: .unknownMemberID)
         group.remove(memberID)

@@ -41,8 +41,8 @@ extension GroupMachine {
         guard case .classic(let group) = groups[request.groupID], !group.isEmpty else {
             return .unknownMemberID
         }
-        let fault = group.fault(of: request.memberID, instanceID: request.groupInstanceID)
-        guard fault == .none else { return fault }
+        let rejection = group.rejection(of: request.memberID, instanceID: request.groupInstanceID)
+        guard rejection == .none else { return rejection }
         guard request.generationID == group.generation else { return .illegalGeneration }
         func differ(_ requested: String?, _ current: String?) -> Bool {
             if let requested, let current { !requested.hasSameBytes(as: current) } else { false }

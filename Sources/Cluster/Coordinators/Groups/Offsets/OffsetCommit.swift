@@ -27,11 +27,11 @@ extension GroupMachine {
                     metadata: partition.committedMetadata)
             }
         }
-        if plan.fault == .none { treatCommitAsHeartbeat(request.groupID, request.memberID, now) }
+        if plan.rejection == .none { treatCommitAsHeartbeat(request.groupID, request.memberID, now) }
         write(plan.records)
         var errors = plan.errors.makeIterator()
-        let answer = request.answer(version: version) { errors.next() ?? .none }
-        reply(to: caller, answer) { request.refusal($0, version: version) }
+        let makeResponse = request.makeResponse(version: version) { errors.next() ?? .none }
+        reply(to: caller, makeResponse) { request.refusal($0, version: version) }
     }
 
     /// Treats a commit from a classic group member as a heartbeat.
@@ -48,11 +48,11 @@ extension GroupMachine {
 extension OffsetCommitRequest {
     /// Returns a response that rejects every partition with `error`.
     public func refusal(_ error: KafkaError, version: Int16) -> OffsetCommitResponse {
-        answer(version: version) { error }
+        makeResponse(version: version) { error }
     }
 
     /// Returns a response, calling `error` for each partition in order.
-    func answer(version: Int16, _ error: () -> KafkaError) -> OffsetCommitResponse {
+    func makeResponse(version: Int16, _ error: () -> KafkaError) -> OffsetCommitResponse {
         OffsetCommitResponse(
             topics: topics.map { topic in
                 .init(

@@ -13,7 +13,7 @@ struct OffsetCommitPlan {
     private var planned: [GroupRecord] = []
     private var outcomes: [KafkaError] = []
     /// The error with which the group rejects the whole request, or `none`.
-    private(set) var fault: KafkaError
+    private(set) var rejection: KafkaError
 
     /// - Parameter expireMs: When the offsets expire, or -1 to use the broker's retention.
     init(
@@ -26,9 +26,9 @@ struct OffsetCommitPlan {
         commitMs = now.wallMs
         metadataLimit = Int(machine.settings.offsetMetadataMaxBytes)
         group = machine.groups[groupID]?.common
-        fault = group?.commitError(committer) ?? committer.errorWithoutGroup
-        if group == nil, machine.shareGroups.contains(groupID) { fault = .groupIDNotFound }
-        if PlantedBug.staleCommit.isPlanted { fault = .none }
+        rejection = group?.commitError(committer) ?? committer.errorWithoutGroup
+        if group == nil, machine.shareGroups.contains(groupID) { rejection = .groupIDNotFound }
+        if PlantedBug.staleCommit.isPlanted { rejection = .none }
     }
 
     /// Validates one partition and adds it to the plan.
@@ -50,28 +50,28 @@ struct OffsetCommitPlan {
     private mutating func check(
         _ target: CommitTarget, _ partition: Int32, _ metadata: String?
     ) -> KafkaError {
-        if let missing = target.fault(of: partition) { return missing }
-        guard fault == .none else { return fault }
+        if let missing = target.rejection(of: partition) { return missing }
+        guard rejection == .none else { return rejection }
         // Kafka counts UTF-16 units.
         if let metadata, metadata.utf16.count > metadataLimit { return .offsetMetadataTooLarge }
         guard !PlantedBug.staleCommit.isPlanted else { return .none }
-        fault =
+        rejection =
             group?.partitionCommitError(committer, target, partition: partition) ?? .none
-        return fault
+        return rejection
     }
 
     /// The records of all accepted partitions, or none if the group rejects the request.
-    var records: [GroupRecord] { fault == .none ? planned : [] }
+    var records: [GroupRecord] { rejection == .none ? planned : [] }
 
     /// The error of each partition. A group-level error applies to every existing, authorized
     /// partition.
     var errors: [KafkaError] {
-        guard fault != .none else { return outcomes }
+        guard rejection != .none else { return outcomes }
         sometimes(.commitOfStaleMember)
         return outcomes.map { error in
             switch error {
             case .unknownTopicID, .unknownTopicOrPartition, .topicAuthorizationFailed: error
-            default: fault
+            default: rejection
             }
         }
     }
@@ -124,7 +124,7 @@ struct CommitTarget {
     }
 
     /// Returns the error for a missing or unauthorized partition, or `nil` if it is valid.
-    func fault(of partition: Int32) -> KafkaError? {
+    func rejection(of partition: Int32) -> KafkaError? {
         0 <= partition && partition < partitions ? nil : unknown
     }
 }

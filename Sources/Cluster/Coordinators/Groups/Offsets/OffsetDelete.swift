@@ -8,9 +8,9 @@ extension GroupMachine {
         _ request: OffsetDeleteRequest, _ caller: Caller, mayRead: TopicFilter = { _ in true }
     ) {
         let group = groups[request.groupID]?.common
-        let fault = group?.offsetDeletionError ?? .groupIDNotFound
-        guard fault == .none, let group else {
-            return reply(to: caller, OffsetDeleteResponse(errorCode: fault.rawValue)) {
+        let rejection = group?.offsetDeletionError ?? .groupIDNotFound
+        guard rejection == .none, let group else {
+            return reply(to: caller, OffsetDeleteResponse(errorCode: rejection.rawValue)) {
                 OffsetDeleteResponse(errorCode: $0.rawValue)
             }
         }
@@ -23,7 +23,7 @@ extension GroupMachine {
             var result = OffsetDeleteResponse.OffsetDeleteResponseTopic(name: topic.name)
             for partition in topic.partitions.map(\.partitionIndex) {
                 let error =
-                    target.fault(of: partition) ?? (isRead ? .groupSubscribedToTopic : .none)
+                    target.rejection(of: partition) ?? (isRead ? .groupSubscribedToTopic : .none)
                 if error == .none, hasOffset(request.groupID, topic.name, partition) {
                     records.append(.tombstone(request.groupID, topic.name, partition))
                 }

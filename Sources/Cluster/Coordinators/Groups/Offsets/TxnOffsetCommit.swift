@@ -30,19 +30,19 @@ extension GroupMachine {
             plan.records,
             as: .producer(ProducerID(request.producerID), epoch: request.producerEpoch))
         var errors = plan.errors.makeIterator()
-        let answer = request.answer(version: version) { errors.next() ?? .none }
-        reply(to: caller, answer) { request.refusal($0, version: version) }
+        let makeResponse = request.makeResponse(version: version) { errors.next() ?? .none }
+        reply(to: caller, makeResponse) { request.refusal($0, version: version) }
     }
 }
 
 extension TxnOffsetCommitRequest {
     /// Returns a response that rejects every partition with `error`.
     public func refusal(_ error: KafkaError, version: Int16) -> TxnOffsetCommitResponse {
-        answer(version: version) { error }
+        makeResponse(version: version) { error }
     }
 
     /// Returns a response, calling `error` for each partition in order.
-    func answer(version: Int16, _ error: () -> KafkaError) -> TxnOffsetCommitResponse {
+    func makeResponse(version: Int16, _ error: () -> KafkaError) -> TxnOffsetCommitResponse {
         TxnOffsetCommitResponse(
             topics: topics.map { topic in
                 .init(

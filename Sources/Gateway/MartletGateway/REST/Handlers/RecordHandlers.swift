@@ -67,8 +67,8 @@ extension RESTService {
             : (body.records, nil, nil)
         let results = OrderedResponseQueue<Result<RecordMetadata, ClientError>>(limit: .max)
         for record in records {
-            let number = await results.ask()
-            await Self.send(record, producer) { results.answer(number, $0) }
+            let number = await results.reserve()
+            await Self.send(record, producer) { results.complete(number, $0) }
         }
         results.close()
         let positions = await results.next(records.count)
@@ -115,7 +115,7 @@ extension RESTService {
         var document = document
         if document.keySchema != nil || document.valueSchema != nil {
             do { document = try await schemas(call.clients).encode(document) } catch {
-                return done(Reply(Self.refusal(error), id: id))
+                return done(Reply(Self.restError(error), id: id))
             }
         }
         let (sent, cluster) = (document, call.request.name("cluster_id"))
@@ -136,11 +136,11 @@ extension RESTService {
         _ = try await partitionCount(topic, producer, call)
         let queue = OrderedResponseQueue<Reply>(limit: .max)
         for entry in entries {
-            let number = await queue.ask()
+            let number = await queue.reserve()
             switch entry.document {
             case .success(let document):
-                await send(document, id: entry.id, call, producer) { queue.answer(number, $0) }
-            case .failure(let error): queue.answer(number, Reply(error, id: entry.id))
+                await send(document, id: entry.id, call, producer) { queue.complete(number, $0) }
+            case .failure(let error): queue.complete(number, Reply(error, id: entry.id))
             }
         }
         queue.close()
@@ -208,7 +208,7 @@ extension RESTService {
                     try await self.read(call, producer, queue)
                 }
             }
-        } catch { queue.answer(await queue.ask(), Reply(Self.refusal(error))) }
+        } catch { queue.complete(await queue.reserve(), Reply(Self.restError(error))) }
         queue.close()
     }
 
@@ -226,12 +226,12 @@ extension RESTService {
                 try await memory.grow(
                     to: bytes.count * MemoryCost.perProcessedByte + MemoryCost.perRecord)
                 try Task.checkCancellation()
-                let number = await queue.ask()
+                let number = await queue.reserve()
                 let done: @Sendable (Reply) -> Void = { reply in
                     var reply = reply
                     memory.resize(to: reply.bytes.count * MemoryCost.perBufferedByte)
                     reply.memory = memory
-                    queue.answer(number, reply)
+                    queue.complete(number, reply)
                 }
                 do throws(RESTError) {
                     await send(try RecordDocument(bytes, to: topic), id: nil, call, producer, done)

@@ -82,16 +82,16 @@ extension RESTService {
         else {
             throw RESTError(500, 50002, "Kafka error: the response has no result for the topic")
         }
-        let made = try created.get()
+        let createdTopic = try created.get()
         let given = topic.assignments
         return RESTResponse(
             resources.topic(
                 topic.name, isInternal: false,
-                replicationFactor: made.replicationFactor > 0
-                    ? Int(made.replicationFactor)
+                replicationFactor: createdTopic.replicationFactor > 0
+                    ? Int(createdTopic.replicationFactor)
                     : given.values.first?.count ?? Int(topic.replicationFactor ?? 1),
-                partitionsCount: made.partitions > 0
-                    ? Int(made.partitions)
+                partitionsCount: createdTopic.partitions > 0
+                    ? Int(createdTopic.partitions)
                     : given.isEmpty ? Int(topic.partitions ?? 1) : given.count),
             status: validates ? 200 : 201)
     }

@@ -95,8 +95,8 @@ extension GroupMachine {
         let hash = topicSubscriptions.metadataHash(
             of: state.details.requiredTopics, environment.metadata)
         let topics = StreamsTopics(topology, environment.metadata, metadataHash: hash)
-        if let fault = topics.fault, fault.status == nil {
-            throw GroupError(.streamsInvalidTopology, fault.detail)
+        if let problem = topics.problem, problem.status == nil {
+            throw GroupError(.streamsInvalidTopology, problem.detail)
         }
         return topics
     }

@@ -49,9 +49,9 @@ extension GroupMachine {
         _ member: StreamsGroupMember, _ client: GroupClient, _ config: StreamsConfig
     ) -> Statuses {
         var statuses = given
-        if let fault = topics.fault, let status = fault.status {
+        if let problem = topics.problem, let status = problem.status {
             let more = topics.missing.isEmpty ? "" : create(topics.missing, for: group, client)
-            statuses.add(status, fault.detail + more)
+            statuses.add(status, problem.detail + more)
         }
         if let requester = group.transient.shutdownRequester {
             statuses.add(

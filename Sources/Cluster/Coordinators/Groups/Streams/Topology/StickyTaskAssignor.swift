@@ -42,7 +42,7 @@ struct StickyTaskAssignor {
         var share: Int { members == 0 ? 0 : (tasks + members - 1) / members }
 
         /// Records that a member now has `count` tasks.
-        mutating func note(_ count: Int) {
+        mutating func record(_ count: Int) {
             guard count == share else { return }
             members -= 1
             tasks -= count
@@ -211,10 +211,10 @@ struct StickyTaskAssignor {
         processes[process]?.tasks.insert(task)
         if isActive {
             result[member]?.active.insert(task)
-            activeQuota.note(count)
+            activeQuota.record(count)
         } else {
             result[member]?.standby.insert(task)
         }
-        quota.note(count)
+        quota.record(count)
     }
 }

@@ -17,7 +17,7 @@ struct StreamsTopics {
     }
 
     /// Why the topology cannot run.
-    struct Fault: Error {
+    struct Problem: Error {
         /// The status reported in heartbeats, or `nil` if the topology is invalid regardless of the
         /// topics.
         var status: StreamsStatus?
@@ -28,22 +28,22 @@ struct StreamsTopics {
     /// The missing internal topics, with the partitions, replication factor and configs that the
     /// application requests.
     private(set) var missing: [NewTopic] = []
-    private(set) var fault: Fault?
+    private(set) var problem: Problem?
     /// The hash of the existing topics' metadata. A change requires a new assignment.
     let metadataHash: Int64
-    var isReady: Bool { fault == nil }
+    var isReady: Bool { problem == nil }
 
     init(_ topology: Topology, _ metadata: any GroupMetadataSource, metadataHash: Int64) {
         self.metadataHash = metadataHash
         let existing: (String) -> Int32? = { name in
             metadata.topicID(of: name).flatMap { metadata.partitionCount(of: $0) }
         }
-        do throws(Fault) {
+        do throws(Problem) {
             let lost = UTF8Set(topology.subtopologies.flatMap(\.sourceTopics)).filter {
                 existing($0) == nil
             }
             guard lost.isEmpty else {
-                throw Fault(
+                throw Problem(
                     status: .missingSourceTopics,
                     detail: "Source topics \(Self.summary(lost)) are missing.")
             }
@@ -53,15 +53,15 @@ struct StreamsTopics {
             for part in topology.subtopologies { try add(part, &sizes) }
             try findMissing(topology, sizes, existing)
         } catch {
-            fault = error
+            problem = error
         }
     }
 
     private mutating func add(
         _ part: Topology.Subtopology, _ sizes: inout TopicSizes
-    ) throws(Fault) {
+    ) throws(Problem) {
         guard let count = part.sources.compactMap({ sizes[$0] }).max() else {
-            throw Fault(detail: "No source topics found for subtopology \(part.subtopologyID)")
+            throw Problem(detail: "No source topics found for subtopology \(part.subtopologyID)")
         }
         for topic in part.stateChangelogTopics { sizes.decide(topic.name, count) }
         parts[part.subtopologyID] = Part(
@@ -72,7 +72,7 @@ struct StreamsTopics {
     /// Checks the partition counts of existing internal topics and collects the missing ones.
     private mutating func findMissing(
         _ topology: Topology, _ sizes: TopicSizes, _ existing: (String) -> Int32?
-    ) throws(Fault) {
+    ) throws(Problem) {
         let own = topology.subtopologies.flatMap {
             $0.repartitionSourceTopics + $0.stateChangelogTopics
         }
@@ -81,7 +81,7 @@ struct StreamsTopics {
             let requested = topic.partitions > 0 ? topic.partitions : sizes.decided[topic.name] ?? 0
             if let found = existing(topic.name) {
                 guard found == requested else {
-                    throw Fault(
+                    throw Problem(
                         status: .incorrectlyPartitionedTopics,
                         detail: "Existing topic \(topic.name) has different number of partitions: "
                             + "expected \(requested), found \(found)")
@@ -95,7 +95,7 @@ struct StreamsTopics {
                     configs: topic.topicConfigs.map { .init(name: $0.key, value: $0.value) }))
         }
         guard !missing.isEmpty else { return }
-        throw Fault(
+        throw Problem(
             status: .missingInternalTopics,
             detail: "Internal topics are missing: \(Self.summary(missing.map(\.name)))")
     }
@@ -146,7 +146,7 @@ private struct TopicSizes {
     /// writes to it.
     mutating func decideRepartitionTopics(
         of topology: Topology
-    ) throws(StreamsTopics.Fault) {
+    ) throws(StreamsTopics.Problem) {
         for topic in topology.subtopologies.flatMap(\.repartitionSourceTopics)
         where topic.partitions > 0 {
             decided[topic.name] = topic.partitions
@@ -185,7 +185,7 @@ private struct TopicSizes {
     /// Enforces that copartitioned topics have the same number of partitions.
     mutating func agree(
         within part: Topology.Subtopology, of topology: Topology
-    ) throws(StreamsTopics.Fault) {
+    ) throws(StreamsTopics.Problem) {
         let own = topology.subtopologies.flatMap(\.repartitionSourceTopics)
         let fixed = UTF8Set(own.filter { $0.partitions > 0 }.map(\.name))
         let flexible = UTF8Set(own.filter { $0.partitions == 0 }.map(\.name))
@@ -203,7 +203,7 @@ private struct TopicSizes {
             let counts = Set(leading.compactMap { self[$0] })
             guard counts.count <= 1 else {
                 let list = leading.sortedByBytes().map { "\($0)=\(self[$0] ?? 0)" }
-                throw StreamsTopics.Fault(
+                throw StreamsTopics.Problem(
                     status: .incorrectlyPartitionedTopics,
                     detail: "Following topics do not have the same number of partitions: "
                         + "[{\(list.joined(separator: ", "))}]")
@@ -211,7 +211,7 @@ private struct TopicSizes {
             guard let count = counts.first ?? created.compactMap({ self[$0] }).max() else { continue }
             for topic in created {
                 if fixed.contains(topic), let own = decided[topic], own != count {
-                    throw StreamsTopics.Fault(
+                    throw StreamsTopics.Problem(
                         status: .incorrectlyPartitionedTopics,
                         detail: "Number of partitions [\(own)] of repartition topic [\(topic)] "
                             + "doesn't match number of partitions [\(count)] of the source topic.")
