@@ -238,8 +238,12 @@ public struct FetchSessionCache {
         usesTopicIDs: Bool, now: Int64, using generator: inout G
     ) -> FetchSession? {
         if sessions.count >= slots {
-            let leastRecentlyUsed = sessions.values.min { ($0.lastUsed, $0.id) < ($1.lastUsed, $1.id) }
-            guard let leastRecentlyUsed, now - leastRecentlyUsed.lastUsed > Self.evictionMs else { return nil }
+            let leastRecentlyUsed = sessions.values.min {
+                ($0.lastUsed, $0.id) < ($1.lastUsed, $1.id)
+            }
+            guard let leastRecentlyUsed, now - leastRecentlyUsed.lastUsed > Self.evictionMs else {
+                return nil
+            }
             sessions[leastRecentlyUsed.id] = nil
             evictions += 1
         }

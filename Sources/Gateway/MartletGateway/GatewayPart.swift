@@ -51,7 +51,9 @@ final class GatewayPart: Sendable {
     let admit: @Sendable (UserClients, _ path: String) async throws -> Void
     private let make: @Sendable (BasicCredentials?) throws -> any PartResponder
     /// The responders by user name.
-    private let responders = Mutex<[UTF8Key?: (login: BasicCredentials?, responder: any PartResponder)]>([:])
+    private let responders = Mutex<
+        [UTF8Key?: (login: BasicCredentials?, responder: any PartResponder)]
+    >([:])
 
     /// - Parameters:
     ///   - owns: returns whether the part serves a path, such as `/subjects`.
@@ -80,7 +82,8 @@ final class GatewayPart: Sendable {
 
     static func console(_ api: RESTService) -> GatewayPart {
         let (settings, access) = (api.settings, api.access)
-        return GatewayPart(owns: ConsoleResponder.owns, isShared: !access.authenticatesUsers) { user, path in
+        return GatewayPart(owns: ConsoleResponder.owns, isShared: !access.authenticatesUsers) {
+            user, path in
             // Requests without credentials act as the gateway, which may use its own worker.
             guard user.login != nil, ConsoleResponder.isForConnectors(path) else { return }
             try await user.check(.alterCluster)
@@ -104,7 +107,9 @@ final class GatewayPart: Sendable {
     private static let schemaTimeout = Duration.seconds(5)
 
     /// Returns a schema source backed by the registry part.
-    private static func schemaSource(for login: BasicCredentials?, _ api: RESTService) -> SchemaSource {
+    private static func schemaSource(for login: BasicCredentials?, _ api: RESTService)
+        -> SchemaSource
+    {
         SchemaSource(topic: RegistrySettings.defaultTopic) {
             let registry: RegistryResponder
             do {

@@ -54,7 +54,9 @@ extension Request {
     ///
     /// - Throws: 401 if they are not valid Basic credentials.
     func login() throws(RESTError) -> BasicCredentials? {
-        try headers[.authorization].map { header throws(RESTError) in try BasicCredentials(header: header) }
+        try headers[.authorization].map { header throws(RESTError) in
+            try BasicCredentials(header: header)
+        }
     }
 
     /// Returns the percent-decoded path segments.

@@ -41,7 +41,9 @@ final class RegistryLog: Sendable {
     private static let maxResponses = 1000
 
     /// Returns the cached response to a lookup, if the state has not changed since.
-    func cachedResponse(to uri: String) -> [UInt8]? { contents.withLock { $0.cachedResponses[uri] } }
+    func cachedResponse(to uri: String) -> [UInt8]? {
+        contents.withLock { $0.cachedResponses[uri] }
+    }
 
     /// Like `decide`, but caches the response.
     func lookUp(_ request: RegistryRequest, uri: String) throws(RegistryError) -> RegistryDecision {

@@ -32,7 +32,9 @@ package struct RegistryError: Error, Sendable, Equatable {
         RegistryError(42201, "Invalid schema: \(reason)")
     }
     static func notPermitted(_ reason: String) -> RegistryError { RegistryError(42205, reason) }
-    static func isReferenced(_ location: SubjectVersion, by other: RegisteredSchema) -> RegistryError {
+    static func isReferenced(_ location: SubjectVersion, by other: RegisteredSchema)
+        -> RegistryError
+    {
         RegistryError(
             42206,
             "One or more references exist to the schema \(location.subject) version \(location.version): "

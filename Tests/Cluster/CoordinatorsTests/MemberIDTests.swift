@@ -27,7 +27,9 @@ import Testing
             ("x", 32_730, 32_767), ("x", 32_731, 32_767), ("x", 32_767, 32_767),
             ("é", 16_383, 32_767), ("x", 3, 40),
         ] as [(String, Int, Int)], [false, true])
-    func generatesMemberIDForClientIDOfAnyLength(_ name: (String, Int, Int), _ isStatic: Bool) throws {
+    func generatesMemberIDForClientIDOfAnyLength(_ name: (String, Int, Int), _ isStatic: Bool)
+        throws
+    {
         let harness = GroupHarness()
         harness.settings.initialRebalanceDelayMs = 0
         let full = String(repeating: name.0, count: name.1)

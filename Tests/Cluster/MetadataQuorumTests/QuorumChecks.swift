@@ -30,7 +30,8 @@ struct QuorumChecks {
     mutating func committed(_ batch: MetadataBatch, on node: SimulatedQuorum.Node) {
         let nodeName = "node \(node.id.rawValue)"
         if batch.baseOffset != node.appliedEnd {
-            violated("\(nodeName) received offset \(batch.baseOffset.rawValue) after \(node.appliedEnd)")
+            violated(
+                "\(nodeName) received offset \(batch.baseOffset.rawValue) after \(node.appliedEnd)")
         }
         node.appliedEnd = batch.lastOffset + 1
         let names = batch.records.compactMap {

@@ -29,7 +29,8 @@ import Testing
     init() throws {
         let bootstrap = try #require(Martlet.current).bootstrap
         let log = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
-        let settings = GatewaySettings(.standard, properties: ["bootstrap.servers": bootstrap])
+        let settings = GatewaySettings(
+            .gatewayDefault, properties: ["bootstrap.servers": bootstrap])
         let access = try ClientAccess(settings.properties, log: log)
         service = RESTService(settings, access, .registry(access), log: log)
     }

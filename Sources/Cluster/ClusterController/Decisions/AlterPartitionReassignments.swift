@@ -25,7 +25,9 @@ extension Controller {
                     let record = try reassign(
                         topic.name, target, mayResize: request.allowReplicationFactorChange)
                     if let record { decision.records.append(.partitionChangeRecord(record)) }
-                    if isDeliberatelyUnderReplicated(target, of: topic.name) { chosen.insert(topic.name) }
+                    if isDeliberatelyUnderReplicated(target, of: topic.name) {
+                        chosen.insert(topic.name)
+                    }
                 } catch {
                     result.errorCode = error.error.rawValue
                     result.errorMessage = error.message ?? error.error.message

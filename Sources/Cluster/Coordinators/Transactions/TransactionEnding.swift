@@ -95,7 +95,8 @@ extension TransactionMachine {
         }
         let isRetry =
             isEnded
-            && (isRetryAfterIDRotation || Int32(requested.epoch) + 1 == Int32(present.producer.epoch))
+            && (isRetryAfterIDRotation
+                || Int32(requested.epoch) + 1 == Int32(present.producer.epoch))
         guard isRetry || requested == present.producer || PlantedBug.lateEnd.isPlanted else {
             sometimes(.lateEndRefused)
             return .refuse(.producerFenced)

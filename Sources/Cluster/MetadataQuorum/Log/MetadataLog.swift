@@ -195,7 +195,9 @@ final class MetadataLog {
             snapshots.removeFirst()
             guard snapshots[0].endOffset > startOffset else { continue }
             // No reader retains a segment between calls, so the files can be deleted immediately.
-            for file in try advanceLogStart(before: min(snapshots[0].endOffset, endOffset), now: now) {
+            for file in try advanceLogStart(
+                before: min(snapshots[0].endOffset, endOffset), now: now)
+            {
                 try remove(file)
             }
         }
@@ -206,7 +208,8 @@ final class MetadataLog {
     }
 
     /// Advances the log start offset and returns the files that are no longer in use.
-    private func advanceLogStart(before offset: Offset, now: Int64) throws(QuorumError) -> [String] {
+    private func advanceLogStart(before offset: Offset, now: Int64) throws(QuorumError) -> [String]
+    {
         do throws(LogError) {
             try log.deleteRecords(before: offset)
             return try log.applyRetention(now: now, highWatermark: endOffset).files

@@ -76,7 +76,8 @@ extension QuorumReplica {
             try becomeProspective()
         } else {
             enter(
-                .unattached(UnattachedRole(electionDeadline: mayStartElection ? electionDeadline() : .max)))
+                .unattached(
+                    UnattachedRole(electionDeadline: mayStartElection ? electionDeadline() : .max)))
         }
         return true
     }
@@ -107,7 +108,8 @@ extension QuorumReplica {
         let listeners = request.leaderEndpoints.map {
             QuorumListener(name: $0.name, endpoint: .init(host: $0.host, port: $0.port))
         }
-        let error = try applyLeaderClaim(of: reported.leaderID, in: reported.leaderEpoch, at: listeners)
+        let error = try applyLeaderClaim(
+            of: reported.leaderID, in: reported.leaderEpoch, at: listeners)
         guard error == .none else { return beginEpochResponse(error, version) }
         guard isRecipient(request.voterID, reported.voterDirectoryID) else {
             return beginEpochResponse(.invalidVoterKey, version)
@@ -134,7 +136,9 @@ extension QuorumReplica {
             ?? voters[leader]?.endpoint(settings.listenerName)
     }
 
-    private func beginEpochResponse(_ error: KafkaError, _ version: Int16) -> BeginQuorumEpochResponse {
+    private func beginEpochResponse(_ error: KafkaError, _ version: Int16)
+        -> BeginQuorumEpochResponse
+    {
         let partition = BeginQuorumEpochResponse.PartitionData(
             partitionIndex: Self.topicPartition.partition, errorCode: error.rawValue,
             leaderID: leaderID, leaderEpoch: state.leaderEpoch)
@@ -158,7 +162,8 @@ extension QuorumReplica {
         let listeners = request.leaderEndpoints.map {
             QuorumListener(name: $0.name, endpoint: .init(host: $0.host, port: $0.port))
         }
-        let error = try applyLeaderClaim(of: reported.leaderID, in: reported.leaderEpoch, at: listeners)
+        let error = try applyLeaderClaim(
+            of: reported.leaderID, in: reported.leaderEpoch, at: listeners)
         guard error == .none else { return endEpochResponse(error, version) }
         if let role = role.follower, role.leader == BrokerID(reported.leaderID) {
             var successors = reported.preferredCandidates.map {

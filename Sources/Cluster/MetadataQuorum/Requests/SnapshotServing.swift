@@ -57,7 +57,8 @@ extension QuorumReplica {
         chunk.position = requested.position
         chunk.snapshotID = .init(endOffset: id.endOffset.rawValue, epoch: id.epoch.rawValue)
         if request.replicaID >= 0 {
-            recordContact(MemberKey(BrokerID(request.replicaID), requested.replicaDirectoryID), role)
+            recordContact(
+                MemberKey(BrokerID(request.replicaID), requested.replicaDirectoryID), role)
         }
         return nil
     }

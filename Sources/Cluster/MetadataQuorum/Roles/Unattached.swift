@@ -19,7 +19,9 @@ extension QuorumReplica {
         {
             return try becomeFollower(of: leader, at: endpoint, in: epoch)
         }
-        enter(.unattached(UnattachedRole(electionDeadline: mayStartElection ? electionDeadline() : .max)))
+        enter(
+            .unattached(
+                UnattachedRole(electionDeadline: mayStartElection ? electionDeadline() : .max)))
     }
 
     /// Becomes unattached in an epoch that has no known reachable leader.
@@ -52,7 +54,9 @@ extension QuorumReplica {
     }
 
     func poll(_ role: UnattachedRole) throws(QuorumError) {
-        if mayStartElection, now.monotonic >= role.electionDeadline { return try becomeProspective() }
+        if mayStartElection, now.monotonic >= role.electionDeadline {
+            return try becomeProspective()
+        }
         fetchFromRandomEndpoint()
     }
 }

@@ -9,7 +9,9 @@ extension ConsoleAPI {
         api.json(.get, "configs/:kind/:name") { try await configs($0) }
         api.json(.post, "configs/:kind/:name") { try await changeConfigs($0) }
         api.json(.get, "topic-keys") { _ in
-            .object(["rows": .array(TopicConfigs.all.filter { !$0.isInternal }.map(Self.keyDescription))])
+            .object([
+                "rows": .array(TopicConfigs.all.filter { !$0.isInternal }.map(Self.keyDescription))
+            ])
         }
     }
 
@@ -41,7 +43,8 @@ extension ConsoleAPI {
 
     private static func row(_ entry: ConfigEntry, of kind: ConfigResource.Kind) -> JSONValue {
         var row = JSONObject()
-        if let definition = definition(entry.name, of: kind), let known = keyDescription(definition).object
+        if let definition = definition(entry.name, of: kind),
+            let known = keyDescription(definition).object
         {
             row = known
         } else {

@@ -151,7 +151,8 @@ extension RouterGroup<BasicRequestContext> {
                 guard method == .get, rejection.status == 501 else { throw rejection }
                 return Response(
                     .object([
-                        "lacks": .string(rejection.message), "remedy": .stringOrNull(rejection.remedy),
+                        "lacks": .string(rejection.message),
+                        "remedy": .stringOrNull(rejection.remedy),
                     ]))
             }
         }

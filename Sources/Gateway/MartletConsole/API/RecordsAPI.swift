@@ -28,7 +28,8 @@ extension ConsoleAPI {
         let filter = try RecordFilter(try call.body.optionalText("filter") ?? "")
         let limit = try call.body.optionalNumber("limit", as: Int.self) ?? 50
         guard 1...ListPage.maxCount ~= limit else {
-            throw ConsoleError(400, "limit must be between 1 and \(ListPage.maxCount), got \(limit)")
+            throw ConsoleError(
+                400, "limit must be between 1 and \(ListPage.maxCount), got \(limit)")
         }
         let start = try SearchStart(call.body)
         let rest = try call.body.rows("rest")
@@ -185,7 +186,8 @@ extension ConsoleAPI {
         let position = try await clients.send(record)
         await snapshots.forget()
         return .object([
-            "partition": .integer(position.partition), "offset": .integer(position.offset?.rawValue),
+            "partition": .integer(position.partition),
+            "offset": .integer(position.offset?.rawValue),
             "timestamp": .integer(position.timestamp),
         ])
     }

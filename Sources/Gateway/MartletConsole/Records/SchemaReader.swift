@@ -31,7 +31,9 @@ package struct SchemaSource: Sendable {
 extension ConsoleAPI {
     /// Returns the schema decoder, or nil if no data has a schema.
     func schemaReader() async throws -> SchemaReader? {
-        guard let schemas, try await snapshots.current().topic(schemas.topic) != nil else { return nil }
+        guard let schemas, try await snapshots.current().topic(schemas.topic) != nil else {
+            return nil
+        }
         return try await schemas.reader()
     }
 }

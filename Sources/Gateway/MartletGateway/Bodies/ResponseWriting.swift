@@ -40,7 +40,8 @@ private struct SlicingWriter: ResponseBodyWriter {
         try await inTime { try await $0.close() }
     }
 
-    private func inTime(_ write: @escaping @Sendable (BorrowedWriter) async throws -> Void) async throws
+    private func inTime(_ write: @escaping @Sendable (BorrowedWriter) async throws -> Void)
+        async throws
     {
         let error = RESTError(408, "Timed out waiting for the client to read the response")
         try await withTimeout(Self.writeTimeout, throwing: error) { [output] in

@@ -39,7 +39,9 @@ struct Users: Sendable {
     }
 
     private func newClients(_ login: BasicCredentials?) -> UserClients {
-        guard access.authenticatesUsers else { return UserClients(access, login, .init(check: nil)) }
+        guard access.authenticatesUsers else {
+            return UserClients(access, login, .init(check: nil))
+        }
         let authentication = Authentication { [credentials] () async throws(RESTError) in
             try await credentials.run(login)
         }

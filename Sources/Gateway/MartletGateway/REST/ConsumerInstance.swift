@@ -102,7 +102,8 @@ actor ConsumerInstance {
     }
 
     func subscribe(to topics: [String]) throws {
-        try openConsumer().consumer.subscribe(to: topics) { [weak self] in await self?.rebalance($0) }
+        try openConsumer().consumer.subscribe(to: topics) { [weak self] in await self?.rebalance($0)
+        }
         (self.topics, pattern) = (topics, nil)
     }
 

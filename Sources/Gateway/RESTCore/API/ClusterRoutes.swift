@@ -67,7 +67,8 @@ extension Route {
                         ])
                     ])), .none),
             Route(
-                "GET", "\(path)/{name}", .config(.describe, scope), "Describe a config of \(ownerName)",
+                "GET", "\(path)/{name}", .config(.describe, scope),
+                "Describe a config of \(ownerName)",
                 Reply(200, data.config(Example.config, scope, of: owner))),
             Route(
                 "PUT", "\(path)/{name}", .config(.set, scope), "Set a config of \(ownerName)",

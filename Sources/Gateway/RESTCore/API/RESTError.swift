@@ -62,7 +62,8 @@ extension RESTError {
     }
 
     /// 406, 40601
-    public static func wrongFormat(_ requested: EmbeddedFormat, of own: EmbeddedFormat) -> RESTError {
+    public static func wrongFormat(_ requested: EmbeddedFormat, of own: EmbeddedFormat) -> RESTError
+    {
         RESTError(
             406, 40601,
             "The consumer instance was created with the format \(own.rawValue), not "

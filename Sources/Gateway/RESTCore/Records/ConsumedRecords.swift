@@ -47,7 +47,9 @@ public struct ConsumedRecords: Sendable {
             Base64.encode(data, into: &bytes)
             return bytes.append(UInt8(ascii: "\""))
         }
-        guard let json = EmbeddedJSON.valid(data) else { throw .invalidData("data", "invalid JSON") }
+        guard let json = EmbeddedJSON.valid(data) else {
+            throw .invalidData("data", "invalid JSON")
+        }
         bytes += json
     }
 

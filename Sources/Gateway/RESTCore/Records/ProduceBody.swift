@@ -77,7 +77,9 @@ extension JSONReader {
     mutating func members(
         _ take: (inout JSONReader, String) throws(RESTError) -> Void
     ) throws(RESTError) {
-        do throws(DataError) { try open(UInt8(ascii: "{")) } catch { throw Self.malformedJSON(error) }
+        do throws(DataError) { try open(UInt8(ascii: "{")) } catch {
+            throw Self.malformedJSON(error)
+        }
         var isFirst = true
         while let name = try nextName(&isFirst) { try take(&self, name) }
     }
@@ -92,7 +94,9 @@ extension JSONReader {
     mutating func elements(
         _ take: (inout JSONReader, Int) throws(RESTError) -> Void
     ) throws(RESTError) {
-        do throws(DataError) { try open(UInt8(ascii: "[")) } catch { throw Self.malformedJSON(error) }
+        do throws(DataError) { try open(UInt8(ascii: "[")) } catch {
+            throw Self.malformedJSON(error)
+        }
         var isFirst = true
         var index = 0
         while try hasElement(&isFirst) {

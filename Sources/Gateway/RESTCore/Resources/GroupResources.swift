@@ -138,7 +138,8 @@ extension Resources {
                 "max_lag_instance_id": .stringOrNull(maximum.member?.instanceID),
                 "max_lag_client_id": .string(maximum.member?.clientID ?? ""),
                 "max_lag_topic_name": .string(maximum.topic),
-                "max_lag_partition_id": .integer(maximum.partition), "max_lag": .integer(maximum.lag),
+                "max_lag_partition_id": .integer(maximum.partition),
+                "max_lag": .integer(maximum.lag),
                 "total_lag": .integer(lags.reduce(Int64(0)) { $0.saturatingSum($1.lag) }),
                 "max_lag_consumer": maximum.member.map {
                     related("consumer-groups", group, "consumers", $0.id)

@@ -8,7 +8,8 @@ extension RegistryState {
     ) throws(RegistryError) -> RegistryDecision {
         let subject = location.subject
         guard var schema = schema(location) else {
-            throw subjects[subject] == nil ? .subjectNotFound(subject) : .versionNotFound("\(location.version)")
+            throw subjects[subject] == nil
+                ? .subjectNotFound(subject) : .versionNotFound("\(location.version)")
         }
         try checkWritable(subject)
         if !isPermanent, schema.isDeleted {

@@ -37,7 +37,8 @@ enum RecordKey: Sendable, Hashable {
             Self.text(
                 "SCHEMA",
                 [
-                    "subject": .string(location.subject.text), "version": .integer(location.version),
+                    "subject": .string(location.subject.text),
+                    "version": .integer(location.version),
                     "magic": .integer(1),
                 ])
         case .config(let subject): Self.text("CONFIG", subject)

@@ -160,7 +160,8 @@ extension RegistryState {
             let places = places[ContextID(context: context, id: id)] ?? []
             // In other contexts, the ID must be registered under the subject.
             let own = places.first { $0.subject.name.hasSameBytes(as: subject.name) }
-            if let location = own ?? (context.hasSameBytes(as: subject.context) ? places.first : nil),
+            if let location = own
+                ?? (context.hasSameBytes(as: subject.context) ? places.first : nil),
                 let schema = schema(location)
             {
                 return schema

@@ -97,7 +97,8 @@ extension RegistryRoutes {
             decision.body = Array(try state.text(version, request).utf8)
             return decision
         case "referencedby":
-            let users = state.referrers(of: version.location, includesDeleted: request.flag("deleted"))
+            let users = state.referrers(
+                of: version.location, includesDeleted: request.flag("deleted"))
             var ids: [Int] = []
             for user in users where ids.last != user.id { ids.append(user.id) }
             return RegistryDecision(.array(request.page(ids).map { .integer($0) }))

@@ -135,7 +135,9 @@ package struct RegistryState: Sendable {
 
     private mutating func remove(_ location: SubjectVersion) {
         guard
-            let index = subjects[location.subject]?.firstIndex(where: { $0.version == location.version }),
+            let index = subjects[location.subject]?.firstIndex(where: {
+                $0.version == location.version
+            }),
             let schema = subjects[location.subject]?.remove(at: index)
         else { return }
         if subjects[location.subject]?.isEmpty == true { subjects[location.subject] = nil }
@@ -155,7 +157,8 @@ package struct RegistryState: Sendable {
             if guids[guid]?.isEmpty == true { guids[guid] = nil }
         }
         for reference in schema.content.references {
-            referrers[MergedVersion(Self.location(of: reference, in: location.subject))]?.remove(location)
+            referrers[MergedVersion(Self.location(of: reference, in: location.subject))]?.remove(
+                location)
         }
     }
 

@@ -18,7 +18,9 @@ extension GroupMachine {
         }
         guard case .classic(let group) = groups[request.groupID] else { return .unknownMemberID }
         let rejection = group.rejection(of: request.memberID, instanceID: request.groupInstanceID)
-        guard rejection == .none, let member = group.members[request.memberID] else { return rejection }
+        guard rejection == .none, let member = group.members[request.memberID] else {
+            return rejection
+        }
         guard request.generationID == group.generation else { return .illegalGeneration }
         switch group.state {
         case .empty: return .unknownMemberID

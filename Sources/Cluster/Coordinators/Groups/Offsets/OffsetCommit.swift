@@ -27,7 +27,9 @@ extension GroupMachine {
                     metadata: partition.committedMetadata)
             }
         }
-        if plan.rejection == .none { treatCommitAsHeartbeat(request.groupID, request.memberID, now) }
+        if plan.rejection == .none {
+            treatCommitAsHeartbeat(request.groupID, request.memberID, now)
+        }
         write(plan.records)
         var errors = plan.errors.makeIterator()
         let makeResponse = request.makeResponse(version: version) { errors.next() ?? .none }

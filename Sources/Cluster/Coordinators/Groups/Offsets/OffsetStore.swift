@@ -135,8 +135,8 @@ struct OffsetStore {
         var keys = Set<OffsetCommitKeyParts>()
         for map in [committed] + pending.values {
             for group in map.sortedGroups {
-                for (partition, commit) in map.partitions(group, name) ?? [:] where isSelected(commit)
-                {
+                for (partition, commit) in map.partitions(group, name) ?? [:]
+                where isSelected(commit) {
                     keys.insert(OffsetCommitKeyParts(group: UTF8Key(group), partition: partition))
                 }
             }

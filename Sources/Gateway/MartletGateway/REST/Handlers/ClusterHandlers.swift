@@ -12,7 +12,8 @@ extension RESTService {
         let admin = try call.admin()
         let cluster = try await admin.describeCluster()
         switch operation {
-        case .list: return RESTResponse(resources.clusters(controller: cluster.controller?.rawValue))
+        case .list:
+            return RESTResponse(resources.clusters(controller: cluster.controller?.rawValue))
         case .describe: return RESTResponse(resources.one(controller: cluster.controller?.rawValue))
         case .brokers:
             return RESTResponse(

@@ -113,12 +113,14 @@ extension RESTService {
                 try await instance.subscribe(to: topics)
             }
         case .subscription:
-            return RESTResponse(.object(["topics": .array(await instance.topics.map { .string($0) })]))
+            return RESTResponse(
+                .object(["topics": .array(await instance.topics.map { .string($0) })]))
         case .unsubscribe: await instance.unsubscribe()
         case .assign: try await instance.assign(body.partitions("partitions"))
         default:
             let partitions = await instance.assignment.sorted()
-            return RESTResponse(.object(["partitions": .array(partitions.map { .object($0.fields) })]))
+            return RESTResponse(
+                .object(["partitions": .array(partitions.map { .object($0.fields) })]))
         }
         return .done
     }

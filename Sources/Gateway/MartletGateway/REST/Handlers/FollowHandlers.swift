@@ -31,7 +31,9 @@ extension RESTService {
         try await call.clients.check(.read(UTF8Key(name)))
         var partitions = topic.partitions.map(\.partition)
         if let only {
-            guard partitions.contains(only) else { throw RESTError.partitionNotFound(only, of: name) }
+            guard partitions.contains(only) else {
+                throw RESTError.partitionNotFound(only, of: name)
+            }
             partitions = [only]
         }
         let positions = try await positions(
@@ -74,7 +76,9 @@ extension RESTService {
         try await writer.write(ByteBuffer(string: ": following\n\n"))
         while !Task.isCancelled {
             let batch: ConsumerBatch?
-            do throws(ClientError) { batch = try await consumer.poll(timeout: keepAliveInterval) } catch {
+            do throws(ClientError) {
+                batch = try await consumer.poll(timeout: keepAliveInterval)
+            } catch {
                 var bytes: [UInt8] = []
                 RecordEvent.append(RESTError(error), to: &bytes)
                 return try await writer.write(ByteBuffer(bytes: bytes))

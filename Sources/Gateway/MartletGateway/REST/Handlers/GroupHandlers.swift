@@ -33,7 +33,8 @@ extension RESTService {
                 resources.list(
                     "KafkaConsumer", ["consumer-groups", id, "consumers"],
                     group.members.map { resources.consumer($0.fields, in: id) }))
-        case .consumer: return RESTResponse(resources.consumer(try group.member(call).fields, in: id))
+        case .consumer:
+            return RESTResponse(resources.consumer(try group.member(call).fields, in: id))
         case .assignments, .assignment:
             return try assignments(operation, try group.member(call), call, resources)
         case .lagSummary, .lags, .lag:

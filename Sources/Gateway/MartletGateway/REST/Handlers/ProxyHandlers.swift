@@ -13,7 +13,8 @@ extension RESTService {
         case .root: return RESTResponse(.object([:]))
         case .brokers:
             let brokers = try await admin.describeCluster().nodes
-            return RESTResponse(.object(["brokers": .array(brokers.map { .integer($0.id.rawValue) })]))
+            return RESTResponse(
+                .object(["brokers": .array(brokers.map { .integer($0.id.rawValue) })]))
         case .topics:
             let topics = try await admin.listTopics(includingInternal: true)
             return RESTResponse(.array(topics.map { .string($0.name) }))
@@ -33,7 +34,8 @@ extension RESTService {
         case .partitions:
             return RESTResponse(.array(try await known(name, admin).partitions.map(\.proxyReply)))
         case .partition:
-            return RESTResponse(try await known(name, call.request.id("partition"), admin).proxyReply)
+            return RESTResponse(
+                try await known(name, call.request.id("partition"), admin).proxyReply)
         case .offsets:
             let partition = try await known(name, call.request.id("partition"), admin).partition
             let (first, end) = try await ends(of: name, partition, admin)

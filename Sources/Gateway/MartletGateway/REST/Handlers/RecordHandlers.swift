@@ -60,7 +60,9 @@ extension RESTService {
             partition: partition)
         let producer = try call.clients.producer()
         let count = try await partitionCount(topic, producer, call)
-        if let partition, partition >= count { throw RESTError.partitionNotFound(partition, of: topic) }
+        if let partition, partition >= count {
+            throw RESTError.partitionNotFound(partition, of: topic)
+        }
         let (records, keySchema, valueSchema) =
             format.needsRegistry
             ? try await schemas(call.clients).encode(body, format, topic, call.memory)
@@ -212,7 +214,8 @@ extension RESTService {
         queue.close()
     }
 
-    private func read(_ call: Call, _ producer: Producer, _ queue: OrderedResponseQueue<Reply>) async throws
+    private func read(_ call: Call, _ producer: Producer, _ queue: OrderedResponseQueue<Reply>)
+        async throws
     {
         let topic = call.request.name("topic_name")
         var splitter = DocumentSplitter(limit: settings.bodyLimit)

@@ -35,7 +35,8 @@ extension RESTService {
         case .update:
             let count = call.request.body.id("partitions_count") ?? 0
             try await admin.createPartitions([name: count])[name]?.get()
-            return RESTResponse(try await describe(name, admin).reply(resources, partitions: Int(count)))
+            return RESTResponse(
+                try await describe(name, admin).reply(resources, partitions: Int(count)))
         case .delete:
             try await admin.deleteTopic(name)
             return .done
@@ -121,7 +122,8 @@ extension RESTService {
             }
             return RESTResponse(partition.reply(resources, name, broker))
         default:
-            return RESTResponse(resources.partition(number, of: name, leader: partition.leader?.rawValue))
+            return RESTResponse(
+                resources.partition(number, of: name, leader: partition.leader?.rawValue))
         }
     }
 

@@ -138,10 +138,12 @@ enum XXH3 {
 
     // MARK: Mixing
 
-    private static func mix(_ input: LittleEndianBytes, _ offset: Int, secret position: Int) -> UInt64
+    private static func mix(_ input: LittleEndianBytes, _ offset: Int, secret position: Int)
+        -> UInt64
     {
         foldedProduct(
-            input.word(offset) ^ secret.word(position), input.word(offset + 8) ^ secret.word(position + 8)
+            input.word(offset) ^ secret.word(position),
+            input.word(offset + 8) ^ secret.word(position + 8)
         )
     }
 

@@ -84,7 +84,9 @@ public struct TopicMatcher {
         return reached
     }
 
-    private func holds(_ assertion: PatternAssertion, _ before: PrecedingCharacter, _ next: UInt8?) -> Bool {
+    private func holds(_ assertion: PatternAssertion, _ before: PrecedingCharacter, _ next: UInt8?)
+        -> Bool
+    {
         let isWordNext = next.map { PatternClass.word.contains($0) } ?? false
         let isBoundary = (before == .wordCharacter) != isWordNext
         switch assertion {

@@ -208,7 +208,9 @@ private struct TopicSizes {
                     detail: "Following topics do not have the same number of partitions: "
                         + "[{\(list.joined(separator: ", "))}]")
             }
-            guard let count = counts.first ?? created.compactMap({ self[$0] }).max() else { continue }
+            guard let count = counts.first ?? created.compactMap({ self[$0] }).max() else {
+                continue
+            }
             for topic in created {
                 if fixed.contains(topic), let own = decided[topic], own != count {
                     throw StreamsTopics.Problem(
