@@ -44,7 +44,7 @@ public struct BrokerSessions: Sendable {
 
     /// Records the directories that have failed since the broker process started. The broker
     /// reports the full list each time.
-    public mutating func noteFailed(_ directories: [KafkaUUID], of broker: Int32) {
+    public mutating func recordFailed(_ directories: [KafkaUUID], of broker: Int32) {
         sessions[broker]?.failedDirectories = directories
     }
 
@@ -75,7 +75,7 @@ public struct BrokerSessions: Sendable {
 
     /// Records that the broker may shut down once all active brokers have applied `offset`. Only
     /// the first call of a shutdown has an effect.
-    public mutating func noteShutdown(of broker: Int32, at offset: Int64) {
+    public mutating func recordShutdown(of broker: Int32, at offset: Int64) {
         if sessions[broker]?.shutdownOffset == nil { sessions[broker]?.shutdownOffset = offset }
     }
 

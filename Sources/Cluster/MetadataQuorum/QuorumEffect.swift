@@ -76,13 +76,13 @@ public enum QuorumEffect: Sendable {
 
 /// An event that a member reports to the operator.
 public enum QuorumReport: Sendable, Equatable {
-    case asksForVotes(LeaderEpoch)
+    case requestsVotes(LeaderEpoch)
     case leads(LeaderEpoch, from: Offset)
-    case leadsNoLonger(LeaderEpoch)
+    case lostLeadership(LeaderEpoch)
     /// No majority of the voters has fetched from this leader for `silentMs` milliseconds.
     case lostMajority(silentMs: Int64)
     /// The log diverges from the leader's and is truncated to `at`.
-    case cutsLog(at: Offset)
+    case truncatesLog(at: Offset)
     case fetchesSnapshot(String)
     case cannotReadSnapshot(String)
     /// Data from another member was rejected.

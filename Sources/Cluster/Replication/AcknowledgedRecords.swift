@@ -8,7 +8,7 @@ import LogStorage
 /// waits for it (ADR 5).
 extension PartitionReplica {
     /// Marks every record in the log as acknowledged, whether or not it is on disk.
-    public func acknowledgedAtOnce(durability: Durability) {
+    public func acknowledgeAll(durability: Durability) {
         if durability == .flushed { acknowledgedEnd = log.logEndOffset }
     }
 

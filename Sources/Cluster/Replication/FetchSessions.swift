@@ -19,11 +19,11 @@ public struct FetchInterest: Equatable, Sendable {
     public var logStartOffset: Offset
     /// The values last sent to the client. An incremental response may omit the partition if they
     /// are unchanged.
-    public var toldHighWatermark: Offset = Offset(-1)
-    public var toldLogStartOffset: Offset = Offset(-1)
+    public var reportedHighWatermark: Offset = Offset(-1)
+    public var reportedLogStartOffset: Offset = Offset(-1)
     /// Whether the last response for this partition was an error. If so, the next response always
     /// includes the partition.
-    public var toldError = false
+    public var reportedError = false
 
     public init(
         topicID: KafkaUUID, topic: String, partition: Int32, fetchOffset: Offset, maxBytes: Int32,
@@ -161,9 +161,9 @@ public final class FetchSession {
     public func told(
         _ place: Place, highWatermark: Offset, logStartOffset: Offset, error: Bool
     ) {
-        slots[place.slot].interest.toldHighWatermark = highWatermark
-        slots[place.slot].interest.toldLogStartOffset = logStartOffset
-        slots[place.slot].interest.toldError = error
+        slots[place.slot].interest.reportedHighWatermark = highWatermark
+        slots[place.slot].interest.reportedLogStartOffset = logStartOffset
+        slots[place.slot].interest.reportedError = error
     }
 
     /// Moves the `served` partitions to the end of the serving order, so that no partition starves

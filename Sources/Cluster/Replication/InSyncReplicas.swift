@@ -116,7 +116,7 @@ struct InSyncReplicas: Equatable, Sendable {
 
     /// Applies the AlterPartition response. Returns whether the ISR may have changed.
     mutating func answered(
-        _ proposal: IsrProposal, _ response: IsrAnswer, leaderEpoch: LeaderEpoch
+        _ proposal: IsrProposal, _ response: IsrProposalResult, leaderEpoch: LeaderEpoch
     ) -> Bool {
         guard proposal == pending else { return false }
         switch response {

@@ -11,14 +11,14 @@ extension PartitionReplica {
     }
 
     /// `min.insync.replicas`, capped at the number of replicas.
-    public var leastInSync: Int { min(log.config.minInSyncReplicas, followers.count + 1) }
+    public var minInSyncReplicas: Int { min(log.config.minInSyncReplicas, followers.count + 1) }
 
     /// The ISR size, including a replica that the controller has not confirmed yet.
     public var inSyncCount: Int { followers.isEmpty ? 1 : inSync.maximalCount }
 
     /// Whether `acks=-1` requests are rejected because the ISR is too small.
     public var lacksReplicas: Bool {
-        !followers.isEmpty && inSync.committed.count < leastInSync
+        !followers.isEmpty && inSync.committed.count < minInSyncReplicas
     }
 
     /// Returns whether `broker` is a follower of this leader.
@@ -137,8 +137,8 @@ extension PartitionReplica {
 
     /// Applies the AlterPartition response and returns the requests to wake. A response to an older
     /// proposal is ignored.
-    public func isrAnswered(
-        _ proposal: IsrProposal, _ response: IsrAnswer, durability: Durability
+    public func isrProposalCompleted(
+        _ proposal: IsrProposal, _ response: IsrProposalResult, durability: Durability
     ) -> Wakes {
         guard let leaderEpoch,
             inSync.answered(proposal, response, leaderEpoch: leaderEpoch)

@@ -55,7 +55,7 @@ public struct IsrProposal: Equatable, Sendable {
 }
 
 /// The outcome of an `IsrProposal`.
-public enum IsrAnswer: Equatable, Sendable {
+public enum IsrProposalResult: Equatable, Sendable {
     /// The proposal was accepted, resulting in this partition state.
     case accepted(leaderEpoch: LeaderEpoch, partitionEpoch: Int32, isr: [BrokerID])
     /// The controller's error for the partition, or an error that represents a lost request.

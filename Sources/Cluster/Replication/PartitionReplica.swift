@@ -185,7 +185,7 @@ public final class PartitionReplica {
         guard leaderEpoch != nil else { return [] }
         var held = held(durability)
         if !followers.isEmpty, !PlantedBug.watermarkOfOne.isPlanted {
-            guard inSync.committed.count >= leastInSync || PlantedBug.ignoredMinimum.isPlanted
+            guard inSync.committed.count >= minInSyncReplicas || PlantedBug.ignoredMinimum.isPlanted
             else {
                 sometimes(.highWatermarkHeldBack)
                 return []

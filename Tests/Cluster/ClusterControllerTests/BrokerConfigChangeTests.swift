@@ -165,7 +165,7 @@ import Testing
             #expect(entry.value == value && entry.synonyms.first?.value == value, "\(key)")
             #expect(entry.configSource == ConfigSource.dynamicBroker.rawValue, "\(key)")
         }
-        #expect(cluster.controller.brokerConfigs.passedOver.isEmpty)
+        #expect(cluster.controller.brokerConfigs.ignoredKeys.isEmpty)
         let type = "listener.name.s.ssl.keystore.type"
         _ = try set(&cluster, .broker(1), [type: "PEM"])
         let synonyms = try describe(cluster, .broker(1), type).synonyms

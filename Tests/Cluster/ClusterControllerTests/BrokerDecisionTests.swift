@@ -209,7 +209,7 @@ import Testing
         heartbeat.currentMetadataOffset = cluster.nextOffset
         heartbeat.offlineLogDirs = [old]
         heartbeat.wantFence = true
-        sessions.noteFailed(heartbeat.offlineLogDirs, of: 1)
+        sessions.recordFailed(heartbeat.offlineLogDirs, of: 1)
         try cluster.apply(cluster.controller.heartbeat(heartbeat, sessions: sessions))
         let lost = try cluster.partition("t")
         #expect(lost.leader == -1 && lost.lastKnownELR == [1])
@@ -561,7 +561,7 @@ import Testing
         #expect(cluster.image.brokers[1]?.inControlledShutdown == true)
         #expect(try cluster.partition("t").leader == 2)
         let end = cluster.nextOffset - 1
-        sessions.noteShutdown(of: 1, at: end)
+        sessions.recordShutdown(of: 1, at: end)
         let second = cluster.controller.heartbeat(request, sessions: sessions)
         #expect(!second.response.shouldShutDown)
         let epoch = try #require(cluster.image.brokers[2]).epoch

@@ -22,7 +22,7 @@ final class TransactionTranscript {
     /// While true, written records are not committed.
     private var holds = false
     private var nextRequest: UInt64 = 1
-    private var orders: [MarkerOrder] = []
+    private var orders: [MarkerWriteRequest] = []
     private var shown = Offset.zero
     private var lines: [String] = []
 

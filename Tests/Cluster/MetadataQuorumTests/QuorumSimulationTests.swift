@@ -150,11 +150,11 @@ import Testing
         try quorum.run(ms: 10_000) { quorum.leader != nil }
         let leader = try #require(quorum.leader)
         #expect(
-            leader.member?.upgradeObstacle?.contains("has not reported its directory ID") == true)
+            leader.member?.upgradeBlocker?.contains("has not reported its directory ID") == true)
         let other = try #require(quorum.sorted.first { $0.id != leader.id })
-        #expect(other.member?.upgradeObstacle?.contains("is not the leader") == true)
-        try quorum.run(ms: 10_000) { leader.member?.upgradeObstacle == nil }
-        #expect(leader.member?.upgradeObstacle == nil)
+        #expect(other.member?.upgradeBlocker?.contains("is not the leader") == true)
+        try quorum.run(ms: 10_000) { leader.member?.upgradeBlocker == nil }
+        #expect(leader.member?.upgradeBlocker == nil)
         func describe(versions: ClosedRange<Int16>) throws {
             _ = try quorum.ask(
                 .updateRaftVoter(
@@ -173,10 +173,10 @@ import Testing
         }
         try describe(versions: 0...0)
         #expect(
-            leader.member?.upgradeObstacle
+            leader.member?.upgradeBlocker
                 == "Voter \(other.id.rawValue) does not support kraft.version 1.")
         try describe(versions: 0...1)
-        #expect(leader.member?.upgradeObstacle == nil)
+        #expect(leader.member?.upgradeBlocker == nil)
         try quorum.raiseKRaftVersion(on: leader)
         #expect(leader.member?.kraftVersion == 1 && leader.member?.committedKRaftVersion == 0)
         try heal(quorum, 8)
@@ -201,12 +201,12 @@ import Testing
                 try quorum.run(ms: quorum.pick(1...4_000))
                 guard let leader = quorum.leader else { continue }
                 try quorum.append("r\(step)", on: leader)
-                guard leader.member?.upgradeObstacle == nil else { continue }
+                guard leader.member?.upgradeBlocker == nil else { continue }
                 if leader.member?.kraftVersion == 0 { raised += 1 }
                 try quorum.raiseKRaftVersion(on: leader)
             }
             try heal(quorum, seed)
-            try quorum.run(ms: 20_000) { quorum.leader?.member?.upgradeObstacle == nil }
+            try quorum.run(ms: 20_000) { quorum.leader?.member?.upgradeBlocker == nil }
             let leader = try #require(quorum.leader, "seed \(seed)")
             try quorum.raiseKRaftVersion(on: leader)
             let last = try #require(quorum.sorted.first { $0.id != leader.id })

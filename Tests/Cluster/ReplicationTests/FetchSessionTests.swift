@@ -78,12 +78,15 @@ import Testing
         let session = FetchSession.sessionless([interest(0), interest(1)], usesTopicIDs: true)
         let position = try #require(session.inOrder.first { _ in true })
         session.told(position, highWatermark: Offset(5), logStartOffset: Offset(2), error: true)
-        #expect(session[position].toldHighWatermark == Offset(5) && session[position].toldError)
+        #expect(
+            session[position].reportedHighWatermark == Offset(5) && session[position].reportedError)
         session.update(with: [interest(0, from: 9), interest(2)], forgetting: [interest(1).key])
         #expect(session.interests.map(\.partition) == [0, 2])
         #expect(session[position].fetchOffset == Offset(9))
         // A partition that a request lists again is reported in full again.
-        #expect(session[position].toldHighWatermark == Offset(-1) && !session[position].toldError)
+        #expect(
+            session[position].reportedHighWatermark == Offset(-1)
+                && !session[position].reportedError)
         session.update(with: [], forgetting: [interest(7).key])
         #expect(session.interests.map(\.partition) == [0, 2])
         session.update(with: [], forgetting: [interest(0).key, interest(2).key])

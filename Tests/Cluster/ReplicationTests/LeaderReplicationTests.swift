@@ -68,7 +68,7 @@ import Testing
     }
 
     private func accept(_ proposal: IsrProposal, partitionEpoch: Int32) -> PartitionReplica.Wakes {
-        replica.isrAnswered(
+        replica.isrProposalCompleted(
             proposal,
             .accepted(
                 leaderEpoch: proposal.leaderEpoch, partitionEpoch: partitionEpoch,
@@ -77,7 +77,8 @@ import Testing
     }
 
     private func refuse(_ proposal: IsrProposal, _ error: KafkaError) {
-        _ = replica.isrAnswered(proposal, .refused(error.rawValue), durability: .replicated)
+        _ = replica.isrProposalCompleted(
+            proposal, .refused(error.rawValue), durability: .replicated)
     }
 
     private var isr: [Int32] { replica.inSync.committed.map(\.rawValue) }

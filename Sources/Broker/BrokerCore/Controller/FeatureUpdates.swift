@@ -9,9 +9,9 @@ extension ActiveController {
     ) -> UpdateFeaturesResponse {
         let requested = request.featureUpdates.first { $0.feature == Feature.kraft.rawValue }
         let raises = requested.map { $0.maxVersionLevel > quorum.kraftVersion } ?? false
-        let obstacle = raises ? quorum.upgradeObstacle : nil
+        let obstacle = raises ? quorum.upgradeBlocker : nil
         let response = decide { controller, _ in
-            controller.updateFeatures(request, context: context, kraftObstacle: obstacle)
+            controller.updateFeatures(request, context: context, kraftUpgradeBlocker: obstacle)
         }
         guard raises, !request.validateOnly, response.errorCode == KafkaError.none.rawValue
         else { return response }

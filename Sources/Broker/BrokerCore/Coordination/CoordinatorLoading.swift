@@ -46,7 +46,7 @@ extension ShardCell {
                         .coordinator(
                             .recordsSkipped(
                                 partition.topicPartition, count: replay.skipped,
-                                first: replay.firstFault ?? "")))
+                                first: replay.firstSkipReason ?? "")))
                 }
             } catch {
                 report(.coordinator(.notLoaded(partition.topicPartition, reason: "\(error)")))

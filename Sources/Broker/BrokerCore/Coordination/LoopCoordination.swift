@@ -82,7 +82,7 @@ extension BrokerLoop: CoordinatorServices {
         guard view.remoteCoordinator(ofTransaction: addition.transactionalID) != nil else {
             return join(addition, verifyOnly: verifyOnly, now: now, then: then)
         }
-        let timeout = addition.waits ? view.transactionSettings.additionPatienceMs : 0
+        let timeout = addition.waits ? view.transactionSettings.additionTimeoutMs : 0
         RemoteJoin(
             addition, verifyOnly: verifyOnly, until: now.deadline(afterMs: timeout), done: then
         ).resume(on: self, now: now)

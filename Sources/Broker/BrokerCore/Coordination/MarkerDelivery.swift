@@ -23,7 +23,7 @@ private struct MarkerSender {
     /// Writes the markers that a coordinator requested. `then` receives an error or `none` for each
     /// partition, in one or several calls.
     func deliver(
-        _ order: MarkerOrder, now: ClockReading,
+        _ order: MarkerWriteRequest, now: ClockReading,
         then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
     ) {
         var results: [TopicPartition: KafkaError] = [:]

@@ -107,9 +107,9 @@ struct FetchResults {
         _ fetch: PartitionFetch, for interest: FetchInterest, at place: FetchSession.Place
     ) -> Bool {
         var hasChanged =
-            !isIncremental || fetch.isUrgent || interest.toldError
-            || fetch.highWatermark != interest.toldHighWatermark
-            || fetch.logStartOffset != interest.toldLogStartOffset
+            !isIncremental || fetch.isUrgent || interest.reportedError
+            || fetch.highWatermark != interest.reportedHighWatermark
+            || fetch.logStartOffset != interest.reportedLogStartOffset
         if let records = fetch.records {
             if let missing = records.cold { cold.append(missing) }
             if records.slice != nil {

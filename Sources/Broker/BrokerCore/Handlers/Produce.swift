@@ -130,7 +130,7 @@ struct ProduceHandler {
             throw .error(
                 .notEnoughReplicas,
                 "\(cell.topicPartition) has \(replica.inSyncCount) in-sync replicas, but "
-                    + "min.insync.replicas requires \(replica.leastInSync)")
+                    + "min.insync.replicas requires \(replica.minInSyncReplicas)")
         }
         // A response that waits for the sync also waits for the write.
         let awaitsSync = acks == -1 && durability == .flushed
@@ -154,7 +154,7 @@ struct ProduceHandler {
             replica.awaitHighWatermark(end, ticket: ticket)
             exchange.wait(for: end, in: cell, position)
         } else {
-            replica.acknowledgedAtOnce(durability: durability)
+            replica.acknowledgeAll(durability: durability)
         }
         loop.requestFlush(replica, cell)
     }

@@ -6,7 +6,7 @@ import MetadataQuorum
 /// and the thread's counters.
 public struct ControllerReport: Sendable {
     var isActive: Bool
-    var quorum: QuorumMeasures
+    var quorum: QuorumMetrics
     var counts: ControllerCounts
     /// When the report was created (monotonic, ms).
     var createdMs: Int64

@@ -85,7 +85,7 @@ public final class GroupLags {
     }
 
     private func position(
-        of committed: GroupMeasures.Position, _ view: BrokerView, _ now: ClockReading
+        of committed: GroupMetrics.Position, _ view: BrokerView, _ now: ClockReading
     ) -> GroupLag.Position {
         let partition = committed.partition
         var position = GroupLag.Position(
@@ -116,7 +116,7 @@ public final class GroupLags {
 
 extension BrokerView {
     /// The groups of all shards that are active here.
-    func groupMetrics() -> [GroupMeasures] {
+    func groupMetrics() -> [GroupMetrics] {
         coordinators.groups.sorted { $0.key < $1.key }
             .flatMap { $0.value.read { $0.measures() } ?? [] }
             .sorted { $0.groupID < $1.groupID }

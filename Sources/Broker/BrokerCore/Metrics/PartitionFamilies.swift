@@ -72,7 +72,7 @@ extension NodeMetrics {
         }
         func gauge(
             _ domain: String, _ type: String, _ name: String, _ help: String,
-            _ value: (ReplicaMeasures) -> Int
+            _ value: (ReplicaMetrics) -> Int
         ) -> MetricFamily {
             MetricFamily(
                 MetricName(domain, type, name), .gauge, help, labels, rows.replicas.map(value))
@@ -131,7 +131,7 @@ extension NodeMetrics {
     /// each partition once.
     func topicFamilies(_ rows: PartitionRows) -> [MetricFamily] {
         var labels = LabelTable()
-        var led: [ReplicaMeasures] = []
+        var led: [ReplicaMetrics] = []
         var leaders = LabelTable()
         var topics = LabelTable()
         var counts: [Int] = []
@@ -147,7 +147,7 @@ extension NodeMetrics {
         leaders.add([("id", "\(node)"), ("address", address)])
         func gauge(
             _ name: String, _ help: String, confluent: String? = nil,
-            _ value: (ReplicaMeasures) -> Int
+            _ value: (ReplicaMetrics) -> Int
         ) -> MetricFamily {
             let strimzi = "kafka_topic_partition_\(name)"
             return MetricFamily(

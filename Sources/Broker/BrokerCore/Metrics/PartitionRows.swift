@@ -8,7 +8,7 @@ import Replication
 /// Each partition is locked only while its values are copied, so clients never wait longer than
 /// that.
 struct PartitionRows {
-    private(set) var replicas: [ReplicaMeasures] = []
+    private(set) var replicas: [ReplicaMetrics] = []
     private(set) var names: [TopicPartition] = []
     /// The traffic of each topic, ordered by name.
     private(set) var topics: [(name: String, traffic: Traffic)] = []
@@ -30,7 +30,7 @@ struct PartitionRows {
     }
 
     /// Returns the number of replicas that satisfy `condition`.
-    func count(_ condition: (ReplicaMeasures) -> Bool) -> Int {
+    func count(_ condition: (ReplicaMetrics) -> Bool) -> Int {
         replicas.reduce(0) { $0 + (condition($1) ? 1 : 0) }
     }
 }

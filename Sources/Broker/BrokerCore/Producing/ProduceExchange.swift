@@ -142,7 +142,7 @@ final class ProduceExchange {
         let replica = wait.cell.enter()
         defer { wait.cell.leave() }
         if replica.highWatermark >= wait.required {
-            if replica.inSyncCount < replica.leastInSync {
+            if replica.inSyncCount < replica.minInSyncReplicas {
                 fail(wait.position, .notEnoughReplicasAfterAppend)
             }
         } else if replica.leaderEpoch == nil {

@@ -4,7 +4,7 @@ public import KafkaWire
 public enum QuorumEvent: Sendable {
     case electionStarted(LeaderEpoch)
     case leads(LeaderEpoch, from: Offset)
-    case leadsNoLonger(LeaderEpoch)
+    case lostLeadership(LeaderEpoch)
     case majorityLost(silentMs: Int64)
     case logTruncated(at: Offset)
     case snapshotFetched(String)
@@ -23,7 +23,7 @@ public enum QuorumEvent: Sendable {
                 "quorum-led", .info,
                 "this node became the leader of epoch \(epoch) at offset \(start)",
                 [("epoch", "\(epoch)"), ("offset", "\(start)")])
-        case .leadsNoLonger(let epoch):
+        case .lostLeadership(let epoch):
             Self.message(
                 "quorum-led-no-longer", .info,
                 "this node is no longer the leader of epoch \(epoch)",

@@ -10,7 +10,7 @@ public struct EffectiveConfig: Equatable, Sendable {
 
 /// A snapshot of a broker's effective configs. In order of precedence: per-broker dynamic configs,
 /// cluster-wide dynamic configs, the static configuration, and defaults.
-public struct BrokerConfigsInForce: ConfigValues, Sendable {
+public struct EffectiveBrokerConfigs: ConfigValues, Sendable {
     /// The per-broker dynamic configs.
     var own: ConfigSet
     /// The cluster-wide dynamic configs.
@@ -42,7 +42,7 @@ public struct BrokerConfigsInForce: ConfigValues, Sendable {
 
     /// The sorted keys that are set dynamically, per broker or cluster-wide, but are not in effect.
     /// An earlier version or Apache Kafka stored them.
-    public var passedOver: [String] {
+    public var ignoredKeys: [String] {
         let set = Set(own.names).union(all.names)
         return set.filter { BrokerConfigs.scope($0) != nil && changed($0) == nil }.sorted()
     }
@@ -91,9 +91,9 @@ public struct BrokerConfigsInForce: ConfigValues, Sendable {
 }
 
 /// The effective configs of a topic: its overrides, or else the broker's defaults.
-public struct TopicConfigsInForce: ConfigValues, Sendable {
+public struct EffectiveTopicConfigs: ConfigValues, Sendable {
     let own: ConfigSet
-    let broker: BrokerConfigsInForce
+    let broker: EffectiveBrokerConfigs
 
     public func value(_ name: String) -> ConfigValue? {
         own.value(name) ?? broker.value(ofTopicKey: name)?.value ?? TopicConfigs.defaultValues[name]
@@ -115,16 +115,16 @@ public struct TopicConfigsInForce: ConfigValues, Sendable {
 
 extension Controller {
     /// This broker's configs.
-    public var brokerConfigs: BrokerConfigsInForce {
-        BrokerConfigsInForce(
+    public var brokerConfigs: EffectiveBrokerConfigs {
+        EffectiveBrokerConfigs(
             own: image.configs[.broker(settings.nodeID)], all: image.configs[.allBrokers],
             file: settings.staticConfigs, given: settings.givenConfigs)
     }
 
     /// Returns a topic's effective configs on this broker. An unknown topic is treated as having no
     /// overrides.
-    public func topicConfigs(of topic: String) -> TopicConfigsInForce {
-        TopicConfigsInForce(own: image.configs[.topic(topic)], broker: brokerConfigs)
+    public func topicConfigs(of topic: String) -> EffectiveTopicConfigs {
+        EffectiveTopicConfigs(own: image.configs[.topic(topic)], broker: brokerConfigs)
     }
 
     /// Returns the configs for the CreateTopics response, version 5 and later (KIP-525).
@@ -133,7 +133,7 @@ extension Controller {
     ) -> [CreateTopicsResponse.CreatableTopicConfigs] {
         var own = ConfigSet()
         for config in topic.configs { own[config.name] = config.value }
-        let configs = TopicConfigsInForce(own: own, broker: brokerConfigs)
+        let configs = EffectiveTopicConfigs(own: own, broker: brokerConfigs)
         let shown = TopicConfigs.all.filter { !$0.isInternal || own[$0.name] != nil }
         return shown.sorted { $0.name < $1.name }.map { definition in
             let config = configs.effective(definition)

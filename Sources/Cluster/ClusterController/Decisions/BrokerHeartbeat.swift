@@ -12,8 +12,8 @@ extension Controller {
     /// records failed or cordoned directories.
     ///
     /// The caller updates `sessions` with the contact (`touch`), the failed directories
-    /// (`noteFailed`) and, during a controlled shutdown, the end offset of the records
-    /// (`noteShutdown`).
+    /// (`recordFailed`) and, during a controlled shutdown, the end offset of the records
+    /// (`recordShutdown`).
     ///
     /// - Returns: The decision. Its error is STALE_BROKER_EPOCH if the heartbeat is from another
     ///   incarnation.

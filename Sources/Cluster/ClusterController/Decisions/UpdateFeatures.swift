@@ -15,18 +15,19 @@ extension Controller {
     /// A dry run (`validateOnly`) only validates. Enabling ELR also sets a cluster-wide
     /// `min.insync.replicas` and removes per-broker values.
     ///
-    /// - Parameter kraftObstacle: The reason, if any, that the quorum cannot upgrade
+    /// - Parameter kraftUpgradeBlocker: The reason, if any, that the quorum cannot upgrade
     ///   `kraft.version`. The quorum performs that upgrade itself.
     /// - Returns: The decision. A rejection has INVALID_UPDATE_VERSION and the first failing
     ///   feature's error.
     public func updateFeatures(
-        _ request: UpdateFeaturesRequest, context: DecisionContext, kraftObstacle: String? = nil
+        _ request: UpdateFeaturesRequest, context: DecisionContext,
+        kraftUpgradeBlocker: String? = nil
     ) -> Decision<UpdateFeaturesResponse> {
         var decision = Decision(UpdateFeaturesResponse())
         do throws(DecisionFailure) {
             for update in request.featureUpdates {
                 decision.records += try records(
-                    for: update, among: request.featureUpdates, kraftObstacle)
+                    for: update, among: request.featureUpdates, kraftUpgradeBlocker)
             }
         } catch {
             decision.records = []
@@ -48,7 +49,7 @@ extension Controller {
 
     private func records(
         for update: UpdateFeaturesRequest.FeatureUpdateKey,
-        among updates: [UpdateFeaturesRequest.FeatureUpdateKey], _ kraftObstacle: String?
+        among updates: [UpdateFeaturesRequest.FeatureUpdateKey], _ kraftUpgradeBlocker: String?
     ) throws(DecisionFailure) -> [MetadataRecord] {
         let name = update.feature
         let level = update.maxVersionLevel
@@ -60,7 +61,7 @@ extension Controller {
             if level < current {
                 throw Self.invalid(name, level, "Can't downgrade the version of this feature.")
             }
-            if let kraftObstacle { throw Self.invalid(name, level, kraftObstacle) }
+            if let kraftUpgradeBlocker { throw Self.invalid(name, level, kraftUpgradeBlocker) }
             return []
         } else {
             try checkDependencies(of: name, level, among: updates)

@@ -24,7 +24,7 @@ struct ElectionRules {
         options = image.recordOptions
         self.brokers = brokers
         configs = image.configs
-        let defaults = TopicConfigsInForce(own: [:], broker: controller.brokerConfigs)
+        let defaults = EffectiveTopicConfigs(own: [:], broker: controller.brokerConfigs)
         defaultMinISR = defaults.number(Self.minISRKey)
         defaultUnclean = defaults.value(Self.uncleanKey)
         self.mayLead = mayLead ?? { brokers[$0]?.isActive ?? false }

@@ -89,7 +89,7 @@ extension Controller {
 /// The effective configs of a group: its overrides, or else the broker's values.
 private struct EffectiveGroupConfigs: ConfigValues {
     let own: ConfigSet
-    let broker: BrokerConfigsInForce
+    let broker: EffectiveBrokerConfigs
 
     func value(_ name: String) -> ConfigValue? {
         own.value(name) ?? GroupConfigs.brokerSynonym(name).flatMap { broker.value($0) }

@@ -9,7 +9,7 @@ public struct CoordinatorReplay {
     /// The number of records that were skipped because they have no key or are of an unknown type.
     public private(set) var skipped = 0
     /// The offset of the first skipped record, and the reason.
-    public private(set) var firstFault: String?
+    public private(set) var firstSkipReason: String?
     /// By key, the records of a known type that cannot be decoded and that no later one replaces.
     private var undecodable: [[UInt8]: (offset: Offset, error: WireError)] = [:]
 
@@ -88,6 +88,6 @@ public struct CoordinatorReplay {
 
     private mutating func recordSkip(_ problem: String, _ record: Record) {
         skipped += 1
-        firstFault = firstFault ?? "offset \(record.offset): \(problem)"
+        firstSkipReason = firstSkipReason ?? "offset \(record.offset): \(problem)"
     }
 }

@@ -20,13 +20,13 @@ extension TransactionMachine {
             return outbox.reply(respondent.reply(.failure(.invalidProducerIDMapping)))
         }
         guard !present.state.isPrepared else {
-            guard addition.waits, settings.additionPatienceMs > 0 else {
+            guard addition.waits, settings.additionTimeoutMs > 0 else {
                 return outbox.reply(respondent.reply(.failure(.concurrentTransactions)))
             }
             return parked.append(
                 ParkedAddition(
                     addition: addition, respondent: respondent,
-                    deadlineMs: now.monotonicMs + settings.additionPatienceMs))
+                    deadlineMs: now.monotonicMs + settings.additionTimeoutMs))
         }
         if let error = Self.refusal(of: addition.producer, present) {
             return outbox.reply(respondent.reply(.failure(error)))

@@ -160,7 +160,7 @@ extension TransactionMachine {
     ) {
         outbox.perform(
             .writeMarkers(
-                MarkerOrder(
+                MarkerWriteRequest(
                     transactionalID: id, producer: transaction.producer,
                     commits: transaction.state == .prepareCommit,
                     coordinatorEpoch: coordinatorEpoch.rawValue, version: transaction.version,
@@ -170,7 +170,7 @@ extension TransactionMachine {
     /// Handles the per-partition results of writing the markers of `order`. Deleted partitions
     /// report `none`.
     public func markersWritten(
-        _ order: MarkerOrder, _ results: [TopicPartition: KafkaError], _ now: Moment
+        _ order: MarkerWriteRequest, _ results: [TopicPartition: KafkaError], _ now: Moment
     ) {
         let id = order.transactionalID
         guard let transaction = transactions[id], transaction.state.isPrepared,

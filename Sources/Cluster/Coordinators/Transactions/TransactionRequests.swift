@@ -42,7 +42,7 @@ public struct PartitionAddition: Sendable {
     public var partitions: [TopicPartition]
     /// `transaction.version` of the client.
     public var version: Int16
-    /// Whether to wait up to `additionPatienceMs` for the previous transaction to complete, instead
+    /// Whether to wait up to `additionTimeoutMs` for the previous transaction to complete, instead
     /// of making the client retry.
     public var waits: Bool
 
@@ -77,7 +77,7 @@ public struct TransactionOutcome: Sendable {
 }
 
 /// Markers that end a transaction, for all partitions that still lack one.
-public struct MarkerOrder: Equatable, Sendable {
+public struct MarkerWriteRequest: Equatable, Sendable {
     public var transactionalID: String
     public var producer: ProducerIdentity
     public var commits: Bool
@@ -93,5 +93,5 @@ public enum TransactionCommand: Equatable, Sendable {
     /// Requests a producer id from the controller. The result is passed to `producerIDAllocated`.
     case allocateProducerID
     /// Writes transaction markers. The results are passed to `markersWritten`.
-    case writeMarkers(MarkerOrder)
+    case writeMarkers(MarkerWriteRequest)
 }

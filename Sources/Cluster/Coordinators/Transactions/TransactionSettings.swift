@@ -14,7 +14,7 @@ public struct TransactionSettings: Equatable, Sendable {
     public var expiryCheckMs: Int64 = 3_600_000
     /// `add.partitions.to.txn.retry.backoff.max.ms`: the maximum time that a produce request waits
     /// for the previous transaction to complete.
-    public var additionPatienceMs: Int64 = 100
+    public var additionTimeoutMs: Int64 = 100
     /// `transaction.partition.verification.enable`
     public var verifiesPartitions = true
     /// `transaction.two.phase.commit.enable`
@@ -46,7 +46,7 @@ public struct TransactionSettings: Equatable, Sendable {
         read("transactional.id.expiration.ms", &idExpirationMs)
         read("transaction.abort.timed.out.transaction.cleanup.interval.ms", &abortCheckMs)
         read("transaction.remove.expired.transaction.cleanup.interval.ms", &expiryCheckMs)
-        read("add.partitions.to.txn.retry.backoff.max.ms", &additionPatienceMs)
+        read("add.partitions.to.txn.retry.backoff.max.ms", &additionTimeoutMs)
         read("transaction.partition.verification.enable", &verifiesPartitions)
         read("transaction.two.phase.commit.enable", &allowsTwoPhaseCommit)
         read("request.timeout.ms", &markerTimeoutMs)

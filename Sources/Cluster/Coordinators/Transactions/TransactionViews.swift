@@ -6,7 +6,7 @@ import KafkaWire
 public struct TransactionFilter: Sendable {
     public var states: [TransactionState] = []
     /// Whether all requested state names were unknown, so that nothing matches.
-    public var admitsNoState = false
+    public var matchesNoState = false
     public var producerIDs: Set<Int64> = []
     /// Matches only transactions that began more than this many milliseconds ago, or all if
     /// negative (KIP-994).
@@ -15,7 +15,7 @@ public struct TransactionFilter: Sendable {
     public init() {}
 
     func admits(_ transaction: Transaction, now: Int64) -> Bool {
-        if admitsNoState { return false }
+        if matchesNoState { return false }
         if !states.isEmpty, !states.contains(transaction.state) { return false }
         if !producerIDs.isEmpty, !producerIDs.contains(transaction.producer.id.rawValue) {
             return false

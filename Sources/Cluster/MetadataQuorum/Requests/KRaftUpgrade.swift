@@ -7,7 +7,7 @@ extension QuorumReplica {
     /// The reason that this member cannot upgrade `kraft.version` to 1 now, or `nil` if it can. It
     /// must be the active leader and know each voter's directory id, which voters report with
     /// UpdateRaftVoter.
-    public var upgradeObstacle: String? {
+    public var upgradeBlocker: String? {
         guard let role = role.leader, isActiveLeader else {
             return "This node is not the leader of the metadata quorum."
         }
@@ -26,12 +26,12 @@ extension QuorumReplica {
 
     /// Writes `kraft.version` 1 and the voters, in one batch; committed once a majority has it.
     ///
-    /// - Precondition: `upgradeObstacle` is `nil`.
+    /// - Precondition: `upgradeBlocker` is `nil`.
     public func raiseKRaftVersion(now: QuorumTime) throws(QuorumError) {
         guard failure == nil, let role = role.leader else { throw .notLeader }
         guard !controls.isReconfigurable else { return }
         precondition(
-            upgradeObstacle == nil, "cannot upgrade kraft.version while a voter is not ready")
+            upgradeBlocker == nil, "cannot upgrade kraft.version while a voter is not ready")
         self.now = now
         try appendControls([
             .kraftVersion(KRaftVersionRecord(kRaftVersion: 1)),

@@ -161,7 +161,7 @@ extension QuorumReplica {
             let cut = log.divergence(
                 from: LeaderEpoch(diverging.epoch), end: Offset(diverging.endOffset))
             guard diverging.epoch >= 0, cut < endOffset, cut >= .zero else { return false }
-            emit(.report(.cutsLog(at: cut)))
+            emit(.report(.truncatesLog(at: cut)))
             sometimes(.metadataCut)
             try truncate(to: cut)
             return true

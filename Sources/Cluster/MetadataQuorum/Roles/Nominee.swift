@@ -23,7 +23,7 @@ extension QuorumReplica {
         leaderEndpoint = nil
         let nominee = nominee(formerLeader: nil)
         enter(.candidate(nominee))
-        emit(.report(.asksForVotes(epoch)))
+        emit(.report(.requestsVotes(epoch)))
         if nominee.votes.isWon { try becomeLeader(grantedBy: nominee.votes.granted) }
     }
 

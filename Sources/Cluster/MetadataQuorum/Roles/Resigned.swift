@@ -27,7 +27,7 @@ extension QuorumReplica {
 
     func becomeResigned(from leader: LeaderRole) {
         let successors = leader.votersByProgress.map(\.key).filter { $0.id != nodeID }
-        emit(.report(.leadsNoLonger(epoch)))
+        emit(.report(.lostLeadership(epoch)))
         enterResigned(successors: successors)
     }
 

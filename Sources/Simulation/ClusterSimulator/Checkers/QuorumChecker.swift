@@ -6,13 +6,13 @@ import MetadataQuorum
 /// nothing before a record of its own epoch.
 final class QuorumChecker {
     private unowned let world: SimulatedWorld
-    private var promises: [Int32: QuorumPromises] = [:]
+    private var promises: [Int32: QuorumCommitments] = [:]
     private var leaders: [Int32: Int32] = [:]
 
     init(_ world: SimulatedWorld) { self.world = world }
 
     /// Records and checks a node's quorum state, at startup and while it runs.
-    func record(_ now: QuorumPromises, of node: Int32) {
+    func record(_ now: QuorumCommitments, of node: Int32) {
         let before = promises[node]
         if now == before { return }
         promises[node] = now
@@ -26,7 +26,7 @@ final class QuorumChecker {
         }
     }
 
-    private func recordLeader(_ node: Int32, _ now: QuorumPromises) {
+    private func recordLeader(_ node: Int32, _ now: QuorumCommitments) {
         if let other = leaders[now.epoch], other != node {
             world.violation(
                 "nodes \(other) and \(node) are both leaders of quorum epoch \(now.epoch)")

@@ -228,7 +228,7 @@ import Testing
         let early = try raise(validateOnly: false)
         #expect(early.errorCode == KafkaError.invalidUpdateVersion.rawValue)
         #expect(early.errorMessage?.contains("has not reported its directory ID") == true)
-        try cluster.run { cluster[active].controller.quorum.upgradeObstacle == nil }
+        try cluster.run { cluster[active].controller.quorum.upgradeBlocker == nil }
         #expect(try raise(validateOnly: true).errorCode == 0)
         #expect(cluster[active].controller.quorum.kraftVersion == 0)
         #expect(try raise(validateOnly: false).errorCode == 0)

@@ -61,8 +61,8 @@ import Testing
             topicID: topic, partition: 3, leaderEpoch: LeaderEpoch(5), partitionEpoch: 8, isr: [])
         func answer(
             _ whole: KafkaError = .none, partition: Int32 = 3, _ error: KafkaError = .none
-        ) -> IsrAnswer {
-            IsrAnswer(
+        ) -> IsrProposalResult {
+            IsrProposalResult(
                 AlterPartitionResponse(
                     errorCode: whole.rawValue,
                     topics: [
@@ -80,7 +80,7 @@ import Testing
                 == .accepted(
                     leaderEpoch: LeaderEpoch(5), partitionEpoch: 9, isr: [BrokerID(1), BrokerID(2)])
         )
-        func refused(_ error: KafkaError) -> IsrAnswer { .refused(error.rawValue) }
+        func refused(_ error: KafkaError) -> IsrProposalResult { .refused(error.rawValue) }
         #expect(answer(.none, partition: 3, .fencedLeaderEpoch) == refused(.fencedLeaderEpoch))
         #expect(answer(.staleBrokerEpoch) == refused(.staleBrokerEpoch))
         #expect(answer(partition: 4) == refused(.unknownServerError))

@@ -145,8 +145,8 @@ final class ReplicaCluster {
                 return
             }
             let wakes = cell.locked {
-                $0.isrAnswered(
-                    proposal, IsrAnswer(decision.response, for: proposal),
+                $0.isrProposalCompleted(
+                    proposal, IsrProposalResult(decision.response, for: proposal),
                     durability: durability)
             }
             broker.loop.woken(wakes, now: now)

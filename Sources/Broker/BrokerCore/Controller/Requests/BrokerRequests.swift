@@ -45,14 +45,14 @@ extension BrokerHeartbeatRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         if active.image.brokers[brokerID]?.epoch == brokerEpoch {
             active.heard(from: brokerID, epoch: brokerEpoch, metadataOffset: currentMetadataOffset)
-            active.sessions.noteFailed(offlineLogDirs, of: brokerID)
+            active.sessions.recordFailed(offlineLogDirs, of: brokerID)
         }
         let result = active.decide { controller, _ in
             controller.heartbeat(self, sessions: active.sessions)
         }
         if let broker = active.image.brokers[brokerID], broker.epoch == brokerEpoch {
             if broker.inControlledShutdown {
-                active.sessions.noteShutdown(of: brokerID, at: active.endOffset.rawValue - 1)
+                active.sessions.recordShutdown(of: brokerID, at: active.endOffset.rawValue - 1)
             }
         }
         return result

@@ -48,7 +48,7 @@ private struct TransactionAdminHandler {
         filter.producerIDs = Set(request.producerIDFilters)
         filter.durationMs = request.durationFilter
         filter.states = request.stateFilters.compactMap { TransactionState(name: $0) }
-        filter.admitsNoState = !request.stateFilters.isEmpty && filter.states.isEmpty
+        filter.matchesNoState = !request.stateFilters.isEmpty && filter.states.isEmpty
         let shards = loop.view.coordinators.transactions.sorted { $0.key < $1.key }.map(\.value)
         let parts = shards.map { [filter] shard in
             GatheredPart(

@@ -263,7 +263,7 @@ public final class NodeCleaner: @unchecked Sendable {
 
 extension CleanerSettings {
     /// One cleaner's share of the `log.cleaner.*` keys in force.
-    fileprivate init(_ configs: BrokerConfigsInForce, cleaners: Int) {
+    fileprivate init(_ configs: EffectiveBrokerConfigs, cleaners: Int) {
         self.init()
         dedupeBufferBytes = Int(configs.number("log.cleaner.dedupe.buffer.size")) / cleaners
         ioBufferBytes = Int(configs.number("log.cleaner.io.buffer.size")) / cleaners

@@ -104,7 +104,7 @@ extension NodeController {
     private func reportSkipped(_ changed: Set<ConfigResource>) {
         let own = ConfigResource.broker(options.nodeID.rawValue)
         guard changed.contains(own) || changed.contains(.allBrokers) else { return }
-        let names = controller.brokerConfigs.passedOver
+        let names = controller.brokerConfigs.ignoredKeys
         guard !names.isEmpty else { return }
         environment.report(.config(.notApplied(names)))
     }
@@ -213,7 +213,7 @@ extension NodeController {
     }
 
     /// The state that this node must preserve as a member of the metadata quorum.
-    package var quorumPromises: QuorumPromises { quorum.promises }
+    package var quorumPromises: QuorumCommitments { quorum.promises }
 
     /// The voters of the metadata quorum as this node's log has them, committed or not.
     package var quorumVoters: VoterSet { quorum.voters }
@@ -246,11 +246,11 @@ extension NodeEvent {
     fileprivate init(_ report: QuorumReport) {
         self =
             switch report {
-            case .asksForVotes(let epoch): .quorum(.electionStarted(epoch))
+            case .requestsVotes(let epoch): .quorum(.electionStarted(epoch))
             case .leads(let epoch, let start): .quorum(.leads(epoch, from: start))
-            case .leadsNoLonger(let epoch): .quorum(.leadsNoLonger(epoch))
+            case .lostLeadership(let epoch): .quorum(.lostLeadership(epoch))
             case .lostMajority(let silentMs): .quorum(.majorityLost(silentMs: silentMs))
-            case .cutsLog(let offset): .quorum(.logTruncated(at: offset))
+            case .truncatesLog(let offset): .quorum(.logTruncated(at: offset))
             case .fetchesSnapshot(let name): .quorum(.snapshotFetched(name))
             case .cannotReadSnapshot(let reason): .quorum(.snapshotNotRead(reason: reason))
             case .refuses(let reason): .quorum(.messageRejected(reason: reason))

@@ -16,7 +16,7 @@ struct TopicLogConfigs: Sendable {
 }
 
 extension LogConfig {
-    fileprivate init(_ configs: TopicConfigsInForce, producerIDExpirationMs: Int64) {
+    fileprivate init(_ configs: EffectiveTopicConfigs, producerIDExpirationMs: Int64) {
         self.init()
         func bytes(_ key: String) -> Int { Int(configs.number(key)) }
         let policies = configs.list("cleanup.policy")
@@ -48,7 +48,7 @@ extension LogConfig {
         readCompression(configs)
     }
 
-    private mutating func readCompression(_ configs: TopicConfigsInForce) {
+    private mutating func readCompression(_ configs: EffectiveTopicConfigs) {
         guard let name = configs.text("compression.type"), name != "producer" else { return }
         compressionType = name == "uncompressed" ? CompressionType.none : .init(name: name)
         guard let type = compressionType, type != .none, type != .snappy else { return }

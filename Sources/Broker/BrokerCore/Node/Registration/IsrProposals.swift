@@ -79,16 +79,18 @@ extension NodeController {
                 return
             }
             isrProposals.nextAttempt = .min
-            for proposal in proposals { report(IsrAnswer(response, for: proposal), of: proposal) }
+            for proposal in proposals {
+                report(IsrProposalResult(response, for: proposal), of: proposal)
+            }
         }
         return true
     }
 
-    private func report(_ response: IsrAnswer, of proposal: IsrProposal) {
+    private func report(_ response: IsrProposalResult, of proposal: IsrProposal) {
         guard let cell = table.topics[proposal.topicID]?[proposal.partition] else { return }
         if case .refused = response { counts.failedISRUpdates += 1 }
         effects.wakes += cell.locked {
-            $0.isrAnswered(proposal, response, durability: options.durability)
+            $0.isrProposalCompleted(proposal, response, durability: options.durability)
         }
     }
 }
@@ -104,7 +106,7 @@ extension AlterPartitionRequest.PartitionData {
     }
 }
 
-extension IsrAnswer {
+extension IsrProposalResult {
     /// Extracts a proposal's result from the controller's response.
     init(_ response: AlterPartitionResponse, for proposal: IsrProposal) {
         let topic = response.topics.first { $0.topicID == proposal.topicID }

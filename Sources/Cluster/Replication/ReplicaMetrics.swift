@@ -2,14 +2,14 @@ public import KafkaWire
 import LogStorage
 
 /// The metrics of one replica, with Kafka's semantics. Leader-only values are 0 on other replicas.
-public struct ReplicaMeasures: Sendable {
+public struct ReplicaMetrics: Sendable {
     public var isLeader: Bool
     public var isOffline: Bool
     /// The number of assigned replicas and of in-sync replicas.
     public var replicaCount = 0
     public var inSyncCount = 0
     /// `min.insync.replicas`, capped at the number of replicas.
-    public var leastInSync = 0
+    public var minInSyncReplicas = 0
     public var isPreferredLeader = false
     public var highWatermark: Int64
     public var lastStableOffset: Int64
@@ -20,8 +20,8 @@ public struct ReplicaMeasures: Sendable {
     public var segmentCount: Int
 
     public var isUnderReplicated: Bool { isLeader && inSyncCount < replicaCount }
-    public var isUnderMinISR: Bool { isLeader && inSyncCount < leastInSync }
-    public var isAtMinISR: Bool { isLeader && inSyncCount == leastInSync }
+    public var isUnderMinISR: Bool { isLeader && inSyncCount < minInSyncReplicas }
+    public var isAtMinISR: Bool { isLeader && inSyncCount == minInSyncReplicas }
 }
 
 extension PartitionReplica {
@@ -29,8 +29,8 @@ extension PartitionReplica {
     public var inSyncReplicas: [BrokerID] { inSync.committed }
 
     /// Returns the current metrics of this replica, which is on broker `node`.
-    public func measures(on node: BrokerID) -> ReplicaMeasures {
-        var measures = ReplicaMeasures(
+    public func measures(on node: BrokerID) -> ReplicaMetrics {
+        var measures = ReplicaMetrics(
             isLeader: leaderEpoch != nil, isOffline: currentEpoch == nil,
             highWatermark: highWatermark.rawValue,
             lastStableOffset: log.lastStableOffset(highWatermark: highWatermark).rawValue,
@@ -39,7 +39,7 @@ extension PartitionReplica {
         guard measures.isLeader else { return measures }
         measures.replicaCount = max(1, replicas.count)
         measures.inSyncCount = max(1, inSync.committed.count)
-        measures.leastInSync = leastInSync
+        measures.minInSyncReplicas = minInSyncReplicas
         measures.isPreferredLeader = replicas.first.map { $0 == node } ?? true
         return measures
     }

@@ -2,7 +2,7 @@ import KafkaText
 import KafkaWire
 
 /// The metrics of one group.
-public struct GroupMeasures: Sendable {
+public struct GroupMetrics: Sendable {
     /// A group's committed offset in one partition, which is the next record to consume.
     public struct Position: Sendable {
         public var partition: TopicPartition
@@ -19,9 +19,9 @@ public struct GroupMeasures: Sendable {
 
 extension GroupMachine {
     /// Returns the metrics of all groups in this shard, sorted by id. Has no side effects.
-    public func measures() -> [GroupMeasures] {
+    public func measures() -> [GroupMetrics] {
         groups.sortedByKey().map { name, group in
-            GroupMeasures(
+            GroupMetrics(
                 groupID: name, state: group.common.stateName, memberCount: group.common.memberCount,
                 positions: offsets.committed.sorted(name).flatMap { topic, partitions in
                     partitions.map {

@@ -1,7 +1,7 @@
 import KafkaWire
 
 /// The metrics of one member of the metadata quorum.
-public struct QuorumMeasures: Sendable {
+public struct QuorumMetrics: Sendable {
     /// The state, named as in Kafka's `current-state` metric, such as `leader`, `follower` or
     /// `observer`.
     public var state: String
@@ -27,8 +27,8 @@ public struct CommitLatency: Sendable {
 
 extension QuorumReplica {
     /// Returns the member's current metrics.
-    public func measures() -> QuorumMeasures {
-        QuorumMeasures(
+    public func measures() -> QuorumMetrics {
+        QuorumMetrics(
             state: stateName, leader: state.leaderID, vote: state.votedID,
             epoch: state.leaderEpoch, highWatermark: highWatermark.rawValue,
             logEndOffset: endOffset.rawValue, voterCount: voters.count,

@@ -1,7 +1,7 @@
 import KafkaWire
 
 /// A quorum member's commitments to other members, exposed for invariant checks.
-package struct QuorumPromises: Equatable, Sendable {
+package struct QuorumCommitments: Equatable, Sendable {
     package let epoch: Int32
     /// The candidate that the member voted for in the epoch.
     package let voted: Int32?
@@ -13,9 +13,9 @@ package struct QuorumPromises: Equatable, Sendable {
 }
 
 extension QuorumReplica {
-    package var promises: QuorumPromises {
+    package var promises: QuorumCommitments {
         let leader = role.leader
-        return QuorumPromises(
+        return QuorumCommitments(
             epoch: state.leaderEpoch, voted: state.votedID < 0 ? nil : state.votedID,
             leads: leader != nil, epochStart: leader?.epochStart ?? .zero,
             committed: leader?.highWatermark)
