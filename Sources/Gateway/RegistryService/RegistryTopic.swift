@@ -54,9 +54,8 @@ struct RegistryTopic {
         let configs = try found?.get() ?? []
         let policy = configs.first { $0.name == "cleanup.policy" }?.value
         if policy != "compact" {
-            log.error(
-                "Topic \(topic) has cleanup.policy=\(policy ?? ""), which would delete schemas. Set it to compact"
-            )
+            let current = "cleanup.policy=\(policy ?? "")"
+            log.error("Topic \(topic) has \(current), which deletes schemas. Set it to compact")
         }
     }
 }

@@ -37,7 +37,7 @@ package struct RegistryError: Error, Sendable, Equatable {
     {
         RegistryError(
             42206,
-            "One or more references exist to the schema \(location.subject) version \(location.version): "
-                + "delete \(other.subject) version \(other.version) first.")
+            "One or more references exist to the schema \(location.subject) version "
+                + "\(location.version): delete \(other.subject) version \(other.version) first.")
     }
 }

@@ -90,8 +90,8 @@ struct QuorumChecks {
     mutating func allCaughtUp(_ nodes: [SimulatedQuorum.Node]) {
         for node in nodes where node.appliedEnd < end {
             violated(
-                "node \(node.id.rawValue) has applied only up to offset \(node.appliedEnd.rawValue) of "
-                    + "\(end.rawValue)")
+                "node \(node.id.rawValue) has applied only up to offset "
+                    + "\(node.appliedEnd.rawValue) of \(end.rawValue)")
         }
     }
 }

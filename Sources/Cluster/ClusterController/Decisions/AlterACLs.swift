@@ -47,7 +47,8 @@ extension Controller {
         }
         guard let permission = ACLPermission(rawValue: requested.permissionType) else {
             throw invalid(
-                "Invalid permission type \(requested.permissionType) in ACL; expected ALLOW or DENY."
+                "Invalid permission type \(requested.permissionType) in ACL; expected ALLOW or "
+                    + "DENY."
             )
         }
         if requested.resourceName.isEmpty {
@@ -58,7 +59,8 @@ extension Controller {
         }
         guard Principal(requested.principal) != nil else {
             throw invalid(
-                "Invalid principal '\(requested.principal)'; expected TYPE:NAME, such as User:alice."
+                "Invalid principal '\(requested.principal)'; expected TYPE:NAME, such as "
+                    + "User:alice."
             )
         }
         try checkHost(requested.host)

@@ -88,8 +88,8 @@ extension Controller {
         if requested < existing {
             throw .init(
                 .invalidPartitions,
-                "The topic \(topic.name) currently has \(existing) partition(s); \(requested) would "
-                    + "not be an increase.")
+                "The topic \(topic.name) currently has \(existing) partition(s); \(requested) "
+                    + "would not be an increase.")
         }
         let additional = requested - existing
         if let given = request.assignments?.count, given != additional {

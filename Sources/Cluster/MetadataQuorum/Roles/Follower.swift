@@ -204,7 +204,8 @@ extension QuorumReplica {
             emit(
                 .report(
                     .refuses(
-                        "The quorum leader sent records that do not start at the local log end offset"
+                        "The quorum leader sent records that do not start at the local log end "
+                            + "offset"
                     )))
             return false
         }

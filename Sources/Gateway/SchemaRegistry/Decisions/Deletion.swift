@@ -21,8 +21,8 @@ extension RegistryState {
         if isPermanent, !schema.isDeleted {
             throw RegistryError(
                 40407,
-                "Subject '\(subject)' Version \(location.version) was not deleted first before being "
-                    + "permanently deleted")
+                "Subject '\(subject)' Version \(location.version) was not deleted first before "
+                    + "being permanently deleted")
         }
         try checkUnused(location, isPermanent: isPermanent, except: nil)
         guard isPermanent else {

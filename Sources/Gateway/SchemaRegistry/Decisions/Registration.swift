@@ -146,8 +146,8 @@ extension RegistryState {
                     of: schema, after: old, isLenient: settings.isLenient, budget: budget)
             } catch {
                 throw .invalidSchema(
-                    "cannot compare it with version \(version.version): \(error), or set the subject's "
-                        + "compatibility to NONE")
+                    "cannot compare it with version \(version.version): \(error), or set the "
+                        + "subject's compatibility to NONE")
             }
             if !found.isEmpty {
                 return found.map(\.description) + [

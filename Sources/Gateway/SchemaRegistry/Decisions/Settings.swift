@@ -79,8 +79,8 @@ extension RegistryState {
         let schemas = subjects.keys.sorted().filter(subject.covers).flatMap { subjects[$0] ?? [] }
         if let schema = schemas.first(where: { !$0.isDeleted }) {
             throw .notPermitted(
-                "Cannot import since found existing subjects, such as \(schema.subject); delete them, "
-                    + "or set the mode with force=true")
+                "Cannot import since found existing subjects, such as \(schema.subject); delete "
+                    + "them, or set the mode with force=true")
         }
         let positions = Set(schemas.map(\.location))
         for location in positions.sorted(by: { $0.subject < $1.subject }) {
