@@ -29,10 +29,15 @@ class Member:
             self.process = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=events, stderr=errors)
         self.ended = None
+        self.parsed, self.parsed_bytes = [], 0
 
     def events(self):
-        lines = self.path.read_bytes().split(b"\n")[:-1]
-        return [json.loads(line) for line in lines if line.startswith(b"{")]
+        with open(self.path, "rb") as file:
+            file.seek(self.parsed_bytes)
+            lines = file.read().split(b"\n")[:-1]
+        self.parsed_bytes += sum(len(line) + 1 for line in lines)
+        self.parsed += [json.loads(line) for line in lines if line.startswith(b"{")]
+        return list(self.parsed)
 
     def owned(self):
         """What it owns by what it has told, an empty set before its first assignment."""
@@ -77,7 +82,9 @@ class Feed:
                 self.producer.produce(
                     self.topic, b"%d" % number, partition=partition, on_delivery=self.delivered)
                 number += 1
-            self.producer.poll(0.02)
+            # A poll returns at the first delivery, so it cannot pace the feed.
+            time.sleep(0.02)
+            self.producer.poll(0)
 
     def delivered(self, error, message):
         assert error is None, error
