@@ -78,7 +78,7 @@ private struct TelemetryHandler {
 
     /// `telemetry.max.bytes`: the maximum size of a push, both as received and after decompression.
     private var telemetryMaxBytes: Int {
-        Int(clamping: loop.view.controller.brokerConfigs.number("loop.telemetry.max.bytes"))
+        Int(clamping: loop.view.controller.brokerConfigs.number("telemetry.max.bytes"))
     }
 }
 

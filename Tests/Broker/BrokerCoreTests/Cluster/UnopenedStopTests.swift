@@ -54,7 +54,7 @@ import Testing
         disk.fail(.init(prefix: "/data/.kafka_cleanshutdown", isPermanent: true))
         node.controller.stop()
         disk.fail(nil)
-        #expect(node.reports.all.contains { $0.hasPrefix("/data: ") })
+        #expect(node.reports.all.contains { $0.hasPrefix("cannot close log directory /data") })
         #expect(try marker.read() == nil)
     }
 
