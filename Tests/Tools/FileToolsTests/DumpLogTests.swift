@@ -56,7 +56,7 @@ import ToolTestSupport
         let log = try directory.write("00000000000000000000.log", bytes)
         let flipped = tools.capture("dump-log", "--files", log)
         #expect(flipped.code == 1 && flipped.out.contains("isvalid: false"))
-        #expect(flipped.errors.contains("checksum"))
+        #expect(flipped.errors.contains("CRC"))
 
         let good = try batch(0, ["abc"], timestamp: 10)
         _ = try directory.write("00000000000000000000.log", good + [1, 2, 3])

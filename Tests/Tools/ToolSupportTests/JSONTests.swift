@@ -29,11 +29,16 @@ import Testing
     }
 
     @Test(arguments: [
-        "", "{", "[1,]", "{\"a\":}", "{\"a\" 1}", "\"a", "tru", "1 2", "+1", "\"\\ud800\"",
+        "", "{", "[1,]", "{\"a\":}", "{\"a\" 1}", "\"a", "tru", "1 2", "+1",
         String(repeating: "[", count: 100),
     ])
     func rejectsMalformedJSON(text: String) {
         #expect(throws: Failure.self) { try JSONValue(document: text) }
+    }
+
+    /// Kafka's parser accepts an unpaired surrogate too.
+    @Test func replacesUnpairedSurrogate() throws {
+        #expect(try JSONValue(document: #""\ud800""#).string == "\u{FFFD}")
     }
 
     @Test func roundTripsBase64() {

@@ -27,8 +27,10 @@ import Testing
         } else {
             let differs = zip(made.split(separator: "\n"), text.split(separator: "\n"))
                 .first { $0 != $1 }
+            // Compared separately, so that a failure does not print both pages.
+            let isCurrent = made == text
             #expect(
-                made == text,
+                isCurrent,
                 "docs/\(page) is out of date; run `make generate`: \(differs?.0 ?? "")")
         }
         #expect(
