@@ -53,7 +53,7 @@ FEW_AT_A_TIME := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=8
 # Spares a sub-make the time that SwiftPM takes to find that nothing needs building.
 BUILT := --assume-old=build --assume-old=build-tests --assume-old=programs
 # Client tests mostly wait, so more of them run at once than there are cores.
-CLIENT_TESTS ?= -n 8 --dist loadgroup
+CLIENT_TESTS ?= -n 8
 PYTEST := $(VENV)/bin/python -m pytest $(if $(findstring tests-clients/,$(CLIENT_TESTS)),,tests-clients)
 # The suites of client tests that need another server or a browser.
 SUITES := postgres activemq rabbitmq mosquitto kerberos prometheus browser
