@@ -17,13 +17,18 @@ import Testing
         active = try #require(cluster.active)
     }
 
-    /// Commits `records` and waits until the follower has them.
-    private func commit(_ records: [MetadataRecord]) throws {
+    /// Appends `records` on the active controller. Returns the last offset.
+    private func append(_ records: [MetadataRecord]) throws -> Offset {
         let node = cluster[active]
         let version = node.controller.controller.image.metadataVersion
-        let last = try node.controller.quorum.append(records, now: node.clock.now.quorumTime) {
+        return try node.controller.quorum.append(records, now: node.clock.now.quorumTime) {
             version.version(of: $0)
         }
+    }
+
+    /// Commits `records` and waits until the follower has them.
+    private func commit(_ records: [MetadataRecord]) throws {
+        let last = try append(records)
         try cluster.run { follower.controller.quorum.highWatermark > last }
     }
 
@@ -52,11 +57,15 @@ import Testing
 
     /// If the node continued, it would serve from a state that no other node has.
     @Test func inconsistentLogStopsTheNode() throws {
-        try commit([
+        _ = try append([
             .partitionChangeRecord(
                 PartitionChangeRecord(partitionID: 0, topicID: KafkaUUID(high: 9, low: 9)))
         ])
-        #expect(
-            follower.failure?.contains("the metadata log is inconsistent") == true)
+        // Each leader stops as it commits the record, so only one follower is sure to apply it.
+        let followers = (1...3).filter { $0 != active }.map { cluster[$0] }
+        try cluster.run { followers.contains { $0.failure != nil } }
+        for failure in followers.compactMap(\.failure) {
+            #expect(failure.contains("the metadata log is inconsistent"))
+        }
     }
 }
