@@ -197,7 +197,7 @@ import Testing
         let schema = try JSONSchema(#"{"uniqueItems":true,"items":{"type":"integer","minimum":0}}"#)
         let values = (0..<5000).map { JSONValue.integer($0) }
         try schema.check(.array(values), budget: SchemaBudget(steps: 0, memory: 0))
-        expectLimit("twice") { try schema.check(.array(values + [.integer(7)])) }
+        expectLimit("duplicate items") { try schema.check(.array(values + [.integer(7)])) }
     }
 
     @Test func comparesLargeOneOf() throws {
@@ -290,7 +290,7 @@ import Testing
         expectLimit("not a valid duration") {
             _ = try codec.encode(json(#"{"d":"-.-9223372036854775808s"}"#), as: "M")
         }
-        expectLimit("no int32") { _ = try schema.serialized() }
+        expectLimit("not a valid int32") { _ = try schema.serialized() }
     }
 
     @Test func rejectsDescriptorWithoutText() {

@@ -246,7 +246,8 @@ import Testing
         var cleaner = cleaner()
         let bytes = patched(
             try batch(at: 10, [.init("a", "1"), .init("b", "1")]), at: 23, with: [0, 0, 0, 0])
-        #expect(throws: BatchError.invalid("the record at 11 is out of order in its batch")) {
+        #expect(throws: BatchError.invalid("the record at offset 11 is out of order in its batch"))
+        {
             try clean(bytes, &cleaner, map(["a": 50]))
         }
     }
