@@ -69,7 +69,7 @@ package enum TLSFailure {
     private static let clientFaults: [(name: String, text: String)] = [
         (
             "PEER_DID_NOT_RETURN_A_CERTIFICATE",
-            "the client sent no certificate, but ssl.client.auth is required"
+            "the client sent no certificate, but the listener has ssl.client.auth=required"
         ),
         (
             "CERTIFICATE_VERIFY_FAILED",

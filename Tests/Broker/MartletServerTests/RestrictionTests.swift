@@ -30,7 +30,7 @@ import Testing
             _ = try start("\(key)=com.example.Guard")
         } throws: {
             "\($0)".hasPrefix("\(key) is set to com.example.Guard")
-                && "\($0)".lowercased().contains("take \(key)")
+                && "\($0)".lowercased().contains("remove \(key)")
         }
         _ = try start("\(key)=")
         _ = try start("\(key)= ")

@@ -143,7 +143,7 @@ import Testing
             Issue.record("unexpected error")
             return
         }
-        #expect(reason.contains("t-0 at 0"))
+        #expect(reason.contains("t-0 at offset 0"))
         let asked = cluster.count(.fetch)
         try driver.run(for: .seconds(3)) { false }
         #expect(cluster.count(.fetch) == asked, "no corrupt record is returned")

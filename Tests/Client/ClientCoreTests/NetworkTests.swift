@@ -56,7 +56,7 @@ import Testing
             Issue.record("\(end)")
             return
         }
-        #expect(what.hasPrefix("metadata of t; bootstrap server"), "\(what)")
+        #expect(what.hasPrefix("waiting for the metadata of topic t; bootstrap server"), "\(what)")
     }
 
     /// A broker that no longer belongs to the cluster returns `REBOOTSTRAP_REQUIRED` (KIP-1102).

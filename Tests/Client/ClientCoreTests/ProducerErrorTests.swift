@@ -31,7 +31,7 @@ import Testing
             append(record(fits + 1), driver) == .recordTooLarge(bytes: room + 1, limit: 200))
         for partition: Int32 in [2, -1] {
             let error = append(ProducerRecord(topic: "t", partition: partition, value: []), driver)
-            #expect(error == .invalidRecord("t has no partition \(partition)"))
+            #expect(error == .invalidRecord("topic t has no partition \(partition)"))
         }
     }
 

@@ -105,9 +105,11 @@ import Testing
                 _ = try await producer.send("x", to: "t")
             }
             // On a busy machine the first attempt to connect may take longer than the call.
-        } while error == .timedOut("metadata of topic t")
+        } while error == .timedOut("waiting for the metadata of topic t")
         let refused = "cannot connect to 127.0.0.1:1: Connection refused"
-        #expect(error == .timedOut("metadata of topic t; bootstrap server 1: \(refused)"))
+        #expect(
+            error
+                == .timedOut("waiting for the metadata of topic t; bootstrap server 1: \(refused)"))
         await producer.abandon()
     }
 }

@@ -7,7 +7,8 @@ import Testing
         let lines = Topic("lines", key: .utf8, value: .json([String].self))
         let counts = Topic("counts", key: .utf8, value: .int64)
         let topology = try Topology("word-count") { flow in
-            flow.stream(lines).flatMapValues { $0 }.rekey("by-word", as: .utf8) { $0.value }
+            flow.stream(lines).flatMapValues { $0 }.values(as: .utf8)
+                .rekey("by-word", as: .utf8) { $0.value }
                 .count("words").to(counts)
         }
         let test = TopologyTest(topology)

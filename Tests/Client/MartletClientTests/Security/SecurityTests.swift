@@ -151,7 +151,7 @@ import Testing
                 guard case .security(.brokerNotProven(let reason)) = try await error() else {
                     return #expect(Bool(false))
                 }
-                #expect(reason.contains("\(iterations) iterations"))
+                #expect(reason.contains("iterations, not \(iterations)"))
             }
         }
     }
