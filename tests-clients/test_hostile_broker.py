@@ -105,7 +105,7 @@ ATTACKS = {
                      "Produce", 80),
     "random offsets": ({LIST_OFFSETS: random_bytes}, {"consume"}, "", 80),
     "random fetches": ({FETCH: random_bytes}, {"consume"}, "Fetch", 80),
-    "more records than bytes": (served(batch(TINY, 0x7FFFFFFF)), {"consume"}, "records in", 80),
+    "more records than bytes": (served(batch(TINY, 0x7FFFFFFF)), {"consume"}, "record count", 80),
     "longer than it is": (served(batch(TINY, 1, length=0x7FFFFFFF)), {"consume"}, "", 80),
     "negative batch": (served(batch(TINY, 1, length=-5)), {"consume"}, "batch's length", 80),
     "huge value": (served(batch(record_of(0x7FFFFFF), 1)), {"consume"}, "record", 80),
