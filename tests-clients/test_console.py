@@ -67,7 +67,7 @@ def test_a_topic_is_created_changed_and_deleted(user, admin, tmp_path):
         user.fill("Partitions", 3)
         user.fill("Configuration", "retention.ms=60000\ncleanup.policy=compact,delete")
         user.choose("Add a key", "max.message.bytes")
-        expect(page.get_by_text("Largest record batch accepted")).to_be_visible()
+        expect(page.get_by_text("Maximum size in bytes of a record batch")).to_be_visible()
         if name == names[0]:
             user.confirm("Create")
             expect(page.get_by_role("heading", level=1)).to_have_text(name)
@@ -80,7 +80,7 @@ def test_a_topic_is_created_changed_and_deleted(user, admin, tmp_path):
     for name, way in zip(names, ("button", "command")):
         user.open(f"topics/{name}/config", name)
         user.fill("Search keys and descriptions", "min.insync")
-        expect(page.get_by_text("In-sync replicas that an")).to_be_visible()
+        expect(page.get_by_text("Minimum number of in-sync replicas")).to_be_visible()
         user.button("Change min.insync.replicas")
         user.fill("Value", 2)
         user.confirm("Save") if way == "button" else user.run_shown_command(tmp_path)

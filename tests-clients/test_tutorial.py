@@ -14,7 +14,8 @@ CLEAN_UP = "kill $application $connector"
 CONSOLE = """
 console=http://localhost:8082/console
 token=$(curl -fsS $console/topics/order-totals | sed -n 's/.*"console-token" content="\\([^"]*\\)".*/\\1/p')
-echo "console: $(curl -fsS --json '{}' -H "x-martlet-token: $token" $console/api/topics/order-totals/search)"
+echo "console: $(curl -sS --json '{}' -H "x-martlet-token: $token" -H "Origin: http://localhost:8082" \\
+    $console/api/topics/order-totals/search)"
 """
 
 
@@ -30,7 +31,7 @@ def test_changes_in_postgresql_reach_the_console(shell, tmp_path):  # noqa: F811
         f"export PATH={shlex.quote(str(programs))}:$PATH\n"
         f"export LD_LIBRARY_PATH={shlex.quote(str(suites.libraries(postgres)))}\n"
         f"unshare --map-user=65534 --map-group=65534 bash -euo pipefail -c {script}",
-        seconds=300,
+        seconds=180,
     )
     for line in filter(None, commands(PAGE, "text").splitlines()):
         assert line in output, output
