@@ -66,7 +66,7 @@ import Testing
                 mechanisms: ["SCRAM-SHA-512"]
             ).encoded(version: 1))
         #expect(peer.closes == 1)
-        #expect("\(try #require(peer.failures[1]))".contains("not take PLAIN, but SCRAM-SHA-512"))
+        #expect("\(try #require(peer.failures[1]))".contains("PLAIN; it enables SCRAM-SHA-512"))
     }
 
     @Test func failsIfPeerLacksSasl() throws {
