@@ -128,6 +128,6 @@ def test_columns_that_cannot_tell_new_rows_are_named(worker, postgres):
                 for name in ["null", "missing", "none"]]
 
     wait_for(lambda: all(traces()), f"three failures: {worker.tail()}")
-    for words, trace in zip(["id of public.notes may be null", "no column number", "set incrementing.column.name"],
+    for words, trace in zip(["id of public.notes is nullable", "no column number", "set incrementing.column.name"],
                             traces(), strict=True):
         assert words in trace

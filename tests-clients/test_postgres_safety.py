@@ -384,7 +384,7 @@ def test_sink_applies_time_zone_quoting_and_null_keys(new_pipeline, write):
 
 
 @pytest.mark.parametrize("setup,options,words", [
-    ("", "", "no table orders"),
+    ("", "", "orders does not exist"),
     ("CREATE TABLE orders (id int) PARTITION BY RANGE (id)", "", "create the partition"),
     ("CREATE SEQUENCE s START 2147483648; CREATE TABLE orders (id int, n int DEFAULT nextval('s'))", "", "a sequence"),
     (TABLES + """CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO refunds VALUES (NULL); END';

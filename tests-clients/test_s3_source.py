@@ -209,7 +209,7 @@ def test_damaged_parquet_files_name_the_place(store, worker, server, new_topic):
     body = parquet_files()["snappy"]
     place = body.index(b"text", 2000)
     wrong = {
-        "cut": (body[:-9], "no Parquet file: PAR1 is missing at byte"), "text": (b"not a file at all", "no Parquet file"),
+        "cut": (body[:-9], "not a Parquet file: PAR1 is missing at byte"), "text": (b"not a file at all", "not a Parquet file"),
         "page": (body[:place] + b"\xff" * 400 + body[place + 400:], "at byte")}
     for name, (content, _) in wrong.items():
         store.client.put_object(Bucket=store.bucket, Key=f"wrong-{name}/a.parquet", Body=content)

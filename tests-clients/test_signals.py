@@ -134,7 +134,7 @@ def test_snapshots_pause_stop_and_have_conditions(worker, new_topics, postgres):
     signal(postgres, "chosen", "resume-snapshot")
     topics.wait(count + 3, worker.tail)
     signal(postgres, "chosen", "stop-snapshot")
-    said("goes on with []")
+    said("continues with the tables []")
     signal(postgres, "chosen", "execute-snapshot", {
         "data-collections": ["public.empty", "public.loose", "public.nothing", "public.birds"],
         "additional-conditions": [{"data-collection": "public.birds", "filter": "id > 99997"}]})
