@@ -1,4 +1,4 @@
-# Alert rules for Prometheus; docs/operations/monitoring.md says what to do about each.
+# Alert rules for Prometheus; docs/operations/monitoring.md describes the response to each.
 groups:
   - name: martlet
     rules:
@@ -7,17 +7,17 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: "Its partitions have other leaders, and one replica less. Start it again."
+          summary: "{{ $labels.instance }} is not responding"
+          description: "Its partitions have moved to other leaders and lack one replica. Restart the node."
       - alert: KafkaNoActiveController
         expr: sum(kafka_controller_kafkacontroller_activecontrollercount) != 1
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} active controllers, where there must be one"
+          summary: "{{ $value }} active controllers; expected exactly one"
           description: >-
-            Without one no leader is elected and no topic made. Look at which controllers run: a
-            majority of them elects one.
+            Without an active controller, leaders are not elected and topics cannot be created. Check
+            that a majority of the controllers is running.
       - alert: KafkaOfflinePartitions
         expr: max(kafka_controller_kafkacontroller_offlinepartitionscount) > 0
         for: 10s
@@ -25,31 +25,31 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have no leader"
           description: >-
-            Nobody reads or writes them. Start the brokers that hold them:
-            martlet topics --describe --unavailable-partitions names them.
+            Clients cannot produce to them or fetch from them. Start the brokers that host them;
+            martlet topics --describe --unavailable-partitions lists the replicas.
       - alert: KafkaUnderMinISR
         expr: sum by (instance) (kafka_server_replicamanager_underminisrpartitioncount) > 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} partitions led by {{ $labels.instance }} take no writes with acks=all"
+          summary: "{{ $value }} partitions led by {{ $labels.instance }} reject writes with acks=all"
           description: >-
-            Fewer replicas are in sync than min.insync.replicas. Bring the missing brokers back.
+            Fewer replicas are in sync than min.insync.replicas. Restart the missing brokers.
       - alert: KafkaUnderReplicatedPartitions
         expr: sum by (instance) (kafka_server_replicamanager_underreplicatedpartitions) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions led by {{ $labels.instance }} lack replicas in sync"
+          summary: "{{ $value }} partitions led by {{ $labels.instance }} are under-replicated"
           description: >-
-            A broker is away or slow: martlet topics --describe --under-replicated-partitions says
-            which.
+            A broker is offline or slow. martlet topics --describe --under-replicated-partitions shows
+            which replicas are missing from the ISR.
       - alert: KafkaLogDirectoryFailed
         expr: sum by (instance) (kafka_log_logmanager_offlinelogdirectorycount) > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} log directories of {{ $labels.instance }} have failed"
-          description: "Replace the disk and start the broker again: it fetches what it has lost."
+          description: "Replace the disk and restart the broker, which then replicates the lost partitions."
       - alert: KafkaDiskNearlyFull
         expr: martlet_log_directory_free_bytes / martlet_log_directory_size_bytes < 0.1
         for: 5m
@@ -61,15 +61,15 @@ groups:
         expr: max(increase(kafka_controller_controllerstats_uncleanleaderelections_total[5m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "A replica leads that may lack acknowledged records"
-          description: "unclean.leader.election.enable allows it, or somebody asked for it."
+          summary: "An unclean leader election may have lost acknowledged records"
+          description: "Either unclean.leader.election.enable is set, or an operator requested the election."
       - alert: KafkaEventLoopsBusy
         expr: kafka_network_socketserver_networkprocessoravgidle_percent < 0.2
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "The event loops of {{ $labels.instance }} are idle {{ $value | humanizePercentage }} of the time"
-          description: "Move leaders elsewhere, or give it more cores."
+          description: "Move leaders to other brokers, or add cores."
       - alert: KafkaConsumerLagGrows
         expr: >-
           max by (consumergroup) (kafka_consumergroup_max_lag_seconds) > 300
@@ -80,5 +80,5 @@ groups:
         annotations:
           summary: "The group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind"
           description: >-
-            It reads less than is written, or not at all: martlet consumer-groups --describe shows
-            its members.
+            The group consumes more slowly than records are produced, or has stopped.
+            martlet consumer-groups --describe shows its members.
