@@ -205,8 +205,7 @@ private struct Arguments {
     var times = 1
 
     init(_ words: some Sequence<String>) throws {
-        var generator = SystemRandomNumberGenerator()
-        let first = generator.next() >> 32
+        let first = UInt64(UInt32.random(in: .min ... .max))
         seeds = AnySequence((0...).lazy.map { first &+ UInt64($0) })
         var iterator = words.makeIterator()
         func value(_ flag: String) throws -> String {
@@ -215,9 +214,8 @@ private struct Arguments {
         }
         func count(_ flag: String, atMost most: Int = .max) throws -> Int {
             guard let count = Int(try value(flag)), 1...most ~= count else {
-                throw UsageError(
-                    "\(flag) requires a number "
-                        + "\(most == .max ? "of at least 1" : "from 1 to \(most)")")
+                let range = most == .max ? "of at least 1" : "from 1 to \(most)"
+                throw UsageError("\(flag) requires a number \(range)")
             }
             return count
         }

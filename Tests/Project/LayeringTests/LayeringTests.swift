@@ -11,7 +11,7 @@ import Testing
     ]
     /// Modules of the toolchain, which a target need not declare.
     private static let system: Set<String> = [
-        "Builtin", "Darwin", "Dispatch", "Foundation", "FoundationEssentials", "Glibc", "Musl",
+        "Builtin", "Darwin", "Dispatch", "Foundation", "FoundationNetworking", "Glibc", "Musl",
         "Synchronization", "Testing",
     ]
     /// The modules from outside this package that a core may import. None performs I/O.

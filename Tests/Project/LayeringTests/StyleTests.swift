@@ -39,6 +39,23 @@ import Testing
         }
     }
 
+    /// Each of these calls would start a second implementation of something that a target provides.
+    @Test(arguments: [
+        ("KafkaText", ["base64Encoded", "addingPercentEncoding", "removingPercentEncoding"]),
+        ("KafkaText", ["DateFormatter", "ISO8601", "try Regex(", "0123456789abcdef", "%02x"]),
+        ("KafkaTLS", ["makeClientConfiguration", "makeServerConfiguration"]),
+        ("PooledHTTP", ["import AsyncHTTPClient"]),
+        ("SimpleHTTP", ["addHTTPClientHandlers"]),
+    ])
+    func basicsHaveOneImplementation(owner: String, calls: [String]) {
+        for file in SourceTree.sources where file.target != owner && !file.isGenerated {
+            let text = NSString(string: file.text)
+            for call in calls where text.range(of: call, options: .literal).location != NSNotFound {
+                Issue.record("\(file.path) uses \(call); use \(owner) instead")
+            }
+        }
+    }
+
     @Test func nothingIsLeftForLater() {
         // Spelled in two halves so that this file passes its own test.
         let marks = ["TO" + "DO", "FIX" + "ME", "XX" + "X:"]
