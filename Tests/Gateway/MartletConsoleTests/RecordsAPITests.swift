@@ -153,7 +153,7 @@ import Testing
                 "POST", "/console/api/topics/birds/search",
                 ["from": "offset", "at": .integer(10), "partition": .integer(0)])
             #expect(rejected.status == 400)
-            #expect(rejected.json["remedy"]?.string == "Its last record is at 9.")
+            #expect(rejected.json["remedy"]?.string == "The last record is at offset 9.")
         }
     }
 
