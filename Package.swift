@@ -372,16 +372,25 @@ let testTargets: [Target] = [
     tests("Connectors/S3Connector", ["MartletConnect", "Parquet", "S3Connector"]),
     tests(
         "Gateway/MartletConsole",
-        ["HTTPServer", "KafkaText", "Logging", "MartletClient", "MartletConsole", "MartletTesting"]),
+        [
+            "HTTPServer", "KafkaText", "Logging", "MartletClient", "MartletConsole",
+            "MartletTesting", "TestSupport",
+        ]),
     tests(
         "Gateway/MartletGateway",
-        ["Hummingbird", "KafkaText", "Logging", "MartletGateway", "MartletTesting", "RESTCore"]),
+        [
+            "Hummingbird", "KafkaText", "Logging", "MartletGateway", "MartletTesting", "RESTCore",
+            "TestSupport",
+        ]),
     tests(
         "Gateway/RESTCore",
         ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "RESTCore"]),
     tests(
         "Gateway/RegistryService",
-        ["HTTPServer", "Logging", "MartletClient", "MartletTesting", "RegistryService"]),
+        [
+            "HTTPServer", "Logging", "MartletClient", "MartletTesting", "RegistryService",
+            "TestSupport",
+        ]),
     tests("Gateway/SchemaRegistry", ["KafkaText", "SchemaRegistry"]),
     tests("Simulation/ClusterSimulator", ["ClusterSimulator", "KafkaWire"], data: ["Transcripts"]),
     tests(

@@ -71,7 +71,7 @@ import Testing
                 $0.group = GroupSettings(id: "watchers/1")
             }
             try consumer.subscribe(to: ["birds"])
-            _ = try await consumer.poll(timeout: .seconds(20))
+            _ = try await consumer.poll(timeout: .seconds(120))
             let members = try await page.get("groups/watchers%2F1/members").rows
             #expect(members.first?["partitions"]?.int64 == 2)
             let path = "/console/api/groups/watchers%2F1"

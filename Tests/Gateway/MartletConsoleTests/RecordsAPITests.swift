@@ -2,6 +2,7 @@ import KafkaText
 import MartletClient
 import MartletTesting
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import MartletConsole
@@ -177,8 +178,7 @@ import Testing
                 try await page.post(
                     "topics/birds/records", ["key": .object(["text": .string(key)])])
             }
-            let deadline = ContinuousClock.now + .seconds(20)
-            while found.withLock({ $0.isEmpty }), .now < deadline { await Task.yield() }
+            try await eventually("a followed record") { found.withLock { !$0.isEmpty } }
             run.cancel()
             _ = await run.result
             #expect(texts(found.withLock { $0 }, "key") == ["wanted"])

@@ -1,5 +1,6 @@
 import Hummingbird
 import RESTCore
+import TestSupport
 import Testing
 
 @testable import MartletGateway
@@ -14,7 +15,7 @@ import Testing
     }
 
     private func waitForWaiters(_ count: Int) async throws {
-        while budget.waiterCount < count { try await Task.sleep(for: .milliseconds(1)) }
+        try await eventually("\(count) waiters") { budget.waiterCount >= count }
     }
 
     @Test func onlyOneReservationExceedsTheLimit() async throws {

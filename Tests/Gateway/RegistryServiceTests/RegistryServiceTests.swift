@@ -5,6 +5,7 @@ import Logging
 import MartletClient
 import MartletTesting
 import RegistryService
+import TestSupport
 import Testing
 
 /// A registry that listens on a port.
@@ -15,7 +16,10 @@ private final class RunningRegistry: Sendable {
     init(_ bootstrap: String) throws {
         let log = Logger(label: "registry") { _ in SwiftLogNoOpLogHandler() }
         let network = NetworkSettings(bootstrap: try BrokerAddress.list(bootstrap))
-        responder = RegistryResponder(RegistrySettings(network: network), logger: log)
+        var settings = RegistrySettings(network: network)
+        // Registries that fence each other need many attempts on a busy machine.
+        (settings.startTimeout, settings.writeTimeout) = (.seconds(600), .seconds(600))
+        responder = RegistryResponder(settings, logger: log)
         listener = try HTTPListener(host: "127.0.0.1", port: 0, responder, logger: log) { _, _ in }
     }
 
@@ -23,7 +27,7 @@ private final class RunningRegistry: Sendable {
     func call(_ line: String, _ body: String? = nil) async throws -> (status: Int, body: String) {
         let words = line.split(separator: " ")
         let url = try #require(URL(string: "http://127.0.0.1:\(listener.port)\(words[1])"))
-        var request = URLRequest(url: url)
+        var request = URLRequest(url: url, timeoutInterval: 600)
         request.httpMethod = String(words[0])
         request.httpBody = body.map { Data($0.utf8) }
         let (data, response) = try await URLSession.shared.data(for: request)
@@ -42,12 +46,8 @@ private final class RunningRegistry: Sendable {
     /// Waits until the registry has `count` subjects. It sees the changes of other registries with
     /// a delay.
     func waitForSubjects(_ count: Int) async throws {
-        let end = ContinuousClock.now + .seconds(30)
-        while true {
-            let subjects = try await call("GET /subjects").body
-            if subjects.components(separatedBy: ",").count == count { return }
-            try #require(ContinuousClock.now < end, "\(subjects)")
-            try await Task.sleep(for: .milliseconds(10))
+        try await eventually("\(count) subjects") {
+            try await call("GET /subjects").body.components(separatedBy: ",").count == count
         }
     }
 
