@@ -65,7 +65,7 @@ MAKEFLAGS += --no-print-directory
     generate check-generated check-docs check-released bench link-order chaos coverage docs screenshots \
     simulate simulate-seeds planted marks power-cuts fuzz fuzz-smoke soak install package package-test clean \
     libraries all-libraries clients servers programs build-tests test-planted test-suites build-in-background \
-    checks-in-background build-debug-tests debug
+    checks-in-background build-debug-tests debug lint-swift lint-scripts
 
 ## build: the release binary at .build/release/martlet
 build: libraries
@@ -144,9 +144,9 @@ programs: build
 
 ## verify: everything that must hold before a change lands
 verify: export STRICT = 1
-verify: lint
+verify: lint-swift
 	$(MAKE) all-libraries
-	$(MAKE) -j build clients servers
+	$(MAKE) -j build lint-scripts servers
 	$(MAKE) test VERIFYING=1
 	$(MAKE) -j $(BUILT) test-suites checks-in-background
 
@@ -155,8 +155,12 @@ format:
 	swift format --in-place --parallel $(SWIFT_SOURCES)
 
 ## lint: `swift format` for Swift; linters and type checkers for Python, shell and JavaScript
-lint:
-	swift format lint --strict --parallel $(SWIFT_SOURCES)
+lint: lint-swift lint-scripts
+
+lint-swift:
+	@swift format lint --strict --parallel $(SWIFT_SOURCES)
+
+lint-scripts: clients
 	scripts/lint
 
 ## generate: write the Swift of every message in Schemas/, and the tables of docs/
