@@ -172,7 +172,7 @@ def test_requests_become_records(worker, server, new_topic):
     assert post(port, "[2]", X_Topic_Name=other, X_API_Key="secret")[0] == 200
     assert readers.with_confluent(server.bootstrap, other, 1)[0].value == b"[2]"
     for status, text, answer in [
-            (401, "login", post(port, "1")), (400, "JSON", post(port, "{", **login)),
+            (401, "credentials", post(port, "1")), (400, "JSON", post(port, "{", **login)),
             (400, "empty", post(port, "", **login)), (413, "1000 bytes", post(port, '"' + "x" * 1000 + '"', **login)),
             (400, "__consumer_offsets", post(port, "1", X_Topic_Name="__consumer_offsets", **login)),
             (400, "$.order.ids[1]", post(path_port, '{"order": 1}'))]:

@@ -167,7 +167,7 @@ def test_mistakes_name_the_key(activemq, worker, server):
     worker.start(openwire, password, amqp)
     mistakes = {
         "from-jms": ["activemq.url", "61613"], "password": ["activemq.username", USER],
-        "amqp": ["activemq.url", str(activemq.openwire), "speaks OpenWire", "5672"]}
+        "amqp": ["activemq.url", str(activemq.openwire), "protocol OpenWire", "5672"]}
     for name, texts in mistakes.items():
         worker.wait_for_states(name, "RUNNING", "FAILED")
         trace = worker.get(f"/connectors/{name}/status")["tasks"][0]["trace"]

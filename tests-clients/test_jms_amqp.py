@@ -166,8 +166,8 @@ def test_mistakes_name_the_key(rabbitmq, broker, worker, server, new_topic):
     mistakes = {
         "password": (source(rabbitmq, "q", "t", activemq_password="wrong"), ["activemq.username=martlet"]),
         "nobody": (source(broker, "q", "t"), ["activemq.username=martlet", "ANONYMOUS"]),
-        "unknown": (source(rabbitmq, "unknown", "t"), ["jms.destination.name=unknown", "no such queue"]),
-        "lost": (sink(rabbitmq, topic, "lost"), ["jms.destination.name=lost", "no such queue"]),
+        "unknown": (source(rabbitmq, "unknown", "t"), ["jms.destination.name=unknown", "queue does not exist"]),
+        "lost": (sink(rabbitmq, topic, "lost"), ["jms.destination.name=lost", "queue does not exist"]),
         "selector": (source(rabbitmq, "q", "t", jms_message_selector="a = 'b'"), ["jms.message.selector", "transform"])}
     worker.start(*(config | {"name": name} for name, (config, _) in mistakes.items()))
     for name, (_, texts) in mistakes.items():
