@@ -19,8 +19,8 @@ extension String {
     }
 }
 
-/// Returns the code units after the byte order mark. `high` is the index of each unit's high byte.
-/// A trailing odd byte is dropped.
+/// Returns the UTF-16 code units after the byte order mark. `high` is 0 for big-endian and 1 for
+/// little-endian. A trailing odd byte is dropped.
 private func utf16Units(_ bytes: [UInt8], high: Int) -> [UInt16] {
     stride(from: 2, to: bytes.count - 1, by: 2).map { index in
         UInt16(bytes[index + high]) << 8 | UInt16(bytes[index + 1 - high])

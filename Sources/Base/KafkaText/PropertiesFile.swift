@@ -16,7 +16,8 @@ public enum PropertiesFile {
         }
     }
 
-    /// Returns the entries in file order. For a duplicate key, the last entry takes precedence.
+    /// Parses a properties file and returns all entries in file order, including those with
+    /// duplicate keys. `valuesByKey` selects the last value of each key.
     ///
     /// - Throws: `PropertiesError` for a `\u` not followed by four hexadecimal digits, which Java
     ///   also rejects.

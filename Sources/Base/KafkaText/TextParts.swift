@@ -56,7 +56,7 @@ extension StringProtocol where SubSequence == Substring {
         return String(self[first..<scalars.index(after: last)])
     }
 
-    /// Returns the digits with leading zeros up to `width`.
+    /// Returns the string padded with leading zeros to at least `width` bytes.
     package func zeroPadded(to width: Int) -> String {
         String(repeating: "0", count: Swift.max(0, width - utf8.count)) + self
     }

@@ -15,7 +15,8 @@ extension String: UTF8Comparable {
 
     /// Returns whether both strings have the same UTF-8 bytes. For ASCII it costs as much as `==`.
     @inlinable public func hasSameBytes(as other: String) -> Bool {
-        // Every other spelling of an ASCII string is longer, so the length and `==` decide.
+        // An ASCII string needs no byte comparison: every canonically equivalent string with other
+        // bytes is longer, so equal lengths and `==` imply equal bytes.
         utf8.count == other.utf8.count && self == other
             && (isKnownASCII || utf8.elementsEqual(other.utf8))
     }

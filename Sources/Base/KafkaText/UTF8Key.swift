@@ -28,7 +28,8 @@ public struct UTF8Key: Hashable, Comparable, Sendable, CustomStringConvertible,
         var string = string
         // Safe: the pointer does not outlive the closure.
         string.withUTF8 { unsafe hasher.combine(bytes: UnsafeRawBufferPointer($0)) }
-        // No UTF-8 contains this byte, so adjacent keys of a composite key cannot run together.
+        // Hash a terminator, 0xFF, which never occurs in UTF-8, so that ("ab", "c") and ("a", "bc")
+        // hash differently.
         hasher.combine(UInt8.max)
     }
 }

@@ -13,7 +13,7 @@ public struct Offset: RawRepresentable, Hashable, Comparable, Sendable {
     @inlinable public static func - (a: Offset, b: Offset) -> Int64 { a.rawValue - b.rawValue }
 }
 
-/// The term of one leader of one partition; grows with each election, -1 when unknown.
+/// A partition's leader epoch, which increases with each leader election; -1 if unknown.
 public struct LeaderEpoch: RawRepresentable, Hashable, Comparable, Sendable {
     public var rawValue: Int32
     @inlinable public init(rawValue: Int32) { self.rawValue = rawValue }
@@ -72,7 +72,8 @@ public struct TopicPartition: Hashable, Comparable, Sendable, CustomStringConver
         hasher.combine(partition)
     }
     private var isKnownASCII: Bool { topic.utf8Span.isKnownASCII }
-    /// `==` alone would match "Kafka" with the same word spelled with U+212A KELVIN SIGN.
+    /// Compares topic names by their bytes. Swift's `==` alone would treat "Kafka" as equal to the
+    /// same word spelled with U+212A KELVIN SIGN.
     private func hasSameTopic(as other: TopicPartition) -> Bool {
         isKnownASCII && other.isKnownASCII
             ? topic == other.topic : topic.utf8.elementsEqual(other.topic.utf8)

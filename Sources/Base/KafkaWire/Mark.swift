@@ -11,7 +11,8 @@
     case truncationRemovesSegments = "truncation-removes-segments"
     /// Producer state is rebuilt up to the truncation offset.
     case truncationRewindsProducers = "truncation-rewinds-producers"
-    /// A log is truncated within a gap left by compaction, and still ends at that offset.
+    /// A log is truncated to an offset in a gap left by compaction. An empty segment is rolled so
+    /// that the log end offset stays at that offset.
     case truncationEndsInGap = "truncation-ends-in-gap"
     /// A leader epoch without records is removed from the end of a log.
     case truncationForgetsEpoch = "truncation-forgets-epoch"
@@ -23,7 +24,7 @@
     case tornTailCut = "torn-tail-cut"
     /// Recovery finds a corrupt batch or a wrong checksum.
     case recoveryRefusesBatch = "recovery-refuses-batch"
-    /// The data after a corrupt batch is saved next to the log.
+    /// Recovery saves the data that it truncates after a corrupt batch in a separate file.
     case damagedEndKept = "damaged-end-kept"
     /// A restart finds an unfinished cleaned segment.
     case cleanedFilesRemoved = "cleaned-files-removed"
@@ -41,7 +42,7 @@
     case retentionRollsSegment = "retention-rolls-segment"
     /// Retention deletes a segment.
     case retentionDeletes = "retention-deletes"
-    /// A sync fails.
+    /// An fsync of a log fails.
     case syncFailed = "sync-failed"
     /// An append fails after it has begun to write.
     case appendFailed = "append-failed"
@@ -66,7 +67,8 @@
     /// A cleaned segment replaces the original segments.
     case segmentSwapped = "segment-swapped"
     // Moves between log directories
-    /// A copy that has caught up is renamed into place.
+    /// The copy of a replica in its new log directory has caught up, and is renamed to replace the
+    /// original.
     case movePlaced = "move-placed"
     /// A replica completes its move to another log directory.
     case moveDone = "move-done"
@@ -91,7 +93,7 @@
     case isrShrunk = "isr-shrunk"
     /// A leader proposes shrinking the ISR to only itself.
     case isrShrunkToOne = "isr-shrunk-to-one"
-    /// A follower that was about to join the ISR falls behind.
+    /// A follower that was about to join the ISR falls behind or becomes ineligible.
     case joinerFallsBehind = "joiner-falls-behind"
     /// A leader becomes a follower.
     case leaderStepsDown = "leader-steps-down"
@@ -141,7 +143,8 @@
     /// A broker returns from a clean shutdown without having learned the epoch of its last
     /// registration.
     case registrationUnheard = "registration-unheard"
-    /// A log is created whose name is still in its directory's checkpoints.
+    /// A log is created while its log directory's checkpoint files still have entries for an
+    /// earlier log of the same name. Those entries are removed.
     case checkpointForgets = "checkpoint-forgets"
     /// A reassignment completes: all new replicas are in sync, and the old ones are removed.
     case reassignmentCompleted = "reassignment-completed"
@@ -165,7 +168,7 @@
     case isrOfOldLeader = "isr-of-old-leader"
     /// A leader proposes an ISR based on stale metadata (KIP-497).
     case isrOfOldMetadata = "isr-of-old-metadata"
-    /// An accepted ISR change results in a new leader.
+    /// An accepted ISR change moves leadership, so AlterPartition returns NEW_LEADER_ELECTED.
     case isrEndsLeadership = "isr-ends-leadership"
     /// A broker reports the log directory of a replica.
     case replicaDirectoryTold = "replica-directory-told"
@@ -225,7 +228,7 @@
     case leaderLosesMajority = "leader-loses-majority"
     /// A leader announces its epoch to a voter that is not fetching.
     case leaderAnnouncesItself = "leader-announces-itself"
-    /// A leader restarts, and must not lead the same epoch again.
+    /// The quorum leader restarts, and must not lead the same epoch again.
     case restartedAsLeader = "restarted-as-leader"
     /// A resigned leader times out without a successor.
     case resignedLeaderMovesOn = "resigned-leader-moves-on"
@@ -238,9 +241,9 @@
     case quorumDivergenceTold = "quorum-divergence-told"
     /// A leader directs a follower to fetch a snapshot.
     case snapshotOffered = "snapshot-offered"
-    /// A member truncates uncommitted metadata records.
+    /// A quorum member truncates uncommitted records from its metadata log.
     case metadataCut = "metadata-cut"
-    /// A member begins to fetch a snapshot.
+    /// A quorum member starts to fetch a metadata snapshot from the leader.
     case snapshotFetched = "snapshot-fetched"
     /// A fetched snapshot replaces the metadata log.
     case snapshotInstalled = "snapshot-installed"
@@ -280,13 +283,13 @@
     case transactionFenced = "transaction-fenced"
     /// An open transaction times out and is aborted.
     case transactionTimedOut = "transaction-timed-out"
-    /// Markers could not be written, and are sent again.
+    /// Transaction markers could not be written, and are sent again.
     case markersSentAgain = "markers-sent-again"
     /// The result of a marker write arrives after its transaction has completed.
     case markerResultOfOldOrder = "marker-result-of-old-order"
     /// A producer initializes again while its last transaction is completing.
     case initOfCompleting = "init-of-completing"
-    /// An operation waits for a producer id.
+    /// A transaction coordinator operation has waited for a producer ID to be allocated.
     case producerIDAwaited = "producer-idawaited"
     /// Adding a partition to a transaction is retried until the previous transaction completes.
     case partitionJoinRetried = "partition-join-retried"
@@ -313,7 +316,7 @@
     case commitOfStaleMember = "commit-of-stale-member"
 
     #if DEBUG || PLANTED_BUGS
-        /// The counts of the running simulation.
+        /// How often the running simulation has reached each marked code path; nil if not counted.
         @TaskLocal package static var counts: MarkCounts?
 
         @usableFromInline static var isCounted: Bool { counts != nil }
@@ -321,7 +324,7 @@
     #endif
 }
 
-/// How often each mark was reached, in one simulation.
+/// How often one simulation reached each rare code path that is marked with `sometimes`.
 package final class MarkCounts: @unchecked Sendable {
     // Sendable because a simulation is single-threaded, and its counts are not shared until it
     // ends.
@@ -339,8 +342,8 @@ package final class MarkCounts: @unchecked Sendable {
     #endif
 }
 
-/// Records a mark if `condition` holds. The condition is evaluated only while marks are being
-/// counted.
+/// Records that a rare code path was taken, if `condition` holds. The condition is evaluated only
+/// while a simulation counts these paths.
 @inlinable package func sometimes(_ mark: Mark, when condition: @autoclosure () -> Bool) {
     #if DEBUG || PLANTED_BUGS
         if Mark.isCounted, condition() { mark.note() }

@@ -44,7 +44,8 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case oneStepTruncation = "one-step-truncation"
     /// A leader serves fetches of any leader epoch (KIP-320).
     case unfencedFetch = "unfenced-fetch"
-    /// Truncated offsets still count as synced to disk.
+    /// Truncation does not lower the flushed offset, so records that are then written at the
+    /// truncated offsets count as synced.
     case trustedTruncation = "trusted-truncation"
     /// The high watermark considers only the leader.
     case watermarkOfOne = "watermark-of-one"
@@ -89,7 +90,8 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case unlistedAbort = "unlisted-abort"
     /// An EndTxn request from an old epoch ends the current transaction.
     case lateEnd = "late-end"
-    /// A new instance of a producer gets the old one's epoch.
+    /// A new instance of a transactional producer gets the same epoch as the old instance, which is
+    /// therefore not fenced.
     case keptEpoch = "kept-epoch"
     /// A transaction is complete before its markers are written.
     case hastyCompletion = "hasty-completion"
@@ -100,7 +102,7 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     /// A transaction's offsets are dropped when it commits.
     case droppedOffsets = "dropped-offsets"
     // Compaction
-    /// Compaction removes every marker.
+    /// Compaction removes every transaction marker.
     case droppedMarker = "dropped-marker"
     /// Compaction removes tombstones but keeps the values before them.
     case earlyTombstone = "early-tombstone"
@@ -113,13 +115,14 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     /// Compaction treats aborted records as committed.
     case revivedAbort = "revived-abort"
     // Groups
-    /// Any generation may commit offsets.
+    /// The group coordinator accepts offset commits from members of a stale generation.
     case staleCommit = "stale-commit"
     /// A member receives partitions that another member still owns.
     case doubleOwner = "double-owner"
-    /// An assignment timestamp from a clock that is ahead delays the next assignment.
+    /// A group's next assignment is delayed because the last one's timestamp is from a coordinator
+    /// whose clock was ahead.
     case clockBoundAssignment = "clock-bound-assignment"
-    /// A new coordinator loads its log only up to the high watermark.
+    /// A new coordinator loads its partition only up to the high watermark, not to the log end.
     case shortLoad = "short-load"
     /// A coordinator responds before its records are committed.
     case earlyAnswer = "early-answer"

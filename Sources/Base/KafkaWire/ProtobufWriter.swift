@@ -1,9 +1,8 @@
 /// Writes the fields of a protobuf message, one after the other.
 public struct ProtobufWriter {
-    /// The message so far.
+    /// The encoded bytes of the fields written so far.
     public private(set) var bytes: [UInt8] = []
 
-    /// Creates an empty message.
     public init() {}
 
     /// Writes an integer, boolean or enum field.

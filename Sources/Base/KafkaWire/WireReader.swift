@@ -63,7 +63,7 @@ public struct WireReader: ~Escapable {
     @inlinable @inline(__always) public mutating func readFloat64() throws(WireError) -> Double {
         Double(bitPattern: try readInteger(UInt64.self))
     }
-    /// Any non-zero byte is true, as Kafka reads it.
+    /// Reads a one-byte boolean. As in Kafka, any non-zero value is true.
     @inlinable @inline(__always) public mutating func readBool() throws(WireError) -> Bool {
         try readInt8() != 0
     }
@@ -149,7 +149,8 @@ public struct WireReader: ~Escapable {
             length = short ? Int(try readInt16()) : Int(try readInt32())
         }
         if length == -1 { return nil }
-        // Reject a longer string, since it could not be re-encoded in another version or record.
+        // Reject a string of more than 32,767 bytes even in compact form, since it could not be
+        // re-encoded in another version or record.
         guard length >= 0, !short || length <= Int(Int16.max) else { throw .badLength(length) }
         guard length <= remaining else { throw .truncated(needed: length, remaining: remaining) }
         return length
@@ -242,7 +243,7 @@ public struct WireReader: ~Escapable {
         guard size <= remaining else { throw .truncated(needed: size, remaining: remaining) }
         return (tag, size)
     }
-    /// Skips a whole section of tagged fields that this version does not know.
+    /// Skips all tagged fields of a struct, checking only their count, order and sizes.
     @inlinable public mutating func skipTaggedFields() throws(WireError) {
         var previous = -1
         for _ in 0..<(try readTaggedFieldCount()) {

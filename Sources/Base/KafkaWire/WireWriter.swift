@@ -39,7 +39,7 @@ public struct Splice: Equatable, Sendable {
 @safe public struct WireWriter: ~Copyable {
     @usableFromInline var base: UnsafeMutableRawPointer
     @usableFromInline var capacity: Int
-    /// Bytes written; spliced bytes do not count.
+    /// The number of bytes in the buffer, excluding external records that are inserted on send.
     @usableFromInline var used: Int = 0
     /// The insertion points of external records, in order of position.
     public private(set) var splices: [Splice] = []
@@ -53,9 +53,9 @@ public struct Splice: Equatable, Sendable {
     }
     deinit { unsafe base.deallocate() }
 
-    /// Bytes written so far, without splices.
+    /// The number of bytes written, excluding external records that are inserted on send.
     @inlinable public var count: Int { used }
-    /// Bytes that the splices add.
+    /// The total size of the external records, such as file regions, that are inserted on send.
     public var splicedByteCount: Int { splices.reduce(0) { $0 + $1.count } }
 
     /// The bytes written so far.
@@ -198,8 +198,9 @@ public struct Splice: Equatable, Sendable {
         }
         used += count
     }
-    /// Writes a records field as null, a copy of in-memory bytes, or a splice. Throws `badValue`
-    /// for records in a decoded frame; the frame's owner must convert them to bytes first.
+    /// Writes a records field as null, a copy of in-memory bytes, or a length and an insertion
+    /// point (`Splice`) for external bytes. Throws `badValue` for records in a decoded frame; the
+    /// frame's owner must convert them to bytes first.
     public mutating func write(_ records: RecordsField, compact: Bool) throws(WireError) {
         switch records {
         case .null: writeLength(-1, compact: compact, short: false)

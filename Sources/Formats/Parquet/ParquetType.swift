@@ -19,7 +19,7 @@ package indirect enum ParquetType: Sendable, Equatable {
     case decimal(precision: Int, scale: Int)
     case group([Field])
     case list(ParquetType)
-    /// Its value is a list of groups, each with a key and a value.
+    /// A map with these key and value types. Its `ParquetValue` is a list of key-value groups.
     case map(ParquetType, ParquetType)
     case optional(ParquetType)
 
@@ -43,7 +43,7 @@ package enum ParquetValue: Sendable, Equatable {
 /// How a column's values are stored. Raw values are the format's numbers.
 enum PhysicalType: Int { case boolean, int32, int64, int96, float, double, bytes, fixedBytes }
 
-/// Maps a field to its columns.
+/// A field in the tree of a Parquet schema, with the leaf columns that store its values.
 struct ParquetNode {
     indirect enum Kind {
         case column(Int)

@@ -6,8 +6,8 @@ package enum ParsedSchema: Sendable {
     case json(JSONSchema)
     case protobuf(ProtobufSchema)
 
-    /// Parses a schema. The budget is also charged for its canonical and normalized forms and its
-    /// codec.
+    /// Parses a schema. The work and memory for later building its canonical text, normalized form
+    /// and codec are charged to `budget` in advance.
     ///
     /// - Parameter imports: the referenced schemas, in dependency order.
     /// - Throws: `DataError` with the location and description of the problem.

@@ -11,9 +11,9 @@ package final class SchemaBudget {
     /// Whether a limit was exceeded since the last input was added. Callers that try alternatives
     /// must pass such an error on instead of treating it as a mismatch.
     private(set) var isExceeded = false
-    /// The patterns whose compilation this budget has paid for.
+    /// A cache of compiled regular expressions, so that each is compiled and charged only once.
     var patterns: [SchemaPatternKey: Result<SearchPattern, PatternSyntaxError>] = [:]
-    /// The steps that remain.
+    /// The remaining units of work. A step handles one type, one value or 64 bytes.
     private(set) var steps: Int
     /// The bytes used so far, as an estimate of the memory that the results hold.
     package private(set) var allocatedBytes = 0
@@ -30,7 +30,7 @@ package final class SchemaBudget {
         memoryLimit = memory
     }
 
-    /// Adds the allowance for `bytes` of schema or data.
+    /// Raises the step and memory limits in proportion to `bytes` of schema or data to process.
     func addInput(bytes: Int) {
         isExceeded = false
         let added = min(bytes * SchemaLimits.stepsPerByte, SchemaLimits.maxSteps - grantedSteps)
@@ -40,14 +40,14 @@ package final class SchemaBudget {
         memoryLimit = memory
     }
 
-    /// Adds the allowance for one more record. `SchemaLimits.maxSteps` applies to each record, so
-    /// that one budget can serve any number of them.
+    /// Raises the step and memory limits for one more record. `SchemaLimits.maxSteps` applies to
+    /// each record, so that one budget can serve any number of them.
     func addRecord() {
         grantedSteps = steps
         addInput(bytes: SchemaLimits.recordOverhead)
     }
 
-    /// Uses steps.
+    /// Deducts `count` steps (units of work), or throws if fewer remain.
     package func spend(_ count: Int = 1) throws(DataError) {
         guard count <= steps else {
             steps = 0
@@ -56,13 +56,13 @@ package final class SchemaBudget {
         steps -= count
     }
 
-    /// Uses the steps for copying, hashing or comparing a string.
+    /// Deducts the work of copying, hashing or comparing a string, or throws at the step limit.
     package func spend(on text: String) throws(DataError) { try spend(1 + text.utf8.count / 64) }
 
-    /// Uses the steps for hashing or comparing a whole value.
+    /// Deducts the work of hashing or comparing a JSON value, or throws at the step limit.
     func spend(on value: JSONValue) throws(DataError) { try spend(1 + value.size / 64) }
 
-    /// Uses memory, and the steps for filling it.
+    /// Deducts `bytes` of memory and the work of filling it, or throws if either limit is exceeded.
     func allocate(_ bytes: Int) throws(DataError) {
         guard bytes <= memory else {
             memory = 0
@@ -73,25 +73,26 @@ package final class SchemaBudget {
         try spend(bytes / 256)
     }
 
-    /// Uses one step and one level of recursion. Unless this throws, the caller must call `leave`.
+    /// Enters one level of recursion, or throws at the depth or step limit. Unless this throws, the
+    /// caller must call `leave`.
     func enter(maxDepth: Int = SchemaLimits.recursion) throws(DataError) {
         try spend()
         guard depth < maxDepth else { throw exceeded("depth limit of \(maxDepth) levels") }
         depth += 1
     }
 
-    /// Releases the level that `enter` used.
+    /// Leaves the level of recursion that `enter` entered.
     func leave() { depth -= 1 }
 
-    /// Parses JSON, and uses the steps and memory for it.
+    /// Parses JSON, after counting its estimated work and memory toward the limits.
     func parseJSON(_ text: String) throws(DataError) -> JSONValue {
         try spend(text.utf8.count / 8)
         try allocate(text.utf8.count * 16)
         return try JSONValue(parsing: text)
     }
 
-    /// Returns `error` with the place at which it occurred. Limit errors get none, because the
-    /// path to them can be hundreds of levels long.
+    /// Returns `error` prefixed with its location. Errors for an exceeded limit get no prefix,
+    /// because the path to them can be hundreds of levels long.
     func locating(_ error: DataError, at location: @autoclosure () -> String) -> DataError {
         isExceeded ? error : DataError("\(location()): \(error)")
     }

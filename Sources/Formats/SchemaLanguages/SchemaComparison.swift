@@ -21,14 +21,14 @@ package struct SchemaDifference: Sendable, Hashable, CustomStringConvertible {
     /// A description of the violation that names the fields.
     package let reason: String
 
-    /// The format that tools expect; they look for `errorType`.
+    /// The violation in the format of Confluent's registry, in which tools look for `errorType`.
     package var description: String {
         "{errorType:'\(rule)', description:'\(reason)', path:'\(location)'}"
     }
 }
 
 extension SchemaBudget {
-    /// Creates a difference, and uses the memory for it.
+    /// Creates a compatibility violation, and counts its size toward the memory limit.
     func difference(
         _ rule: String, _ location: String, _ reason: String
     ) throws(DataError) -> SchemaDifference {

@@ -12,20 +12,21 @@ package enum SchemaLimits {
     /// Maximum number of array and map elements in one decoded Avro record.
     package static let elements = 1_000_000
 
-    /// Bytes of input that each record counts in addition to its own, because defaults make even
-    /// an empty record of a wide schema take work.
+    /// Bytes added to each record's size when its step and memory limits are computed. Even an
+    /// empty record takes work if its schema has many fields with defaults.
     package static let recordOverhead = 128
 
-    /// Steps that every operation may take. A step handles one type, one value or 64 bytes.
+    /// The work, in steps, that a schema operation may do regardless of its input size. A step
+    /// handles one type, one value or 64 bytes.
     package static let baseSteps = 400_000
-    /// Additional steps for each byte of schema or data.
+    /// Additional steps (units of work) that an operation may take for each byte of schema or data.
     package static let stepsPerByte = 8
     /// Maximum steps of an operation, whatever the size of its input.
     package static let maxSteps = 50_000_000
 
-    /// Bytes that every operation may allocate.
+    /// Bytes that a schema operation may allocate regardless of its input size.
     package static let baseMemory = 16 << 20
-    /// Additional bytes for each byte of schema or data.
+    /// Additional bytes that a schema operation may allocate for each byte of schema or data.
     package static let memoryPerByte = 128
     /// Maximum bytes that an operation may allocate for one schema or record.
     package static let maxMemory = 256 << 20

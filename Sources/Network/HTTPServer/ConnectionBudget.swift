@@ -5,7 +5,8 @@ import Synchronization
 /// Limits the accepted connections of all listeners, so that file descriptors remain for log files
 /// and for outgoing connections.
 package final class ConnectionBudget: Sendable {
-    /// The budget of this process. Its first use counts the descriptors that are already open.
+    /// The connection limit that all listeners of this process share. Its first use counts the
+    /// descriptors that are already open.
     package static let shared = ConnectionBudget(baseline: countOpenDescriptors()) {
         sysconf(Int32(_SC_OPEN_MAX))
     }
@@ -35,7 +36,8 @@ package final class ConnectionBudget: Sendable {
         return available - (isProtected ? reserve / 2 : reserve)
     }
 
-    /// Counts an accepted connection until it closes. Returns false if the caller must close it.
+    /// Counts an accepted connection until it closes. Returns false if it exceeds the connection
+    /// limit, in which case the caller must close it.
     package func admit(_ channel: any Channel, isProtected: Bool = false) -> Bool {
         let count = connections.add(1, ordering: .relaxed).newValue
         channel.closeFuture.whenComplete { [self] _ in
@@ -44,7 +46,7 @@ package final class ConnectionBudget: Sendable {
         return count <= maxConnections(isProtected: isProtected)
     }
 
-    /// Returns 0 where `/proc` is not mounted.
+    /// Counts this process's open file descriptors. Returns 0 if `/proc` is not mounted.
     private static func countOpenDescriptors() -> Int {
         guard let directory = opendir("/proc/self/fd") else { return 0 }
         defer { closedir(directory) }

@@ -1,7 +1,8 @@
 import Dispatch
 import Synchronization
 
-/// The tasks of open connections, which have to end before their event loops.
+/// Tracks the task that serves each open HTTP connection, so that all can be cancelled before their
+/// event loops shut down.
 final class ConnectionTasks: Sendable {
     private struct Open {
         var next = 0

@@ -33,8 +33,8 @@ package final class HTTPListener: Sendable {
     /// Accepts connections from `socket`. The listener keeps its own descriptor for it.
     ///
     /// - Parameters:
-    ///   - threads: the number of connections that can be processed at once. The responder runs on
-    ///     these threads too, so it must not block.
+    ///   - threads: the number of event loop threads. The responder runs on them too, so it must
+    ///     not block.
     ///   - tls: returns the TLS context for a new connection; nil for plaintext.
     ///   - reportFailure: called when the responder throws; the response then has status 500.
     /// - Throws: if listening on the port fails.

@@ -10,7 +10,7 @@ import Synchronization
 public final class ListenerTLS: Sendable {
     private struct State {
         var context: NIOSSLContext
-        /// The stamps of the files when they were last read.
+        /// The inode, size and modification time of the store files when they were last read.
         var stamps: [FileStamp?]
     }
     private let keys: Keys
@@ -43,7 +43,7 @@ public final class ListenerTLS: Sendable {
         }
     }
 
-    /// Where keys and certificates are.
+    /// The listener's parsed `ssl.*` settings: stores, passwords, client authentication and policy.
     private struct Keys {
         let store: StoreSource
         let key: StoreSource?
@@ -89,7 +89,8 @@ public final class ListenerTLS: Sendable {
             } catch { throw ListenerTLSFailure(error.description) }
         }
 
-        /// The stamps of the stores; nil for a missing file or a store that is not a file.
+        /// The current inode, size and modification time of the key store and the trust store; nil
+        /// for a missing file or a store that is not a file.
         var stamps: [FileStamp?] {
             [store, trusted].map { source in
                 if case .file(let path)? = source { FileStamp(path) } else { nil }

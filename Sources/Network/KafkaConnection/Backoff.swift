@@ -14,7 +14,7 @@ package struct Backoff {
         self.longest = longest
     }
 
-    /// Returns the delay after `failures` consecutive failures, which count as at least 1.
+    /// Returns the delay after `failures` consecutive failures. A count below 1 is treated as 1.
     package func pause(after failures: Int, using random: inout SplitMix64) -> Int64 {
         let factor = Int64(1) << Int64(min(max(failures - 1, 0), 20))
         let plain = min(first.saturatingProduct(factor), longest)

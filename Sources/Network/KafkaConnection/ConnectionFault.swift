@@ -7,7 +7,7 @@ package enum ConnectionFault: Error, Equatable {
     case malformed(APIKey, String)
     /// The peer supports no version of the API that this side supports.
     case notServed(APIKey)
-    /// One of the connection's own setup requests failed with an error code.
+    /// The peer returned an error code for ApiVersions, SaslHandshake or SaslAuthenticate.
     case refused(APIKey, code: Int16, message: String?)
     case mechanismRefused(SaslMechanism, offered: [String])
     case login(SaslError)

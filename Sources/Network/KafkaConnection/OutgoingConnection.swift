@@ -20,11 +20,12 @@ package struct OutgoingConnection<Purpose> {
         /// When the request was sent; `deadline` is when it times out (both monotonic ns).
         package let sent: Int64
         package let deadline: Int64
-        /// The owner's tag for the request; `nil` for a setup request.
+        /// The caller's context for handling the response; `nil` for the ApiVersions and SASL
+        /// requests that set up the connection.
         package let purpose: Purpose?
     }
 
-    /// A setup request that must complete before the owner may send its own requests.
+    /// An ApiVersions or SASL request, which must complete before other requests may be sent.
     package struct Question {
         package let message: any KafkaMessage
         package let apiKey: APIKey
@@ -173,7 +174,7 @@ package struct OutgoingConnection<Purpose> {
     /// Encodes a request frame, including its length prefix.
     ///
     /// - Parameters:
-    ///   - purpose: the owner's tag for the response; `nil` for a `Question`.
+    ///   - purpose: the caller's context for handling the response; `nil` for a setup request.
     ///   - deadline: when the request times out; `nil` if it has no response (acks=0).
     package mutating func write<Message: KafkaMessage>(
         _ message: Message, of key: APIKey, version: Int16, for purpose: Purpose?, now: Int64,
@@ -202,7 +203,7 @@ package struct OutgoingConnection<Purpose> {
     /// Removes and returns the oldest in-flight request, whose response has arrived.
     package mutating func takeOldestInFlight() -> InFlight { inFlight.removeFirst() }
 
-    /// Handles the response to a `Question`.
+    /// Handles the response to a setup request (ApiVersions or SASL), and returns the next step.
     ///
     /// - Parameter body: the response without its header.
     package mutating func take(

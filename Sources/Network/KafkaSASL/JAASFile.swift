@@ -52,7 +52,8 @@ public struct JAASFile: Sendable {
         return entries["other"] ?? []
     }
 
-    /// Replaces `${name}` and `${/}`; `${{…}}` stays. Returns nil if a property is not set.
+    /// Replaces `${name}` with that Java system property and `${/}` with a slash, and leaves
+    /// `${{…}}` unchanged. Returns nil if a property is not set.
     private static func expand(_ value: String, _ properties: JavaSystemProperties) -> String? {
         var result: [UInt8] = []
         var rest = Array(value.utf8)[...]

@@ -10,7 +10,6 @@ struct JAASTokenizer {
         case property
     }
 
-    /// A unit of the text.
     enum Token: Equatable {
         /// A word, or a quoted string.
         case text(String)
@@ -27,7 +26,6 @@ struct JAASTokenizer {
     private var line = 1
     private var lookahead: Token?
 
-    /// Starts at the beginning of `text`.
     init(_ text: String, _ dialect: Dialect) {
         self.dialect = dialect
         rest = Array(text.unicodeScalars)[...]

@@ -27,7 +27,7 @@ struct ScramClient: Sendable {
 
     private static let bindingHeader = "n,,"
 
-    /// `client-first-message-bare`
+    /// SCRAM's `client-first-message-bare`: the escaped user name and the client's nonce.
     private var firstBare: String {
         var name = ""
         for character in username.unicodeScalars {
@@ -67,7 +67,8 @@ struct ScramClient: Sendable {
         }
     }
 
-    /// `client-final-message`
+    /// Validates SCRAM's `server-first-message`, and returns the `client-final-message` with the
+    /// proof of the password.
     private mutating func prove(
         _ text: String, _ attributes: ScramAttributes
     ) throws(SaslError) -> [UInt8] {
@@ -116,7 +117,7 @@ package struct ScramAttributes {
         parts.last?.droppingBytePrefix(name + "=")
     }
 
-    /// All but the last attribute.
+    /// The message without its last attribute, which in `client-final-message` is the proof.
     package var withoutLast: String { parts.dropLast().joined(separator: ",") }
 }
 

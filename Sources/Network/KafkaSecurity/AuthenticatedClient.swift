@@ -13,8 +13,8 @@ public struct AuthenticatedClient: Equatable, Sendable {
     public init(_ principal: Principal) { self.principal = principal }
 }
 
-/// Client credentials that a core cannot verify, because that requires fetching keys or calling a
-/// library.
+/// Client credentials that the SASL state machine leaves to its caller to verify, because that
+/// requires fetching keys or calling a library.
 public enum UnverifiedCredentials: Equatable, Sendable {
     /// A JSON web token and the authorization identity that the client requests.
     case bearerToken(Secret, identity: String)

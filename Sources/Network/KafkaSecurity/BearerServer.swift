@@ -4,7 +4,7 @@ struct BearerServer: Sendable {
     /// The reason why the token was rejected; set once the client has been sent the error.
     private let reason: String?
 
-    /// The error sent to the client, which reveals no details.
+    /// The OAUTHBEARER error for a rejected token. It does not reveal the reason to the client.
     static let refusal = Array(#"{"status":"invalid_token"}"#.utf8)
 
     init(refusal reason: String? = nil) { self.reason = reason }

@@ -1,2 +1,2 @@
-// The server side and the cryptography build on the mechanisms, credentials and SASL client.
+// Re-export KafkaSASL, whose mechanism and credential types appear in this module's API.
 @_exported public import KafkaSASL

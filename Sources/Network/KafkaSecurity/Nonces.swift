@@ -17,7 +17,8 @@ public struct Nonces: Sendable {
         return Base64.encode(Array(code(of: "nonce \(count)").prefix(24)))
     }
 
-    /// Returns unpredictable bytes that are always the same for a given name.
+    /// Returns unpredictable bytes that are always the same for a given name. SCRAM uses them as
+    /// the fake salt of an unknown user.
     func bytes(of name: String) -> [UInt8] { code(of: "name \(name)") }
 
     private func code(of text: String) -> [UInt8] {

@@ -22,7 +22,7 @@ public enum SaslRejection: Error, Equatable, Sendable {
     case wrongCredentials(user: String)
     /// The client requested a different authorization identity.
     case otherIdentity(user: String)
-    /// The client's `UnverifiedCredentials` was rejected.
+    /// The client's OAuth token or Kerberos message failed verification, for the given reason.
     case evidence(String)
 }
 
@@ -52,7 +52,8 @@ public struct SaslServer: Sendable {
     /// The next step after a client message.
     public enum Step: Sendable, Equatable {
         case challenge([UInt8])
-        /// The caller must verify the evidence and continue with `take(_ verdict:)`.
+        /// The caller must verify the OAuth token or Kerberos message, and pass the result to
+        /// `take`.
         case check(UnverifiedCredentials)
         /// The client is authenticated and receives a final message.
         case done(AuthenticatedClient, [UInt8])
@@ -102,7 +103,8 @@ public struct SaslServer: Sendable {
         }
     }
 
-    /// Processes the result of a `check`.
+    /// Continues the authentication with the result of verifying an OAuth token or Kerberos
+    /// message.
     ///
     /// - Throws: `SaslRejection` if the client is rejected.
     public mutating func take(_ verdict: VerificationResult) throws(SaslRejection) -> Step {
@@ -117,8 +119,8 @@ public struct SaslServer: Sendable {
         }
     }
 
-    /// RFC 4616: the authorization identity (may be empty), user name and password, separated by
-    /// zero bytes.
+    /// Authenticates a SASL/PLAIN message (RFC 4616): the authorization identity (may be empty),
+    /// user name and password, separated by zero bytes.
     private static func plain(
         _ text: String, _ accounts: some SaslAccounts
     ) throws(SaslRejection) -> Step {

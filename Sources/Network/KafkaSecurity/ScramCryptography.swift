@@ -52,7 +52,7 @@ extension ScramHash {
             case .sha512: (.sha512, SHA512.byteCount)
             }
         do {
-            // SCRAM's iterations are fewer than the library would choose.
+            // Use the unchecked variant: SCRAM's iteration counts are below the library's minimum.
             let key = try KDF.Insecure.PBKDF2.deriveKey(
                 from: password, salt: salt, using: function, outputByteCount: count,
                 unsafeUncheckedRounds: iterations)
@@ -62,7 +62,7 @@ extension ScramHash {
         }
     }
 
-    /// `ClientKey` and `ServerKey`
+    /// Derives SCRAM's `ClientKey` and `ServerKey` from the salted password.
     func keys(_ saltedPassword: [UInt8]) -> (client: [UInt8], server: [UInt8]) {
         (
             code(of: Array("Client Key".utf8), key: saltedPassword),
@@ -70,7 +70,7 @@ extension ScramHash {
         )
     }
 
-    /// The plain hash.
+    /// Returns the SHA-256 or SHA-512 digest of `bytes`: SCRAM's function `H`.
     func digest(_ bytes: [UInt8]) -> [UInt8] {
         switch self {
         case .sha256: Array(SHA256.hash(data: bytes))

@@ -16,12 +16,12 @@ struct ScramServer: Sendable {
         let name: String
         /// The identity that the client gets on success.
         let client: AuthenticatedClient
-        /// `nil`: there is no such user.
+        /// The stored SCRAM credential, or `nil` if the user or delegation token does not exist.
         let credential: ScramCredential?
-        /// `gs2-header`, which the client repeats.
+        /// The `gs2-header` of the client's first message, which its final message must repeat.
         let header: String
         let nonce: String
-        /// `client-first-message-bare,server-first-message`
+        /// The start of the signed `AuthMessage`: `client-first-message-bare,server-first-message`.
         let messages: String
     }
 
@@ -48,7 +48,8 @@ struct ScramServer: Sendable {
         }
     }
 
-    /// Takes `client-first-message`, returns `server-first-message`.
+    /// Parses `client-first-message`, looks up the user's credential, and returns
+    /// `server-first-message` with the nonce, salt and iteration count.
     private mutating func challenge(
         _ text: String, _ accounts: some SaslAccounts
     ) throws(SaslRejection) -> [UInt8] {
@@ -82,13 +83,14 @@ struct ScramServer: Sendable {
         return Array(response.utf8)
     }
 
-    /// Takes `client-final-message`, returns `server-final-message`.
+    /// Verifies the proof in `client-final-message`, and returns `server-final-message` with the
+    /// server's signature.
     private func check(_ text: String, _ challenge: Challenge) throws(SaslRejection) -> [UInt8] {
         let attributes = ScramAttributes(text)
         guard let proof = attributes.last("p").flatMap({ Base64.decode($0) }) else {
             throw .malformed("the final SCRAM message does not end with a client proof")
         }
-        // librdkafka up to 2.0 sends its own part of the nonce twice.
+        // Compare only the end of the nonce: librdkafka up to 2.0 sends its own part twice.
         guard
             attributes["r"]?.utf8.reversed().starts(with: challenge.nonce.utf8.reversed()) == true,
             attributes["c"].map(String.init) == Base64.encode(Array(challenge.header.utf8))
@@ -103,7 +105,8 @@ struct ScramServer: Sendable {
         return Array("v=\(Base64.encode(signature))".utf8)
     }
 
-    /// A `saslname`, in which `=2C` is a comma and `=3D` an equals sign.
+    /// Decodes a SCRAM user name, in which `=2C` is a comma and `=3D` an equals sign. Returns `nil`
+    /// for any other use of `=`.
     private static func name(_ text: Substring) -> String? {
         var name = ""
         var rest = text.unicodeScalars

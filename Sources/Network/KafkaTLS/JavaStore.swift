@@ -33,13 +33,13 @@ struct JavaStore {
         let version = try reader.number(4)
         for _ in 0..<(try reader.number(4)) {
             let isKey = try reader.number(4) == 1
-            // Alias and date.
+            // Skip the entry's alias and creation date.
             _ = try reader.part(2)
             _ = try reader.bytes(8)
             var entry = Entry()
             if isKey { entry.key = try reader.part(4) }
             for _ in 0..<(isKey ? try reader.number(4) : 1) {
-                // The certificate type: X.509.
+                // Skip the certificate type (X.509), which only version 2 stores.
                 if version == 2 { _ = try reader.part(2) }
                 entry.certificates.append(try reader.part(4))
             }
@@ -83,7 +83,7 @@ struct JavaStore {
     /// Java XORs the key with a stream of SHA-1 digests, each computed from the password and the
     /// previous digest, starting from a salt. A trailing digest verifies the result.
     func privateKey(of entry: Entry, password: String) throws(StoreError) -> [UInt8] {
-        // An algorithm identifier and the encrypted data.
+        // The key is a DER sequence of an algorithm identifier and the encrypted data.
         guard let key = entry.key, let parts = try? DER.parse(key).children, parts.count == 2,
             case let bytes = parts[1].bytes, bytes.count > 2 * Self.digestBytes
         else { throw StoreError("the private key in \(name) is corrupt") }

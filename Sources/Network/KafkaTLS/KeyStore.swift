@@ -154,9 +154,9 @@ private enum PKCS12 {
         StoreError("cannot open \(source.name): the password is wrong or the file is corrupt")
     }
 
-    /// Returns whether one of the bags is a key, encrypted or not (RFC 7292, 4.2: the types
-    /// 1.2.840.113549.1.12.10.1.1 and .2). Key bags are not inside encrypted contents, whereas
-    /// certificate bags usually are.
+    /// Returns whether a PKCS12 store has a private key, encrypted or not, by searching its bytes
+    /// for the OID of a key bag (RFC 7292, 4.2: 1.2.840.113549.1.12.10.1.1 and .2). Key bags are
+    /// not inside encrypted contents, whereas certificate bags usually are.
     static func hasKey(_ bytes: [UInt8]) -> Bool {
         let keyBag: [UInt8] = [0x2A, 0x86, 0x48, 0x86, 0xF7, 0x0D, 0x01, 0x0C, 0x0A, 0x01]
         return bytes.indices.dropLast(keyBag.count).contains {

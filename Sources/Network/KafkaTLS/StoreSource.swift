@@ -6,7 +6,7 @@ public enum StoreSource: Sendable, Equatable {
     /// A PEM, PKCS12 or JKS file. The format is detected regardless of the file name and
     /// `ssl.keystore.type`.
     case file(String)
-    /// PEM.
+    /// PEM text that is given directly as a config value.
     case text(String)
 }
 

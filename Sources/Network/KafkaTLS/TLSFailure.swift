@@ -65,7 +65,7 @@ package enum TLSFailure {
         ("KEY_VALUES_MISMATCH", "the private key does not match the certificate"),
     ]
 
-    /// The explanations from the point of view of a listener.
+    /// Explanations of BoringSSL's errors for a failed connection from a client to a listener.
     private static let clientFaults: [(name: String, text: String)] = [
         (
             "PEER_DID_NOT_RETURN_A_CERTIFICATE",

@@ -33,7 +33,8 @@ public struct TLSPolicy: Sendable {
         tls13Suites = unique.compactMap(TLS13CipherSuite.init)
         allowsTLS12 = has12 && (suites.isEmpty || !tls12Suites.isEmpty)
         allowsTLS13 = has13 && (suites.isEmpty || !tls13Suites.isEmpty)
-        // In Java the context's protocol only selects a client's default suites.
+        // As in Java, `ssl.protocol` limits clients to TLS 1.2 only if `ssl.cipher.suites` is
+        // empty.
         limitsClientsToTLS12 = try Self.excludesTLS13(contextProtocol) && suites.isEmpty
         guard allowsTLS12 || allowsTLS13 else {
             let usable =
@@ -46,7 +47,8 @@ public struct TLSPolicy: Sendable {
         }
     }
 
-    /// BoringSSL's suites for TLS 1.2. NIOSSL traps on a list without any of them.
+    /// The TLS 1.2 cipher suites that BoringSSL supports. NIOSSL crashes if it is configured with a
+    /// list that has none of them.
     private static let supportedTLS12Suites =
         ["AES_128_CBC_SHA", "AES_256_CBC_SHA", "AES_128_GCM_SHA256", "AES_256_GCM_SHA384"]
         .map { "TLS_RSA_WITH_\($0)" }
@@ -67,8 +69,8 @@ public struct TLSPolicy: Sendable {
         }
     }
 
-    /// The choice for outgoing connections, which `ssl.protocol=TLSv1.2` limits to TLS 1.2 unless
-    /// only TLS 1.3 is enabled.
+    /// The TLS policy for outgoing connections, which `ssl.protocol=TLSv1.2` limits to TLS 1.2
+    /// unless only TLS 1.3 is enabled.
     public var forClients: TLSPolicy {
         var choice = self
         if limitsClientsToTLS12 && allowsTLS12 { choice.allowsTLS13 = false }
@@ -86,7 +88,8 @@ public struct TLSPolicy: Sendable {
         return context
     }
 
-    /// Applies the choice to a configuration from which another library creates the context.
+    /// Applies the allowed TLS versions and cipher suites to a configuration from which another
+    /// library creates the context.
     ///
     /// A configuration cannot restrict TLS 1.3 suites, so a list that omits one selects TLS 1.2.
     ///

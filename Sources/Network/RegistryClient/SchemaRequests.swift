@@ -46,8 +46,7 @@ package struct SchemaRequests: Sendable {
     /// Returns the schema with an ID.
     ///
     /// - Throws: `RegistryUnavailableError` if no registry responds; `DataError` if it rejects the
-    /// request. The
-    ///   other methods throw the same errors.
+    ///   request. The other methods throw the same errors.
     package func schema(id: Int32) async throws -> Found {
         try await found(request("GET", ["schemas", "ids", "\(id)"]), id: id)
     }

@@ -73,7 +73,8 @@ package struct HTTPCall: Sendable {
 
     private var sharesConnection: Bool { keepsAlive && !endpoint.isEncrypted }
 
-    /// Returns a promise whose failure also closes the connection.
+    /// Starts the request and its timeout. Failing the returned promise cancels the request and
+    /// closes its connection.
     private func start(on loop: any EventLoop) -> EventLoopPromise<HTTPReply> {
         let result = loop.makePromise(of: HTTPReply.self)
         let timer = loop.scheduleTask(in: timeout) {
@@ -151,7 +152,8 @@ package struct HTTPCall: Sendable {
             headers: fields)
     }
 
-    /// Offers a connection to later calls. Returns `false` if enough are idle already.
+    /// Adds a connection to the idle pool for reuse. Returns `false` if the pool already has
+    /// `maxIdlePerServer` connections to this server.
     private func keep(_ channel: any Channel) -> Bool {
         Self.idle.withLock { idle in
             guard idle[endpoint.authority, default: []].count < Self.maxIdlePerServer else {

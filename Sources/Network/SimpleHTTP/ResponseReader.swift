@@ -46,7 +46,7 @@ final class ResponseReader: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // Many servers end a response by closing without TLS's close_notify.
+        // Ignore an unclean TLS shutdown: many servers end a response without close_notify.
         guard error as? NIOSSLError != .uncleanShutdown else { return }
         pending.take()?.fail(error)
         context.close(promise: nil)

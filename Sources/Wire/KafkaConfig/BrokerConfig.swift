@@ -52,8 +52,8 @@ public struct BrokerConfig: Sendable, ConfigValues {
     ///     controller on localhost:9092 with its data in `./data`.
     ///   - environment: All environment variables. Those that begin with `MARTLET_` set configs.
     ///   - overrides: The `key=value` arguments of the command line.
-    ///   - implemented: The keys that have an effect. Other keys that are set are listed in one
-    ///     warning, which `nil` suppresses.
+    ///   - implemented: The keys that have an effect. Other known keys that are set are listed in
+    ///     one warning, which `nil` suppresses.
     ///   - files: The files that config providers read. If `nil`, variables are not resolved.
     /// - Throws: `ConfigError` for a value that is out of range or conflicts with another.
     public init(

@@ -8,7 +8,7 @@ public protocol ConfigValues {
 }
 
 extension ConfigValues {
-    /// The value of an int, short or long key, its default when it is not set.
+    /// Returns the value of an int, short or long key. Traps if the key has no value.
     public func number(_ name: String) -> Int64 {
         guard let number = numberIfSet(name) else {
             preconditionFailure("\(name) is not an integer config, or has no value")
@@ -59,7 +59,7 @@ extension ConfigValue {
     public var list: [String]? { if case .list(let value) = self { value } else { nil } }
 }
 
-/// Config values backed by a complete dictionary.
+/// Config values from a dictionary that already includes the defaults.
 struct KnownValues: ConfigValues {
     let values: [String: ConfigValue]
 

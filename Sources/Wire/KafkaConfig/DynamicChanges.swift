@@ -72,7 +72,8 @@ extension BrokerConfigs {
                     "Value must be at least 1 on a running node, or no client could connect to it")
         }
         try checkConsistency(new)
-        // Checked only when it changes, so that a stored invalid entry blocks no other change.
+        // Validate `cordoned.log.dirs` only if it changes, so that a stored invalid entry does not
+        // block changes to other configs.
         if new.list("cordoned.log.dirs") != old.list("cordoned.log.dirs") { try checkCordoned(new) }
     }
 
@@ -98,7 +99,8 @@ extension BrokerConfigs {
 
     private static func checkCordoned(_ values: some ConfigValues) throws(ConfigError) {
         let directories = values.listIfSet("log.dirs") ?? values.list("log.dir")
-        // With neither key set, the node may have been given its directories in another way.
+        // Skip the check if neither `log.dirs` nor `log.dir` is set: the node may have been given
+        // its directories in another way.
         guard values.value("log.dirs") != nil || directories != defaultValues["log.dir"]?.list
         else { return }
         let cordoned = values.list("cordoned.log.dirs")

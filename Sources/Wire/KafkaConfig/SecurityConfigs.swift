@@ -12,8 +12,8 @@ extension BrokerConfigs {
 
     /// Whether `name` is a TLS or SASL key whose per-broker dynamic value overrides the file.
     ///
-    /// As in Apache Kafka, store keys need a listener prefix, and read-only keys count only with
-    /// one.
+    /// As in Apache Kafka, key store and trust store keys, and keys that are otherwise read-only,
+    /// qualify only with a listener prefix.
     public static func isDynamicSecurityKey(_ name: String) -> Bool {
         guard scope(name) == .perBroker, !dynamicOnlyWithListenerPrefix.contains(name) else {
             return false
@@ -29,13 +29,13 @@ public struct DynamicSecurityConfigs: Sendable, Equatable {
     /// The stored values, with config provider variables unresolved.
     public private(set) var values = ConfigSet()
 
-    /// The keys that define listeners. A node binds only the listeners of its file.
+    /// The keys that define listeners. A node binds only the listeners in its static configuration.
     public static let listenerKeys = ["listeners", "listener.security.protocol.map"]
 
-    /// No dynamic configs.
+    /// Creates an empty set of dynamic configs.
     public init() {}
 
-    /// Selects the relevant keys.
+    /// Selects the listener, TLS and SASL keys from a node's stored dynamic configs.
     ///
     /// - Parameters:
     ///   - own: the configs stored for this node.
@@ -95,7 +95,8 @@ public struct MechanismValues: ConfigValues {
         // A JAAS entry names the login module of one mechanism, so it needs the mechanism prefix.
         var names = [prefix + name]
         if name != "sasl.jaas.config" { names += [listener.prefix + name, name] }
-        // `MECHANISM.KEY` is not a Kafka key and so has no type: it serves string keys only.
+        // Fall back to `MECHANISM.KEY` without a listener prefix, but only for string values: Kafka
+        // does not define that form, so its value is never parsed as another type.
         if let type = BrokerConfigs.definition(name)?.type,
             [.string, .password, .class].contains(type)
         {

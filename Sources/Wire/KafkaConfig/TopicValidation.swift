@@ -35,7 +35,8 @@ extension TopicConfigs {
                     + "max.compaction.lag.ms (\(maximum))")
         }
         if values.flag("remote.storage.enable") {
-            // A topic that already has the config stays alterable.
+            // Reject enabling tiered storage, unless the topic already has it enabled, so that its
+            // other configs can still be altered.
             guard wasRemote else {
                 throw .conflict(
                     "Tiered Storage functionality is disabled in the broker: Martlet does not "

@@ -21,11 +21,11 @@ public enum ValidValues: Sendable, Equatable {
     case nonEmptyString
     /// Gzip levels: 1...9, or -1 for the library's default.
     case gzipLevel
-    /// `*` or partition:broker pairs.
+    /// A list of throttled replicas as partition:broker pairs, or `*` for all.
     case throttledReplicas
-    /// id@host:port entries.
+    /// A list of quorum voters, each as id@host:port.
     case quorumVoters
-    /// host:port entries.
+    /// A list of controller addresses, each as host:port.
     case bootstrapServers
     /// `earliest`, `latest` or `by_duration:` with an ISO 8601 duration (KIP-932).
     case shareOffsetReset
@@ -92,7 +92,7 @@ public enum ValidValues: Sendable, Equatable {
     private func checkReal(
         _ number: Double, _ low: Double, _ high: Double, of name: String
     ) throws(ConfigError) {
-        // Written so that NaN fails.
+        // Test `>=` rather than `<`, so that NaN is rejected.
         guard number >= low else {
             throw .invalidValue(
                 name: name, value: javaText(number),

@@ -2,7 +2,7 @@ import KafkaWire
 
 /// An independently versioned structure of the protocol or of a log.
 public protocol KafkaMessage: WireStruct {
-    /// Versions that can be read and written; the newest may not be final (see `APIKey`).
+    /// Versions that can be read and written; the newest may still be unstable (see `APIKey`).
     static var validVersions: ClosedRange<Int16> { get }
     /// Creates a message with all fields at their defaults.
     init()

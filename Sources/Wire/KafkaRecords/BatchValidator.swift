@@ -19,7 +19,8 @@ public struct RecordRejection: Equatable, Sendable {
     public enum Reason: Equatable, Sendable {
         /// A compacted topic requires every record to have a key.
         case missingKey
-        /// The timestamp is outside of the topic's bounds, in milliseconds since the epoch.
+        /// The record's timestamp is outside the range that the topic allows. Both are in
+        /// milliseconds since the epoch.
         case timestampOutOfRange(Int64, ClosedRange<Int64>)
     }
     /// The record's zero-based index in its batch.

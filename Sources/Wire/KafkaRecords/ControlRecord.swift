@@ -38,7 +38,7 @@ public enum ControlRecordType: Int16, CaseIterable, Sendable {
     /// Returns the type of a decoded control record.
     public static func parse(_ record: Record) throws(BatchError) -> ControlRecordType? {
         guard let key = record.key else { throw .invalid("a control record's key is null") }
-        // Bytes have no padding.
+        // Safe: `UInt8` has no padding, so all of the raw span is initialized.
         return try unsafe parse(key: key.span.bytes)
     }
 }
@@ -75,7 +75,7 @@ public struct TransactionMarker: Equatable, Sendable {
                 "a transaction marker's value has the invalid size of "
                     + "\(record.value?.count ?? -1) bytes")
         }
-        // Bytes have no padding.
+        // Safe: `UInt8` has no padding, so all of the raw span is initialized.
         let bytes = unsafe value.span.bytes
         let version = bytes.load(Int16.self, at: 0)
         guard version >= 0 else {

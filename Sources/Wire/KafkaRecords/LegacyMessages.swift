@@ -78,7 +78,7 @@ enum LegacyMessageSet {
         if header.magic == 0, header.compression == .lz4,
             let repaired = Lz4FrameHeader.withCorrectedChecksum(bytes)
         {
-            // Bytes have no padding.
+            // Safe: `UInt8` has no padding, so all of the raw span is initialized.
             try unsafe Compression.decompress(
                 repaired.span.bytes, from: .lz4, limit: limit, into: &output)
         } else {

@@ -18,12 +18,12 @@ public struct RecordHeader: Hashable, Sendable {
 /// One record, decoded.
 public struct Record: Hashable, Sendable {
     public var offset: Offset
-    /// Milliseconds since the epoch, -1 for none.
+    /// The record's timestamp in milliseconds since the epoch, or -1 for none.
     public var timestamp: Int64
     public var key: [UInt8]?
-    /// `nil` is a tombstone in a compacted topic.
+    /// The record's value. In a compacted topic, `nil` is a tombstone.
     public var value: [UInt8]?
-    /// Always empty in the formats 0 and 1.
+    /// The record's headers. Message formats 0 and 1 have none.
     public var headers: [RecordHeader]
 
     public init(

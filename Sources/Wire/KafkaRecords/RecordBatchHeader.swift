@@ -23,10 +23,10 @@ public enum TimestampType: Int8, CaseIterable, Sendable {
 /// can determine the first offset and the count.
 public struct RecordBatchHeader: Equatable, Sendable {
     public var baseOffset: Offset
-    /// The number of bytes after this field.
+    /// The size of the batch in bytes, excluding the base offset and this length field.
     public var batchLength: Int32
     public var partitionLeaderEpoch: LeaderEpoch
-    /// The format: 0, 1 or 2.
+    /// The message format version: 0, 1 or 2.
     public var magic: Int8
     /// CRC-32C in format 2, CRC-32 in the others.
     public var crc: UInt32
@@ -34,10 +34,11 @@ public struct RecordBatchHeader: Equatable, Sendable {
     /// The last record's offset minus `baseOffset`. It is preserved when compaction removes that
     /// record.
     public var lastOffsetDelta: Int32
-    /// Milliseconds since the epoch. Holds the delete horizon if that attribute is set (KIP-534).
+    /// The timestamp that record timestamp deltas are relative to, in milliseconds since the epoch.
+    /// It is the delete horizon if that attribute is set (KIP-534).
     public var baseTimestamp: Int64
-    /// Milliseconds since the epoch, or -1 for none. With log-append time, it applies to all
-    /// records.
+    /// The largest record timestamp in milliseconds since the epoch, or -1 for none. With
+    /// log-append time, it applies to all records.
     public var maxTimestamp: Int64
     public var producerID: ProducerID
     public var producerEpoch: Int16

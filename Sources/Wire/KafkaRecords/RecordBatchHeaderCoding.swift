@@ -45,7 +45,8 @@ extension RecordBatchHeader {
         }
         let id = Int(attributes & BatchAttributes.compressionMask)
         guard id <= Int(CompressionType.zstd.rawValue) else { throw .unknownCompression(id) }
-        // Leaves room for the offset after the last one, so that no sum of the two can overflow.
+        // Reject a base offset so close to the limits of `Int64` that adding an offset delta, or
+        // computing the next batch's offset, could overflow.
         guard baseOffset.rawValue < Int64.max - Int64(Int32.max) - 1,
             baseOffset.rawValue > Int64.min + Int64(Int32.max)
         else { throw .invalid("the batch's base offset \(baseOffset) is out of range") }

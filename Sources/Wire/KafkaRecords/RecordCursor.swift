@@ -7,12 +7,12 @@ public struct RecordFields: Equatable, Sendable {
     public var attributes: Int8
     public var timestampDelta: Int64
     public var offsetDelta: Int32
-    /// `nil` for a null key.
+    /// The byte range of the key in the payload, or `nil` for a null key.
     public var key: Range<Int>?
-    /// `nil` for a null value.
+    /// The byte range of the value in the payload, or `nil` for a null value.
     public var value: Range<Int>?
     public var headerCount: Int
-    /// The headers, without their count.
+    /// The byte range of the record's headers in the payload, excluding the header count.
     public var headers: Range<Int>
 
     /// Returns the record's absolute offset, given its batch's header.

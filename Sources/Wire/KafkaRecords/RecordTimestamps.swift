@@ -25,7 +25,7 @@ extension RecordBatchHeader {
         return remaining == 0 && position == payload.byteCount ? largest : nil
     }
 
-    /// One byte for each field of a record except its length.
+    /// The minimum size of a record after its length prefix: one byte for each of its six fields.
     private static let minRecordLength: Int64 = 6
 
     /// Reads a varlong like `WireReader`, but inlined and non-throwing to avoid a call per record.
@@ -47,8 +47,8 @@ extension RecordBatchHeader {
     /// The largest timestamp known from the header. It is at least the first record's, because logs
     /// contain batches whose writer left `maxTimestamp` at -1.
     public var latestKnownTimestamp: Int64 {
-        // With log-append time the base timestamp is the producer's, and a delete horizon is not a
-        // record's timestamp.
+        // Ignore the base timestamp if it is not the first record's timestamp: with log-append time
+        // it is the producer's, and after compaction it may be a delete horizon.
         timestampType == .logAppendTime || deleteHorizonMs != nil
             ? maxTimestamp : max(maxTimestamp, baseTimestamp)
     }

@@ -1,6 +1,6 @@
 /// Base64 (RFC 4648).
 public enum Base64 {
-    /// An alphabet and a padding rule.
+    /// A variant of Base64: its last two digits, and whether it pads with `=`.
     public enum Variant: Sendable {
         /// `+` and `/`, with padding.
         case standard
@@ -15,7 +15,7 @@ public enum Base64 {
     private static let urlSafeDigits = Array((common + "-_").utf8)
     private static let pad = UInt8(ascii: "=")
 
-    /// Returns the encoding of `bytes`.
+    /// Returns `bytes` as a Base64 string.
     public static func encode(_ bytes: [UInt8], as variant: Variant = .standard) -> String {
         var text: [UInt8] = []
         text.reserveCapacity((bytes.count + 2) / 3 * 4)
@@ -23,7 +23,7 @@ public enum Base64 {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// Appends the encoding of `bytes` to `text`, in ASCII.
+    /// Appends the Base64 encoding of `bytes` to `text`, in ASCII.
     public static func encode(
         _ bytes: [UInt8], as variant: Variant = .standard, into text: inout [UInt8]
     ) {
@@ -80,7 +80,8 @@ public enum Base64 {
         return bits == 0 && count < 6 ? bytes : nil
     }
 
-    /// Returns the value of a digit. A `nil` variant accepts both alphabets.
+    /// Returns the 6-bit value of a Base64 digit, or `nil` if the variant does not have it. A `nil`
+    /// variant accepts the standard and the URL-safe alphabet.
     private static func value(of character: UInt8, in variant: Variant?) -> UInt32? {
         switch character {
         case UInt8(ascii: "A")...UInt8(ascii: "Z"): UInt32(character) - 65

@@ -1,13 +1,13 @@
 /// Hexadecimal encoding, with two digits for each byte.
 package enum Hex {
-    /// Returns the digits of `bytes`.
+    /// Returns `bytes` as a hexadecimal string.
     package static func encode(_ bytes: some Sequence<UInt8>, uppercase: Bool = false) -> String {
         var text: [UInt8] = []
         encode(Array(bytes), uppercase: uppercase, into: &text)
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// Appends the digits of `bytes` to `text`, in ASCII.
+    /// Appends the hexadecimal digits of `bytes` to `text`, in ASCII.
     package static func encode(_ bytes: [UInt8], uppercase: Bool = false, into text: inout [UInt8])
     {
         let ten = UInt8(ascii: uppercase ? "A" : "a")
@@ -20,7 +20,7 @@ package enum Hex {
         }
     }
 
-    /// Returns the digits of a number, zero-padded to the width of its type.
+    /// Returns a number in hexadecimal, zero-padded to the width of its type.
     package static func encode<Number: FixedWidthInteger & UnsignedInteger>(
         number: Number, uppercase: Bool = false
     ) -> String {
@@ -37,7 +37,8 @@ package enum Hex {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// Decodes ASCII digits of either case. Returns `nil` for an odd count or any other character.
+    /// Decodes hexadecimal digits of either case. Returns `nil` for an odd number of digits or any
+    /// other character.
     package static func decode(_ digits: some Sequence<UInt8>) -> [UInt8]? {
         var bytes: [UInt8] = []
         var rest = digits.makeIterator()
@@ -50,7 +51,7 @@ package enum Hex {
         return bytes
     }
 
-    /// Returns the value of an ASCII digit of either case, or `nil` for any other character.
+    /// Returns the value of a hexadecimal digit of either case, or `nil` for another character.
     package static func value(of digit: UInt8) -> UInt8? {
         switch digit {
         case UInt8(ascii: "0")...UInt8(ascii: "9"): digit - UInt8(ascii: "0")

@@ -3,7 +3,7 @@ package enum PercentEncoding {
     /// The characters that a whole URL path may contain besides the unreserved ones.
     package static let pathCharacters = "!$&'()*+,;=:@/"
 
-    /// Encodes all bytes except ASCII letters, digits, `-._~` and the ASCII characters in `others`.
+    /// Percent-encodes every byte except ASCII letters, digits, `-._~` and those in `others`.
     package static func encode(_ text: some StringProtocol, keeping others: String = "") -> String {
         var encoded: [UInt8] = []
         for byte in text.utf8 {

@@ -5,7 +5,7 @@ extension JSONValue {
         value.isFinite ? .number(javaText(value)) : .string(javaText(value))
     }
 
-    /// Returns a string, or `null` for nil.
+    /// Returns a JSON string, or JSON `null` if `text` is nil.
     package static func stringOrNull(_ text: String?) -> JSONValue {
         text.map { .string($0) } ?? .null
     }
@@ -16,7 +16,8 @@ extension JSONValue {
     }
 }
 
-// Integers have no literal, because `bytes.append(0)` must keep meaning a byte.
+// `JSONValue` is not expressible by an integer literal: byte arrays have an `append` for JSON
+// values, and `bytes.append(0)` must still append a byte.
 extension JSONValue: ExpressibleByStringInterpolation, ExpressibleByBooleanLiteral,
     ExpressibleByArrayLiteral, ExpressibleByDictionaryLiteral
 {

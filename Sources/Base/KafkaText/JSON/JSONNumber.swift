@@ -6,7 +6,7 @@ package struct JSONNumber {
     package let small: Int64?
     /// Whether it has no fraction or exponent.
     package let isWhole: Bool
-    /// Its digits as one integer, valid for up to 18 digits.
+    /// The digits before and after the decimal point as one integer; valid for up to 18 digits.
     fileprivate let digits: UInt64
     fileprivate let digitCount: Int
     fileprivate let scale: Int
@@ -55,7 +55,7 @@ extension JSONReader {
             digitCount: hasExponent ? .max : count, scale: fraction)
     }
 
-    /// Consumes digits and returns their count.
+    /// Consumes decimal digits, accumulates them in `value`, and returns their count.
     private mutating func takeDigits(_ value: inout UInt64) -> Int {
         let start = position
         while position < bytes.count {
@@ -71,9 +71,10 @@ extension JSONReader {
         String(decoding: bytes.extracting(range).copied, as: UTF8.self)
     }
 
-    /// Returns the nearest double.
+    /// Converts a scanned JSON number to the nearest `Double`.
     package func double(_ number: JSONNumber) -> Double {
-        // Both are exact, so their quotient is rounded once.
+        // Fast path: up to 15 digits and the power of ten are exact as doubles, so dividing them
+        // gives the correctly rounded result.
         if number.digitCount <= 15, number.scale < tens.count {
             let magnitude = Double(number.digits) / tens[number.scale]
             return bytes[number.range.lowerBound] == UInt8(ascii: "-") ? -magnitude : magnitude
@@ -81,7 +82,7 @@ extension JSONReader {
         return Double(numberText(number.range)) ?? .nan
     }
 
-    /// Returns the nearest float.
+    /// Converts a scanned JSON number to the nearest `Float`.
     package func float(_ number: JSONNumber) -> Float { Float(numberText(number.range)) ?? .nan }
 
     /// Returns the number's original text.

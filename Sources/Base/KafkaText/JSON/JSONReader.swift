@@ -8,7 +8,7 @@ package struct JSONReader: ~Escapable {
     private static let trueWord = Array("true".utf8)
     private static let falseWord = Array("false".utf8)
 
-    /// The whole text.
+    /// The whole JSON input, in UTF-8.
     package let bytes: Span<UInt8>
     /// Bytes consumed so far.
     package var position = 0
@@ -58,7 +58,8 @@ package struct JSONReader: ~Escapable {
         position += 1
     }
 
-    /// Enters an array or object.
+    /// Consumes the opening bracket of an array or object. Throws if the nesting exceeds
+    /// `maxDepth`.
     @inlinable package mutating func open(_ bracket: UInt8) throws(DataError) {
         try expect(bracket)
         depth += 1
@@ -222,7 +223,7 @@ extension JSONReader {
         return Unicode.Scalar(0x10000 + (first - 0xd800) << 10 + (second - 0xdc00)) ?? "\u{fffd}"
     }
 
-    /// Reads four hexadecimal digits.
+    /// Reads the four hexadecimal digits of a `\u` escape as a UTF-16 code unit.
     private mutating func unit() throws(DataError) -> UInt32 {
         var value: UInt32 = 0
         for _ in 0..<4 {

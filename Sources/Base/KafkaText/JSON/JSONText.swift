@@ -1,8 +1,8 @@
 /// The characters to write as `\u` escapes beyond those that JSON requires.
 package enum JSONEscapes {
-    /// Characters above U+FFFF, as Jackson does when writing bytes.
+    /// Characters above U+FFFF are escaped as surrogate pairs, as when Jackson writes UTF-8 bytes.
     case beyondBMP
-    /// None, as Jackson does when writing strings.
+    /// No additional characters are escaped, as when Jackson writes to a Java string.
     case none
 }
 

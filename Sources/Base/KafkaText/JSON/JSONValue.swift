@@ -9,7 +9,7 @@ public indirect enum JSONValue: Sendable {
     case array([JSONValue])
     case object(JSONObject)
 
-    /// Returns the number for an integer.
+    /// Returns an integer as a JSON number.
     package static func integer(_ value: some BinaryInteger) -> JSONValue { .number("\(value)") }
 
     /// Returns an object from members with unique names, omitting those with a nil value.
@@ -27,10 +27,10 @@ public indirect enum JSONValue: Sendable {
     package var integer: Int? { if case .number(let text) = self { Int(text) } else { nil } }
     /// The value if it is an integer literal that fits in `Int64`.
     package var int64: Int64? { if case .number(let text) = self { Int64(text) } else { nil } }
-    /// The nearest double of a number.
+    /// The value as the nearest `Double`, or nil if it is not a number.
     package var double: Double? { if case .number(let text) = self { Double(text) } else { nil } }
 
-    /// The member of an object; nil for other values.
+    /// The member with this name, or nil if it is missing or the value is not an object.
     package subscript(_ name: String) -> JSONValue? { object?[name] }
 
     /// The value's type for error messages, such as `a string` or `an object`.
@@ -94,7 +94,7 @@ extension JSONValue: Hashable {
 
 /// An ordered JSON object with unique member names.
 public struct JSONObject: Sendable {
-    /// A name with its value.
+    /// A member of a JSON object.
     package struct Member: Sendable, Hashable {
         package let name: String
         package var value: JSONValue
@@ -167,7 +167,8 @@ public struct JSONObject: Sendable {
 /// Equality ignores the order of members.
 extension JSONObject: Hashable {
     public static func == (a: JSONObject, b: JSONObject) -> Bool {
-        // Each value is compared once: a second pass would double the work at every level.
+        // Look up the members in one direction only: checking both directions would double the work
+        // at every level of nesting.
         a.members.count == b.members.count && a.members.allSatisfy { b[$0.name] == $0.value }
     }
 
@@ -201,7 +202,8 @@ extension JSONValue {
             self = try reader.anyValue()
             try reader.end()
         } catch {
-            // The extra character makes a line count that has only just started.
+            // Compute the error's line number by counting the lines before it. The appended "x"
+            // adds the error's own line if the error is at the start of that line.
             let line = (String(decoding: bytes.prefix(reader.position), as: UTF8.self) + "x")
                 .textLines.count
             let rest = String(decoding: bytes.dropFirst(reader.position).prefix(80), as: UTF8.self)

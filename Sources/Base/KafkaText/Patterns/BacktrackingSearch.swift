@@ -1,8 +1,10 @@
 /// Searches for a pattern that has lookaround, backreferences or atomic groups.
 ///
-/// Alternatives are kept on the heap. Recursion follows only the nesting of the pattern's groups.
+/// Backtracking points are kept in an array, so the depth of the call stack depends only on the
+/// nesting of the pattern's groups, not on the input.
 struct BacktrackingSearch {
-    /// Maximum number of pending alternatives, of 16 bytes each. More exhaust the work limit.
+    /// Maximum number of entries, of 16 bytes each, on the backtracking stack. Beyond it, the
+    /// search fails as if it had reached its instruction limit.
     private static let maxAlternatives = 1 << 22
 
     private enum Entry {
@@ -23,22 +25,22 @@ struct BacktrackingSearch {
         registers = Array(repeating: -1, count: program.registerCount)
     }
 
-    /// Returns the registers of the first match at or after `start`; group 0 is the match itself.
-    /// The result is meaningless once the work is exhausted.
+    /// Returns the start and end positions of each group in the first match at or after `start`;
+    /// group 0 is the match itself. The result is invalid if the instruction limit was reached.
     mutating func find(from start: Int) -> [Int]? {
         for position in start...input.scalars.count where input.work >= 0 {
             guard let end = match(program.start, at: position, isBackward: false) else { continue }
             var found = registers
             (found[0], found[1]) = (position, end)
-            // Resets the registers for the next search.
+            // Unwind the backtracking stack, which resets the captured groups for the next search.
             _ = backtrack(to: 0)
             return found
         }
         return nil
     }
 
-    /// Returns whether the whole input matches. The result is meaningless once the work is
-    /// exhausted.
+    /// Returns whether the whole input matches. The result is invalid if the instruction limit
+    /// (`input.work`) was reached.
     mutating func matchesWhole() -> Bool {
         match(program.start, at: 0, isBackward: false, mustEndAt: input.scalars.count) != nil
     }
@@ -101,8 +103,8 @@ struct BacktrackingSearch {
         }
     }
 
-    /// Consumes the characters that a group captured. A group that has not matched fails in Java
-    /// and is empty in ECMA-262.
+    /// Matches a backreference: consumes the input if it repeats the text that `group` captured. A
+    /// reference to an unmatched group fails in Java and matches the empty string in ECMA-262.
     private func consume(
         _ group: Int, at position: inout Int, _ ignoresCase: Bool, _ isBackward: Bool
     ) -> Bool {
@@ -133,7 +135,8 @@ struct BacktrackingSearch {
         return nil
     }
 
-    /// Drops the alternatives of a finished match. Its captures can still be undone.
+    /// Removes the backtracking points above `base` after a match has succeeded. The entries that
+    /// restore captured groups are kept, so that an enclosing match can still undo the captures.
     private mutating func discardAlternatives(from base: Int) {
         input.work -= (stack.count - base) / 4
         var end = base

@@ -1,12 +1,13 @@
-/// Runs a program without backreferences by backtracking, but takes each branch only once for each
-/// position.
+/// Matches a compiled regular expression without backreferences by backtracking, but takes each
+/// branch only once for each position.
 ///
 /// A branch that failed at a position fails there again, so skipping it bounds the work.
 final class MemoizedSearch {
     private struct Match {
         let start: Int
         let end: Int
-        /// The saved positions in order; the last one for a register counts.
+        /// The group boundaries in the order they were recorded. If a boundary (register) was
+        /// recorded more than once, the last position applies.
         var saves: [(register: Int, position: Int)]
     }
 
@@ -28,8 +29,8 @@ final class MemoizedSearch {
         self.input = input
     }
 
-    /// Returns the registers of the first match, or of a match of the whole input. Group 0 is the
-    /// match itself.
+    /// Returns the start and end positions of each group in the first match or, with `whole`, in a
+    /// match of the whole input. Group 0 is the match itself.
     func find(whole: Bool) -> [Int]? {
         let count = input.scalars.count
         let match = run(
@@ -74,7 +75,8 @@ final class MemoizedSearch {
         return nil
     }
 
-    /// Executes an instruction that does not branch. Returns whether the thread continues.
+    /// Executes an instruction that does not branch. Returns false if this path through the pattern
+    /// fails to match.
     private func advance(
         _ thread: inout Thread, _ saves: inout [(register: Int, position: Int)], _ isBackward: Bool
     ) -> Bool {
@@ -92,7 +94,8 @@ final class MemoizedSearch {
         case .save(let register, let then):
             saves.append((register, position))
             thread.index = then
-        // An empty iteration ends at the loop's branch, which has been taken at this position.
+        // An iteration that consumed nothing cannot loop forever: it returns to the loop's branch,
+        // which is already marked as taken at this position.
         case .repeatIfAdvanced(_, let loop, _): thread.index = loop
         case .lookaround(let start, let isBehind, let isNegated, let then):
             let match = nestedMatch(of: index, start, at: position, isBackward: isBehind)
@@ -119,7 +122,8 @@ final class MemoizedSearch {
             entry, within: program.body(ofNested: index), from: position...position, mustEndAt: nil,
             isBackward: isBackward)
         if let saves = found?.saves {
-            // One entry for each register, or repeated nested matches would multiply them.
+            // Keep only the last position of each group boundary; otherwise repeated nested matches
+            // would multiply the entries.
             var seen: Set<Int> = []
             found?.saves = saves.reversed().filter { seen.insert($0.register).inserted }
         }

@@ -1,6 +1,6 @@
 /// A set of Unicode scalars that one position of a pattern accepts.
 package struct PatternClass: Sendable {
-    /// A part of the set beyond ASCII.
+    /// A condition that selects non-ASCII members of a character class. ASCII members are bits.
     enum Term: Sendable {
         case range(ClosedRange<UInt32>)
         /// An index into `PatternParser.properties`.
@@ -12,7 +12,7 @@ package struct PatternClass: Sendable {
 
     private var low: UInt64 = 0
     private var high: UInt64 = 0
-    /// The members beyond ASCII are the union of these.
+    /// A non-ASCII character is in the class if it matches any of these terms.
     private(set) var terms: [Term] = []
 
     /// `\w`
@@ -52,7 +52,7 @@ package struct PatternClass: Sendable {
         terms = [.matching(isMember)]
     }
 
-    /// Returns whether the set has an ASCII character.
+    /// Returns whether the character class contains the ASCII character `byte`.
     package func contains(_ byte: UInt8) -> Bool {
         (byte < 64 ? low >> UInt64(byte) : high >> UInt64(byte - 64)) & 1 == 1
     }
@@ -66,7 +66,8 @@ package struct PatternClass: Sendable {
         }
     }
 
-    /// Returns the set whose members beyond ASCII are those of a Unicode property.
+    /// Returns a copy with the same ASCII members, whose non-ASCII members are the characters that
+    /// have the Unicode property at `index`.
     func extended(byProperty index: Int) -> PatternClass {
         var result = self
         result.terms = [.property(index)]
@@ -87,7 +88,7 @@ package struct PatternClass: Sendable {
         return outside.inverted
     }
 
-    /// The complement.
+    /// The class of all characters that are not in this one.
     var inverted: PatternClass {
         var result = self
         result.low = ~low

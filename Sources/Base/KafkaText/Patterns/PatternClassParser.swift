@@ -13,13 +13,13 @@ extension PatternParser {
         set.insert(value...value)
         guard flags.ignoresCase else { return set }
         if dialect.isJava { return cased(set) }
-        // The two characters beyond ASCII that equal an ASCII letter but for their case.
+        // When case is ignored, the Kelvin sign also matches `k`, and the long s matches `s`.
         if value == 0x212A { set.insert(0x6B...0x6B) }
         if value == 0x17F { set.insert(0x73...0x73) }
         return set.foldingCase
     }
 
-    /// Parses a class in brackets, after its `[`.
+    /// Parses a character class such as `[^a-z]`, after its `[`.
     mutating func bracketed() throws(PatternSyntaxError) -> PatternClass {
         if dialect.isJava { return try javaBracketed() }
         let isInverted = scanner.skip("^")
@@ -33,7 +33,8 @@ extension PatternParser {
                 try nest()
                 let other = try bracketed()
                 required = required?.intersection(other) ?? other
-                // Each intersection nests the terms once more, so `nesting` stays incremented.
+                // Do not decrement `nesting`: each `&&` makes the resulting class one level deeper,
+                // so it counts toward the nesting limit.
             } else if let named = try bracketName() {
                 set.formUnion(named)
             } else if let named = try namedClass() {
@@ -101,7 +102,8 @@ extension PatternParser {
             PatternClass(of: "\n\u{b}\u{c}\r\u{2028}\u{2029}\u{feff}".unicodeScalars).inverted),
     ])
 
-    /// Returns the escapes of classes, and in upper case those of their complements.
+    /// Maps each letter to two regex escapes: the lowercase one (`\d`) for its character class, and
+    /// the uppercase one (`\D`) for the complement.
     private static func classes(
         _ sets: KeyValuePairs<String, PatternClass>
     ) -> [(String, PatternClass)] {

@@ -1,6 +1,5 @@
-/// The input of one search, with the work that the search may still do.
+/// The input text of one regex search, and the number of instructions that it may still execute.
 final class PatternInput {
-    /// The characters.
     let scalars: [Unicode.Scalar]
     /// Remaining instructions. The search stops once this is negative.
     var work: Int
@@ -14,7 +13,6 @@ final class PatternInput {
         self.work = work
     }
 
-    /// Returns a part of the input.
     func text(_ range: Range<Int>) -> String { String(String.UnicodeScalarView(scalars[range])) }
 
     /// Returns whether there is a character at `position` and the set contains it.

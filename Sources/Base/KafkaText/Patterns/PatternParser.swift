@@ -114,7 +114,8 @@ package struct PatternParser {
         return .atomic(.repeated(node, min: min, max: max, isLazy: false))
     }
 
-    /// Parses one item that can be repeated. Returns nil for a change of flags.
+    /// Parses one regex atom: a group, character class, anchor or literal. Returns nil for inline
+    /// flags such as `(?i)`, which match nothing.
     private mutating func atom() throws(PatternSyntaxError) -> PatternNode? {
         if scanner.skip("(") { return try group() }
         if scanner.skip("[") { return .characters(try bracketed()) }
@@ -130,7 +131,8 @@ package struct PatternParser {
         return .characters(literal(try character()))
     }
 
-    /// Parses an escape that is more than a single character, if one is next.
+    /// Parses an escape that is not a literal character, if one is next: an assertion, a character
+    /// class, `\R` or a backreference.
     private mutating func escape() throws(PatternSyntaxError) -> PatternNode? {
         if scanner.skip("\\A") { return .assertion(.start) }
         if scanner.skip("\\z") { return .assertion(.end) }
@@ -211,7 +213,8 @@ package struct PatternParser {
         return node
     }
 
-    /// Reads flags up to `:` or `)`. Returns whether a group follows.
+    /// Reads and applies inline flags. Returns true for `(?i:`, which opens a group, and false for
+    /// `(?i)`.
     private mutating func switchFlags() throws(PatternSyntaxError) -> Bool {
         var isOn = true
         var isComplete = true
@@ -224,7 +227,7 @@ package struct PatternParser {
             case "d" where dialect.isJava: flags.hasUnixLines = isOn
             case "u" where dialect.isJava: flags.hasUnicodeCase = isOn
             case "U" where dialect.isJava: flags.hasUnicodeClasses = isOn
-            // Case is always compared by Unicode's rules.
+            // Ignore `u`: this dialect always folds case by Unicode's rules.
             case "u" where dialect == .ecma: break
             // Swaps greedy and lazy repetition, which does not affect a match of the whole input.
             case "U" where dialect == .re2: break

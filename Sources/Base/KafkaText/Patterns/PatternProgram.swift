@@ -1,16 +1,18 @@
-/// A pattern as instructions that lead from one to the next (Thompson 1968).
+/// A regular expression compiled to an NFA, whose states are instructions (Thompson 1968).
 package struct PatternProgram: Sendable {
-    /// One instruction. Only programs for backtracking have those after `match`.
+    /// One instruction. The cases declared after `match` occur only in programs that are compiled
+    /// for a backtracking search.
     package enum Instruction: Sendable {
         /// Consumes a character of the set.
         case take(PatternClass, then: Int)
         case require(PatternAssertion, then: Int)
-        /// Tries both instructions, the first one first.
+        /// Branches: continues at the first instruction, and at the second if that path fails.
         case either(Int, or: Int)
         case match
         /// Stores the position in a register. Group `n` has the registers `2n` and `2n + 1`.
         case save(register: Int, then: Int)
-        /// Leaves a loop if its body has consumed nothing since the register was saved.
+        /// Repeats a loop if this iteration consumed input, and exits it otherwise. The register
+        /// holds the position at which the iteration started.
         case repeatIfAdvanced(register: Int, loop: Int, exit: Int)
         case backreference(Int, ignoresCase: Bool, then: Int)
         case lookaround(start: Int, isBehind: Bool, isNegated: Bool, then: Int)
@@ -26,7 +28,8 @@ package struct PatternProgram: Sendable {
     private(set) var registerCount: Int
     /// The number of capturing groups that have registers.
     let groupCount: Int
-    /// The number of nodes compiled. Bounds the time that nested repetitions of nothing would take.
+    /// The number of syntax nodes compiled so far. The size limit counts nodes, not instructions,
+    /// because nested repetitions of an empty group take time but emit no instructions.
     private(set) var size = 0
     private let maxSize: Int
     private let maxInputLength: Int
@@ -42,9 +45,11 @@ package struct PatternProgram: Sendable {
     ///
     /// - Parameters:
     ///   - maxSize: the maximum number of nodes once repetitions are expanded.
-    ///   - maxInputLength: a bound on the input. Larger repetition counts need no expansion.
+    ///   - maxInputLength: the maximum length of the input. An optional repetition count of at
+    ///     least this is compiled as an unbounded loop instead of being expanded.
     ///   - groupCount: the number of capturing groups, to compile for backtracking.
-    ///   - nestedWeight: the size of a node within a lookaround or an atomic group.
+    ///   - nestedWeight: how much each node in a lookaround or atomic group counts toward
+    ///     `maxSize`.
     package init(
         _ node: PatternNode, maxSize: Int, maxInputLength: Int = .max, groupCount: Int? = nil,
         nestedWeight: Int = 1
@@ -115,7 +120,7 @@ package struct PatternProgram: Sendable {
     /// Returns the instructions of the body of the lookaround or atomic group at `index`.
     func body(ofNested index: Int) -> Range<Int> { (bodyStarts[index] ?? 0)..<index }
 
-    /// Writes up to `count` repetitions of `node`, or any number of them for nil.
+    /// Emits instructions that match `node` up to `count` times, or any number of times for nil.
     private mutating func writeOptional(
         _ node: PatternNode, _ count: Int?, _ isLazy: Bool, then next: Int
     ) throws(PatternSyntaxError) -> Int {

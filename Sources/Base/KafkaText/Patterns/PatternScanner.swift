@@ -105,8 +105,8 @@ struct PatternScanner {
             .flatMap(Unicode.Scalar.init)
     }
 
-    /// Reads an escape that ECMA-262 has and RE2 lacks, or returns nil if none is next. A lone
-    /// surrogate is a valid code unit there, so the result is a number.
+    /// Reads an escape that ECMA-262 has and RE2 lacks, or returns nil if none is next. The result
+    /// is a number rather than a scalar, because ECMA-262 allows a lone surrogate.
     mutating func takeECMAEscape() throws(PatternSyntaxError) -> UInt32? {
         guard peek == "\\", position + 1 < scalars.count else { return nil }
         let escaped = scalars[position + 1]
@@ -187,7 +187,7 @@ struct PatternScanner {
         return nil
     }
 
-    /// Reads a number, saturating at a value above every limit.
+    /// Reads a decimal number. It is capped at 1,000,000, which exceeds every pattern limit.
     private mutating func takeNumber() -> Int? {
         var value: Int?
         while let digit = peek, ("0"..."9").contains(digit) {

@@ -6,7 +6,7 @@ package struct SearchPattern {
     /// Maximum size of a pattern, in UTF-8 bytes and in nodes once repetitions are expanded.
     package static let maxSize = 100_000
 
-    /// The work that compiling took, in instructions.
+    /// The estimated cost of compiling the pattern, in matcher instructions.
     package let cost: Int
     private let program: PatternProgram
     private let properties: UnicodeProperties
@@ -23,7 +23,8 @@ package struct SearchPattern {
         cost = 4 * text.utf8.count + program.size + properties.cost
     }
 
-    /// Returns whether the pattern matches somewhere in `text`, or nil if `work` does not suffice.
+    /// Returns whether the pattern matches somewhere in `text`, or nil if the search needs more
+    /// than `work` instructions.
     ///
     /// - Parameter work: the number of instructions allowed; reduced by the number executed.
     package func isFound(in text: String, work: inout Int) -> Bool? {

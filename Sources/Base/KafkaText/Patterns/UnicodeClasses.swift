@@ -1,4 +1,4 @@
-/// The ASCII part of named character classes.
+/// The ASCII members of a regex's named character classes, such as `\p{Lu}` and `[:alpha:]`.
 enum UnicodeClasses {
     /// Returns the class for a Unicode general category, a one-letter group of categories, or
     /// `Any`.

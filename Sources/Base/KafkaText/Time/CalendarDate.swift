@@ -27,7 +27,8 @@ package struct CalendarDate {
         minute = ofDay / 60_000 % 60
         second = ofDay / 1000 % 60
         millisecond = ofDay % 1000
-        // Years begin in March here, so that a leap day is the last; 400 years are an era.
+        // Convert days to a date. The calculation uses 400-year cycles (eras), and years that start
+        // in March, so that a leap day is the last day of its year.
         let shifted = epochDay + 719_468
         let era = (shifted >= 0 ? shifted : shifted - 146_096) / 146_097
         let dayOfEra = shifted - era * 146_097
@@ -70,7 +71,7 @@ package struct CalendarDate {
         return (epochDay - start + Self.weekday(start) - 1) / 7 + 1
     }
 
-    /// The year that the week belongs to.
+    /// The week-based year (Java's `Y`): the next year if this date's week contains its January 1.
     package var weekYear: Int {
         let next = Self.days(year + 1, 1, 1)
         return epochDay >= next - Self.weekday(next) + 1 ? year + 1 : year

@@ -15,7 +15,7 @@ package struct DatePattern: Sendable {
         }
     }
 
-    /// A time zone at one instant.
+    /// A time zone's UTC offset and abbreviation at one instant.
     package struct Zone: Sendable {
         /// Seconds east of UTC.
         let offset: Int
@@ -243,7 +243,8 @@ private struct DateValues {
     /// The offset in minutes east of UTC.
     private var offset = 0
 
-    /// Sets a numeric field. Weeks and weekdays do not affect the date.
+    /// Stores a parsed number in the date field for the pattern letter. Week and weekday fields are
+    /// ignored.
     mutating func set(_ letter: UInt8, _ number: Int, digits: Int) {
         switch letter {
         // Two-digit years map to 1970 through 2069, independent of the current date.
@@ -265,8 +266,8 @@ private struct DateValues {
         }
     }
 
-    /// Sets a text field from the start of `text`. Returns the length consumed, or nil if it does
-    /// not match.
+    /// Parses a month or day name, AM/PM, era or time zone at the start of `text`. Returns the
+    /// length consumed, or nil if it does not match.
     mutating func set(_ letter: UInt8, from text: Substring) -> Int? {
         switch letter {
         case UInt8(ascii: "M"), UInt8(ascii: "L"):

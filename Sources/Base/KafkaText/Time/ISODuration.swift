@@ -40,7 +40,8 @@ extension Duration {
         return digits
     }
 
-    /// Parses a number and its unit, and removes that unit and all earlier ones from `units`.
+    /// Parses one component of a duration, such as `5M`. Removes its unit and all larger ones from
+    /// `units`, so that units cannot repeat or be out of order.
     private static func takePart(
         _ rest: inout Substring, _ units: inout [(letter: Character, seconds: Int64)]
     ) -> Duration? {

@@ -26,11 +26,11 @@ package struct ISOInstant: Sendable, Equatable {
 extension ISOInstant {
     /// The number of digits to write for the fraction of a second.
     package enum Fraction: Sendable {
-        /// Always three.
+        /// Always three fractional digits; finer precision is truncated.
         case milliseconds
-        /// The fewest of 0, 3, 6 and 9 that lose nothing, as Java's `Instant` and Protobuf write.
+        /// 0, 3, 6 or 9 fractional digits, the fewest that are exact, as in Java and Protobuf.
         case groupsOfThree
-        /// The fewest that lose nothing.
+        /// All fractional digits except trailing zeros.
         case shortest
 
         /// Returns the decimal point and the digits, or an empty string if there are no digits.
@@ -107,12 +107,12 @@ extension ISOInstant {
     }
 }
 
-/// A cursor over an instant. Each method returns `nil` if its part is invalid.
+/// A parser for an ISO 8601 timestamp. Each method returns `nil` if its part is invalid.
 private struct InstantParser {
     var rest: ArraySlice<UInt8>
     let syntax: ISOInstant.Syntax
 
-    /// Returns the days since 1970-01-01.
+    /// Parses the date, and returns it as days since 1970-01-01.
     mutating func date() -> Int? {
         guard let year = number(digits: 4...4), let month = field(after: "-", default: 1),
             let day = field(after: "-", default: 1), (1...12).contains(month),
@@ -123,7 +123,7 @@ private struct InstantParser {
         return CalendarDate.days(year, month, day)
     }
 
-    /// Returns the time of day.
+    /// Parses `T` and the time, and returns it as seconds and nanoseconds since midnight.
     mutating func time() -> (seconds: Int, nanoseconds: Int32)? {
         guard take(syntax == .rfc3339 ? "Tt" : syntax == .partial ? "T " : "T"),
             let hour = number(digits: fieldDigits), let minute = field(after: ":", default: 0)

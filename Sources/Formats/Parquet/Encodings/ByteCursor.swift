@@ -5,7 +5,7 @@ struct ByteCursor {
     let bytes: [UInt8]
     private(set) var position: Int
     let end: Int
-    /// The file offset of `bytes`.
+    /// The file offset of the first byte or, for a decompressed page, of the page.
     let origin: Int
     /// Whether `bytes` are a decompressed page, of which only the start has a file position.
     private let isDecompressed: Bool
@@ -24,7 +24,7 @@ struct ByteCursor {
     /// The number of remaining bytes.
     var count: Int { end - position }
 
-    /// The file offset of the next byte.
+    /// The file offset of the next byte or, in a decompressed page, of the page.
     var fileOffset: Int { isDecompressed ? origin : origin + position }
 
     /// Returns an error with the file position. For errors within a page, the page's reader adds

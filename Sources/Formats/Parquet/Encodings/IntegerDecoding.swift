@@ -61,7 +61,8 @@ extension RLEBitPacking {
         var numbers = count > 0 ? [last] : []
         while numbers.count < count {
             let least = try cursor.zigZag()
-            // Miniblocks after the last number are omitted.
+            // A block lists the bit widths of all its miniblocks, but stores no data for those
+            // after the last number.
             for width in try cursor.take(parts) where numbers.count < count {
                 guard width <= 64 else {
                     throw cursor.corrupt("invalid bit width \(width) in delta-encoded data")

@@ -13,7 +13,8 @@ enum RLEBitPacking {
         while index < numbers.count {
             var end = index + 1
             while end < numbers.count, numbers[end] == numbers[index] { end += 1 }
-            // Bit-packed groups must be full, so the start of the run fills the last one.
+            // A bit-packed group needs eight numbers, so take the first `missing` numbers of this
+            // run of equal values to complete the pending group.
             let missing = (8 - (index - start) % 8) % 8
             if end - index - missing >= 8 {
                 append(groups: numbers[start..<index + missing], width, to: &bytes)

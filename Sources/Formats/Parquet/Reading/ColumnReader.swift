@@ -9,7 +9,8 @@ struct ColumnReader {
     private var left: Int
     private var dictionary: [ParquetValue]?
 
-    // The current page. A level array is empty if that level is constant.
+    // The decoded current page. The repetition or definition levels are empty if the column's
+    // maximum for that level is 0.
     private var repetitions: [UInt32] = []
     private var definitions: [UInt32] = []
     private var values: [ParquetValue] = []
@@ -26,7 +27,8 @@ struct ColumnReader {
         (self.column, self.codec, left, cursor) = (column, codec, count, pages)
     }
 
-    /// Returns the levels of the next value, or nil after the last one.
+    /// Returns the repetition and definition levels of the next value without consuming it, or nil
+    /// after the last value.
     mutating func levels() throws(DataError) -> (repetition: Int, definition: Int)? {
         while next == count {
             guard left > 0 else { return nil }

@@ -16,7 +16,7 @@ struct ColumnType {
     let length: Int
     private let meaning: TypeAnnotation
 
-    /// - Parameter element: a column in the schema of the file.
+    /// - Parameter element: the column's `SchemaElement` in the file's footer.
     init(_ element: ThriftValue) throws(DataError) {
         let name = element.text(4) ?? ""
         guard let storage = element.number(1).flatMap({ PhysicalType(rawValue: $0) }) else {

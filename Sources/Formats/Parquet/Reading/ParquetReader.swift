@@ -5,14 +5,13 @@ import KafkaText
 package struct ParquetReader {
     /// The result of `next`.
     package enum Step: Equatable {
-        /// Pass exactly these bytes of the file to `receive`.
+        /// The caller must read exactly this byte range of the file and pass it to `receive`.
         case read(Range<Int>)
         /// The next records, each a value of `type`.
         case rows([ParquetValue])
         case end
     }
 
-    /// A row group.
     private struct Group {
         let rowCount: Int
         let chunks: [Chunk]
@@ -23,7 +22,6 @@ package struct ParquetReader {
         }
     }
 
-    /// A column chunk.
     private struct Chunk {
         let codec: Int
         let count: Int

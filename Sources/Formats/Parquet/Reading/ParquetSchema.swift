@@ -11,7 +11,7 @@ struct ParquetSchema {
     }
 
     private(set) var columns: [Column] = []
-    /// The root node.
+    /// The root of the schema tree: the group of a record's top-level fields.
     private(set) var record: ParquetNode
     /// The name of the root; nil if it is a placeholder.
     let name: String?
@@ -55,7 +55,7 @@ struct ParquetSchema {
             definition: level.definition, repetition: level.repetition)
     }
 
-    /// Walks through the elements.
+    /// Builds the schema tree and the column list from the footer's flat list of schema elements.
     private struct Reader {
         var rest: ArraySlice<ThriftValue>
         var columns: [Column] = []

@@ -2,7 +2,7 @@ import KafkaText
 
 /// A value in the subset of Thrift's compact protocol that Parquet uses.
 indirect enum ThriftValue {
-    /// Booleans are 0 and 1.
+    /// An integer of any width, or a boolean as 0 or 1.
     case number(Int64)
     case data(ArraySlice<UInt8>)
     case list([ThriftValue])
@@ -36,7 +36,7 @@ indirect enum ThriftValue {
         if case .list(let values)? = self[id] { values } else { [] }
     }
 
-    /// The only field of a union.
+    /// The ID and value of the field that a Thrift union has set; nil unless exactly one is set.
     var choice: (id: Int, value: ThriftValue)? {
         guard case .fields(let fields) = self, fields.count == 1 else { return nil }
         return fields.first.map { (id: $0.key, value: $0.value) }

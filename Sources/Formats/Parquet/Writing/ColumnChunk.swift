@@ -24,7 +24,8 @@ struct ColumnChunk {
         var plain: [UInt8] = []
         /// The dictionary indices, used instead of `plain`.
         var indexes: [UInt32] = []
-        /// The size that the strings in `indexes` would have in `plain`.
+        /// The size in bytes that the page's dictionary-encoded strings would have in PLAIN
+        /// encoding.
         var textSize = 0
 
         var size: Int { plain.count + indexes.count * 4 + count * 4 }
@@ -38,7 +39,8 @@ struct ColumnChunk {
     private var valueCount = 0
     private var missingCount = 0
     private var numbers: ClosedRange<Int64>?
-    /// Nil once dictionary encoding has proved not to save space.
+    /// The dictionary of a string column. Nil for other types, and if dictionary encoding did not
+    /// make the first page smaller.
     private var dictionary: StringDictionary?
     /// Whether new strings are still dictionary-encoded.
     private var usesDictionary: Bool
@@ -177,7 +179,8 @@ struct ColumnChunk {
                     $0.int32(2, 0)
                 }
             }
-            // A full dictionary lacks the strings added later, so its bounds do not apply.
+            // Take the min and max statistics from the dictionary, unless it is full: it then lacks
+            // the strings that were written later.
             if !dictionary.isFull { bounds = dictionary.bounds }
         }
         let summary = Summary(

@@ -28,7 +28,7 @@ struct ParquetFooter {
                 }
             }
             file.text(6, createdBy)
-            // Column orders: statistics use the sort order of each column's type.
+            // Write `column_orders`: min and max statistics use the order of each column's type.
             file.structures(7, layout.columns) { order, _ in order.structure(1) }
         }
         var end: [UInt8] = []

@@ -40,7 +40,7 @@ package struct ParquetWriter {
     package mutating func append(_ row: ParquetRow) throws(CompressionError) -> [UInt8] {
         for cell in row.cells { chunks[cell.column].append(cell) }
         rowCount += 1
-        // An estimate that is corrected whenever a page ends.
+        // Add an estimate of the row's memory. The total is recomputed whenever a page is encoded.
         size += row.cells.reduce(0) { $0 + $1.size }
         for index in chunks.indices where chunks[index].hasPage {
             try chunks[index].endPage()

@@ -49,7 +49,7 @@ struct AvroParser {
                 throw error(location, "a type object must have a \"type\" attribute")
             }
             guard let name = type.string else {
-                // A type nested in `type` is equivalent to the nested type itself.
+                // `{"type": X}`, where X is an object or a union, is parsed as X.
                 return try self.type(type, in: namespace, at: location + "/type", depth: depth + 1)
             }
             return try self.type(name, object, in: namespace, at: location, depth: depth)
@@ -182,7 +182,8 @@ struct AvroParser {
             throw error(location + "/symbols", "the enum has a duplicate symbol")
         }
         let defaultSymbol = object["default"]?.string
-        // Earlier releases stored schemas whose default is only Unicode-equivalent to a symbol.
+        // The default must equal a symbol byte for byte. For a stored schema, a Unicode-equivalent
+        // symbol is enough, because earlier releases accepted that.
         if let defaultSymbol, !symbols.containsBytes(of: defaultSymbol),
             checks == .all || !symbols.contains(defaultSymbol)
         {
@@ -231,8 +232,8 @@ struct AvroParser {
 
     // MARK: Parts
 
-    /// Charges the budget for a full name, which includes its namespace even if the source omits
-    /// it.
+    /// Counts the memory of a type's full name toward the schema's memory limit. The full name
+    /// includes the namespace even if the source omits it.
     private func allocate(_ name: String, in namespace: String) throws(DataError) {
         try budget.allocate(4 * (name.utf8.count + namespace.utf8.count))
     }

@@ -81,7 +81,8 @@ private struct AvroComparison {
         }
     }
 
-    /// One branch of the reader's union is enough.
+    /// Returns no differences if at least one branch of the reader's union can read the writer's
+    /// type, otherwise MISSING_UNION_BRANCH.
     private mutating func compare(
         _ branches: [AvroType], _ written: AvroType, at location: String
     ) throws(DataError) -> [SchemaDifference] {

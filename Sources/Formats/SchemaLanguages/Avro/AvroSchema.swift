@@ -5,7 +5,8 @@ package enum AvroPrimitive: String, Sendable {
     case null, boolean, int, long, float, double, bytes, string
 }
 
-/// A use of a type. Named types are stored in `AvroSchema.definitions`, which allows recursion.
+/// An Avro type. Records, enums and fixed types are references by name to `AvroSchema.definitions`,
+/// which allows recursion.
 package indirect enum AvroType: Sendable {
     case primitive(AvroPrimitive, JSONObject)
     case array(AvroType, JSONObject)
@@ -65,7 +66,7 @@ package struct AvroField: Sendable {
     package var properties: JSONObject
 }
 
-/// A name in its namespace.
+/// The name and namespace of an Avro record, enum or fixed type.
 package struct AvroName: Sendable, Equatable {
     package let name: String
     /// Empty for the null namespace.
@@ -84,7 +85,7 @@ package struct AvroName: Sendable, Equatable {
 
     package var full: String { namespace.isEmpty ? name : "\(namespace).\(name)" }
 
-    /// Returns the name as it is written within `namespace`.
+    /// Returns the short name if the type is in `namespace` or in none, otherwise the full name.
     func text(in namespace: String) -> String {
         self.namespace.isEmpty || self.namespace.hasSameBytes(as: namespace) ? name : full
     }

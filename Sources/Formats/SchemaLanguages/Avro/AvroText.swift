@@ -44,7 +44,8 @@ extension AvroSchema {
     private static func normalized(_ definition: AvroDefinition) -> AvroDefinition {
         var definition = definition
         if definition.doc?.isEmpty == true { definition.doc = nil }
-        // Sorted as they will be read back: the text cannot show an alias without a namespace.
+        // Sort aliases by the full names that they have when the text is parsed again, at which
+        // point an alias without a namespace inherits that of its type.
         let namespace = definition.name.namespace
         definition.aliases = definition.aliases.map {
             (key: UTF8Key(AvroName($0.text(in: namespace), in: namespace).full), alias: $0)
@@ -72,7 +73,8 @@ extension AvroSchema {
 
 private struct AvroWriter {
     let schema: AvroSchema
-    /// Whether types were omitted for their depth. Only referenced types can be nested that deeply.
+    /// Whether the output is incomplete because types were nested beyond the recursion limit. That
+    /// is possible only when the types of referenced schemas are inlined.
     private(set) var isTooDeep = false
     private var written: UTF8Set
     private var depth = 0
@@ -112,7 +114,7 @@ private struct AvroWriter {
         }
     }
 
-    /// Returns the shortest name that is read back as this type.
+    /// Returns the shortest name that resolves to this type when it is parsed in `namespace`.
     private func reference(to name: AvroName, in namespace: String) -> String {
         if name.namespace.isEmpty, written.contains("\(namespace).\(name.name)") {
             return ".\(name.name)"

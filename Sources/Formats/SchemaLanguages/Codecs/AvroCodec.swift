@@ -48,7 +48,8 @@ private struct AvroEncoder {
         defer { budget.leave() }
         switch type {
         case .primitive(let primitive, _):
-            // Defaults can repeat a value any number of times, so the input does not bound it.
+            // Count each value toward the memory limit: field defaults can make the output
+            // arbitrarily larger than the input.
             try budget.allocate(value.size)
             try Self.write(value, primitive, to: &bytes)
         case .array(let items, _):
@@ -78,7 +79,8 @@ private struct AvroEncoder {
         }
     }
 
-    /// Returns the branch that a value is tagged with, or else the first that accepts it.
+    /// Selects the union branch for a value: the one that it names, as in `{"string": "a"}`, or
+    /// else the first that accepts it. Returns the branch's index and the unwrapped value.
     private func branch(
         of value: JSONValue, _ branches: [AvroType]
     ) throws(DataError) -> (Int, JSONValue) {
@@ -159,7 +161,7 @@ private struct AvroEncoder {
         case (.long, .number(let text)):
             if let number = Int64(text) { return bytes.append(zigZag: number) }
         case (.float, .number(let text)):
-            // Rounding to a double first can give another float.
+            // Parse directly as a float: going through a double would round twice.
             if let number = Float(text) { return bytes.append(bits: number.bitPattern) }
         case (.float, _):
             if let number = value.anyDouble { return bytes.append(bits: Float(number).bitPattern) }

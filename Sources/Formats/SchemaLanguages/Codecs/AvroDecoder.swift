@@ -59,7 +59,8 @@ struct AvroDecoder {
         }
     }
 
-    /// Names and symbols are taken from the schema, so the size of the data does not bound them.
+    /// Decodes a record, enum or fixed value. Field names and symbols count toward the memory
+    /// limit, because they come from the schema and the size of the data does not bound them.
     private mutating func read(_ kind: AvroDefinition.Kind?) throws(DataError) -> JSONValue {
         switch kind {
         case .record(let fields, _)?:
@@ -95,7 +96,8 @@ struct AvroDecoder {
                 "the value has more than the limit of \(SchemaLimits.elements) elements")
         }
         elements += count
-        // An element may take no bytes of data at all.
+        // Count the elements toward the memory limit first: an element such as `null` takes no
+        // bytes, so the size of the data does not bound their number.
         try budget.allocate(count * SchemaBudget.valueSize)
         return count
     }

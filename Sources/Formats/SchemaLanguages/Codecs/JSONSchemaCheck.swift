@@ -20,11 +20,13 @@ private struct JSONSchemaChecker {
     let budget: SchemaBudget
     /// The member names and array indexes that lead to the current value.
     private var path: [String] = []
-    /// Whether an alternative is being tried, so that a mismatch needs no message.
+    /// Whether a subschema of `anyOf`, `oneOf`, `not`, `if` or `contains` is being tested. A
+    /// mismatch is then expected, so no error message is built.
     private var isProbing = false
-    /// Whether the schema itself is invalid, which no alternative can make up for.
+    /// Whether the schema has an unresolvable `$ref` or an invalid pattern. Validation then fails
+    /// even if another `anyOf` or `oneOf` branch would match.
     private var isInvalid = false
-    /// The resolved references, by document and text.
+    /// A cache of resolved `$ref` targets, keyed by the referring document and the `$ref` string.
     private var targets: [JSONSchemaLocation: Target] = [:]
 
     init(documents: [JSONSchemaDocument], budget: SchemaBudget) {
@@ -151,7 +153,8 @@ private struct JSONSchemaChecker {
         }
     }
 
-    /// Numbers are equal by their value, however they are written.
+    /// Returns whether `value` is one of the `enum` or `const` values. Numbers are compared
+    /// numerically, so 1 equals 1.0.
     private func contains(_ value: JSONValue, _ allowed: [JSONValue]) throws(DataError) -> Bool {
         let number = try double(value)
         var compared = 0

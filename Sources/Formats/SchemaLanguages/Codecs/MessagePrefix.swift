@@ -1,4 +1,5 @@
-/// The header of a key or value that identifies its writer schema.
+/// The prefix of a record's key or value in Confluent's wire format, which identifies the writer
+/// schema.
 ///
 /// It is a zero byte, the four-byte schema ID and, for Protobuf, the message's indexes in its file.
 package struct MessagePrefix: Sendable, Equatable {

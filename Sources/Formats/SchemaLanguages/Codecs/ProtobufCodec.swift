@@ -8,7 +8,8 @@ package struct ProtobufCodec: Sendable {
     /// Whether fields use their declared names and unset fields are omitted.
     let isPlain: Bool
 
-    /// - Parameter isPlain: whether JSON has the schema's names, no defaults and no special forms.
+    /// - Parameter isPlain: whether the JSON uses declared field names, omits unset fields, and
+    ///   treats well-known types as ordinary messages.
     package init(_ schema: ProtobufSchema, isPlain: Bool = false) {
         self.init(types: schema.types, extensions: schema.extensions, isPlain: isPlain)
     }
@@ -202,7 +203,8 @@ package struct ProtobufCodec: Sendable {
             try budget.spend()
             guard let field = layout.field(number) else { continue }
             let name = isPlain ? field.name : field.jsonName
-            // Names are taken from the schema, so the size of the data does not bound them.
+            // Count the field's name toward the memory limit: it comes from the schema, so the size
+            // of the data does not bound it.
             try budget.allocate(SchemaBudget.valueSize + name.utf8.count)
             do throws(DataError) {
                 try read(value, field, name, reader.bytes, into: &object, budget)
@@ -233,7 +235,7 @@ package struct ProtobufCodec: Sendable {
                 if number == 2 { entry.value = try read(part, kind, bytes, budget) }
             }
             var map = object[name]?.object ?? JSONObject()
-            // Drop this reference so that the map is mutated in place.
+            // Clear the object's reference to the map, so that adding an entry does not copy it.
             object[name] = .null
             if entry.value == nil { entry.value = try defaultValue(of: kind, budget) }
             map[entry.key.string ?? entry.key.description] = entry.value
@@ -245,7 +247,7 @@ package struct ProtobufCodec: Sendable {
             return
         }
         var elements = object[name]?.array ?? []
-        // Drop this reference so that the array is mutated in place.
+        // Clear the object's reference to the array, so that appending does not copy it.
         object[name] = .null
         if case .range(let range) = value, field.kind.canBePacked {
             var reader = ProtobufReader(bytes, range)

@@ -4,7 +4,7 @@ import KafkaText
 package struct ProtobufLayout: Sendable {
     package indirect enum Kind: Sendable {
         case scalar(ProtobufScalar)
-        /// `names` maps each number to its first name, if several share it.
+        /// An enum. If several constants share a number, `names` has the first of them.
         case enumeration(names: [Int: String], numbers: UTF8Dictionary<Int>)
         /// A message type, by its full name.
         case message(String)
@@ -31,7 +31,8 @@ package struct ProtobufLayout: Sendable {
     func field(_ name: String) -> Field? { byName[name].map { fields[$0] } }
 
     private mutating func add(_ field: Field, isExtension: Bool = false) {
-        // The numbers of extensions, and those in stored schemas, have not been checked.
+        // Skip a field whose number is invalid or duplicate. The numbers of extensions, and those
+        // in stored schemas, have not been validated.
         guard (1...ProtobufParser.maxNumber).contains(field.number), byNumber[field.number] == nil
         else { return }
         fields.append(field)

@@ -3,7 +3,8 @@ import KafkaText
 /// A Protobuf `Timestamp` (since the epoch) or `Duration`.
 struct ProtobufTime {
     let seconds: Int64
-    /// Has the sign of `seconds` in a duration, and is never negative in a timestamp.
+    /// The fraction of a second. It has the sign of `seconds` in a duration, and is never negative
+    /// in a valid timestamp.
     let nanoseconds: Int32
 
     init(seconds: Int64, nanoseconds: Int32) {
@@ -52,7 +53,8 @@ struct ProtobufTime {
                 throw DataError(
                     "a timestamp of \(seconds) seconds since 1970 is outside the years 1 to 9999")
             }
-            // The fraction is written separately because a producer may have sent any number.
+            // Format the fraction separately: a producer may have sent nanoseconds outside the
+            // range that `ISOInstant` requires.
             let fraction = ISOInstant.Fraction.groupsOfThree.text(nanoseconds: nanoseconds)
             return "\(ISOInstant(seconds: seconds, nanoseconds: 0).text().dropLast())\(fraction)Z"
         }

@@ -9,7 +9,7 @@ package struct SchemaCodec: Sendable {
         case protobuf(ProtobufCodec, ProtobufSchema)
     }
 
-    /// The schema's id.
+    /// The schema's ID in the registry.
     package let id: Int32
     package let language: SchemaLanguage
     private let form: Form

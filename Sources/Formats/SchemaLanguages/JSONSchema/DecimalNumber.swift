@@ -4,7 +4,7 @@ struct DecimalNumber {
     private var digits: [UInt8] = []
     private var exponent = 0
 
-    /// Returns the steps that parsing two numbers and dividing one by the other takes at most.
+    /// Returns an upper bound on the work of a `multipleOf` check, in `SchemaBudget` steps.
     static func cost(_ dividend: String, _ divisor: String) -> Int {
         let length = divisor.utf8.count
         return 1 + (dividend.utf8.count + 5 * length) * (length + 8) / 32
@@ -37,7 +37,8 @@ struct DecimalNumber {
         guard !divisor.digits.isEmpty else { return false }
         guard !digits.isEmpty else { return true }
         guard exponent >= divisor.exponent else { return false }
-        // Zeros only add factors of 2 and 5, and the divisor has fewer than four for each digit.
+        // Limit the dividend's trailing zeros. They only add factors of 2 and 5, of which the
+        // divisor has fewer than four per digit, so more zeros cannot change the result.
         let zeros = min(exponent - divisor.exponent, 4 * divisor.digits.count)
         let modulus = [0] + divisor.digits
         var remainder = [UInt8](repeating: 0, count: modulus.count)

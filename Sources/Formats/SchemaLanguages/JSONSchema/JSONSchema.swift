@@ -55,7 +55,7 @@ package struct JSONSchema: Sendable {
     package var normalized: JSONSchema { JSONSchema(self, json: json.sorted) }
 }
 
-/// A subschema.
+/// A parsed JSON Schema subschema. It refers to others by their index in `JSONSchema.nodes`.
 package struct JSONSchemaNode: Sendable {
     package enum Criterion: String, Sendable {
         case all = "allOf"
@@ -64,9 +64,9 @@ package struct JSONSchemaNode: Sendable {
     }
 
     package indirect enum Shape: Sendable {
-        /// `true`, `{}`
+        /// The schema `true` or `{}`, which accepts every value.
         case anything
-        /// `false`
+        /// The schema `false`, which rejects every value.
         case nothing
         case reference(Int)
         case string(StringRules)
@@ -78,7 +78,7 @@ package struct JSONSchemaNode: Sendable {
         case enumeration([JSONValue])
         case constant(JSONValue)
         case negation(Int)
-        /// `if`, `then` and `else`, which are not compared.
+        /// `if`, `then` and `else`, whose contents compatibility checks ignore.
         case conditional
         case combined(Criterion, [Int])
 
@@ -120,7 +120,7 @@ package struct JSONSchemaNode: Sendable {
 
     package struct ObjectRules: Sendable {
         package var properties: [(name: String, node: Int)] = []
-        /// The node of each of `properties`, by name.
+        /// The index of each property's subschema, by property name.
         var propertyNodes: UTF8Dictionary<Int> = [:]
         package var required = UTF8Set()
         var patterns: [(pattern: String, node: Int)] = []
@@ -156,7 +156,8 @@ package struct JSONSchemaNode: Sendable {
 
     package var shape = Shape.anything
     var hasDefault = false
-    /// Whether this is Connect's string encoding of bytes. Such types are interchangeable.
+    /// Whether the subschema has `"connect.type": "bytes"`. Two such subschemas are compatible even
+    /// if their types differ.
     var isConnectBytes = false
     /// The source JSON, used to detect identical subschemas.
     package var json: JSONValue

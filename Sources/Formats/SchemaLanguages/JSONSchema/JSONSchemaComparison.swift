@@ -69,10 +69,10 @@ struct JSONSchemaComparison {
         [try budget.difference(rule, location.isEmpty ? "" : "/\(location)", reason)]
     }
 
-    /// Follows references to the target node.
+    /// Follows `$ref` chains and returns the index of the subschema at their end.
     private func resolved(_ index: Int, in schema: JSONSchema) -> Int {
         var index = index
-        // The limit ends reference cycles, which constrain nothing.
+        // Limit the number of hops, so that a cycle of `$ref`s cannot loop forever.
         for _ in 0..<SchemaLimits.depth {
             guard case .reference(let next) = schema.nodes[index].shape else { return index }
             index = next
@@ -133,7 +133,7 @@ struct JSONSchemaComparison {
     private mutating func compareShapes(
         _ old: JSONSchemaNode, _ new: JSONSchemaNode
     ) throws(DataError) -> [SchemaDifference] {
-        // A level of this comparison needs several times the stack of other operations.
+        // Halve the recursion limit: each level here needs more stack than in other operations.
         try budget.enter(maxDepth: SchemaLimits.recursion / 2)
         defer { budget.leave() }
         if try isCovered(old, new) { return [] }
@@ -180,14 +180,16 @@ struct JSONSchemaComparison {
     }
 
     private func isExcluded(_ new: Int, by old: Int) throws(DataError) -> Bool {
-        // Negation reverses the roles: the values that the new schema excludes act as the data.
+        // Swap reader and writer under `not`: every value that the reader's schema excludes must
+        // also be excluded by the writer's.
         var comparison = JSONSchemaComparison(
             old: self.new, new: self.old, roles: roles, isLenient: isLenient, refuted: [:],
             budget: budget)
         return try comparison.compare(new, old).isEmpty
     }
 
-    /// Returns whether a single alternative covers the other schema.
+    /// Handles the case in which only one side is an `allOf`, `anyOf` or `oneOf`. Returns whether
+    /// one of its subschemas alone proves that the reader accepts all of the writer's values.
     private mutating func isCovered(
         _ old: JSONSchemaNode, _ new: JSONSchemaNode
     ) throws(DataError) -> Bool {

@@ -140,7 +140,8 @@ extension JSONSchemaComparison {
     private func cover(
         of name: String, _ rules: JSONSchemaNode.ObjectRules, _ node: (Int) -> JSONSchemaNode
     ) throws(DataError) -> Int? {
-        // An invalid pattern covers no name, so that a later version can correct it.
+        // Treat an invalid `patternProperties` regex as matching no name, so that a later schema
+        // version can correct it.
         for (pattern, index) in rules.patterns
         where try budget.search(name, for: pattern) == .success(true) { return index }
         return cover(rules.additional, rules.unevaluated, node)

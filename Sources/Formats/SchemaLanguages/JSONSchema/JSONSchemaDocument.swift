@@ -9,12 +9,12 @@ struct JSONSchemaDocument: Sendable {
     /// releases compared names that way, and the schemas that they stored must still load.
     let acceptsEquivalentNames: Bool
 
-    /// `$id`, or `id` in draft 4.
+    /// Returns a schema's `$id`, or its `id` in draft 4, without a trailing `#`.
     static func identifier(of json: JSONValue) -> String? {
         (json["$id"] ?? json["id"])?.string.map { trimmed($0) }
     }
 
-    /// Removes a trailing empty fragment.
+    /// Returns a schema URI without a trailing `#`.
     static func trimmed(_ reference: String) -> String {
         reference.hasSuffix("#") ? String(reference.dropLast()) : reference
     }

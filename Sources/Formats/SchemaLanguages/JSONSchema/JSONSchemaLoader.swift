@@ -7,9 +7,9 @@ struct JSONSchemaLoader {
     private(set) var nodes: [JSONSchemaNode] = []
     private var locations: [JSONSchemaLocation: Int] = [:]
     private var waiting: [JSONSchemaLocation] = []
-    /// The estimated memory of the nodes of one schema or type.
+    /// The estimated bytes that each loaded subschema or type counts toward the memory limit.
     private static let nodeSize = 256
-    /// From 2019-09 on, `$ref` may have sibling keywords.
+    /// Whether the schema is draft 2019-09 or 2020-12, in which keywords next to `$ref` apply too.
     private let isModern: Bool
     private let checks: SchemaChecks
     private let budget: SchemaBudget
@@ -52,7 +52,8 @@ struct JSONSchemaLoader {
         }
     }
 
-    /// Returns the node for a location. A new node is queued for loading.
+    /// Returns the node index of a `$ref` target. On first use, it adds a placeholder node and
+    /// queues the target for loading.
     private mutating func node(at location: JSONSchemaLocation) -> Int {
         if let index = locations[location] { return index }
         nodes.append(JSONSchemaNode(json: .null))
@@ -123,7 +124,7 @@ struct JSONSchemaLoader {
             throw position.error("\"$ref\" must be a string, got \(reference.kind)")
         }
         try budget.spend(text.utf8.count / 8)
-        // Meta-schemas, which no registry contains, accept anything.
+        // Treat a `$ref` to a meta-schema, which no registry contains, as accepting any value.
         if text.contains("json-schema.org/") { return add(.anything, json) }
         guard let location = try documents.location(of: text, in: position.document, budget: budget)
         else {
@@ -228,7 +229,8 @@ struct JSONSchemaLoader {
         try budget.spend()
         try budget.allocate(Self.nodeSize)
         let keywords = JSONSchemaKeywords(object, location: position.location, budget: budget)
-        // In a list of types, duplicates are identified by the type name.
+        // If `type` is an array, use the type's name as the node's source JSON, so that comparisons
+        // do not mistake the alternatives for duplicates.
         let json = object["type"]?.array == nil ? json : .string(type)
         switch type {
         case "string":

@@ -122,14 +122,15 @@ extension JSONSchemaComparison {
         return parts.filter { seen.insert(schema.nodes[$0].json).inserted }
     }
 
-    /// Returns how many old parts can each be paired with a distinct new part that accepts their
-    /// values.
+    /// Returns how many of the writer's `allOf`, `anyOf` or `oneOf` subschemas can each be paired
+    /// with a distinct reader subschema that accepts their values (a maximum bipartite matching).
     private mutating func matches(_ old: [Int], _ new: [Int]) throws(DataError) -> Int {
-        // The old part that each new one is paired with.
+        // For each of the reader's subschemas, the writer's subschema that it is paired with.
         var partners = [Int?](repeating: nil, count: new.count)
         var unpaired: [Int] = []
         var next = 0
-        // Alternatives usually keep their order, so this pass takes about one comparison for each.
+        // Pair greedily first, resuming after the last match. Subschemas usually keep their order,
+        // so this takes about one comparison for each.
         parts: for part in old {
             for offset in new.indices {
                 let index = (next + offset) % new.count
@@ -151,7 +152,8 @@ extension JSONSchemaComparison {
         return count
     }
 
-    /// Finds a partner for one part, re-pairing others if necessary (Kuhn's algorithm).
+    /// Pairs one of the writer's subschemas with a compatible one of the reader's, reassigning
+    /// earlier pairs if necessary (Kuhn's algorithm). Returns whether it succeeded.
     private mutating func pair(
         _ part: Int, _ new: [Int], _ partners: inout [Int?], _ visited: inout Set<Int>
     ) throws(DataError) -> Bool {

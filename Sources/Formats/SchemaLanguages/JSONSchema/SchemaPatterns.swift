@@ -1,13 +1,13 @@
 import KafkaText
 
-/// Identifies a compiled pattern in a budget.
+/// The key of a compiled regular expression in the cache of a `SchemaBudget`.
 struct SchemaPatternKey: Hashable {
     let pattern: UTF8Key
     let maxInputLength: Int
 }
 
 extension SchemaBudget {
-    /// Matcher instructions that count as one step.
+    /// The number of regex instructions that count as one step toward an operation's step limit.
     private static let instructionsPerStep = 8
 
     /// Returns whether `pattern` matches somewhere in `text`, or the reason why it is invalid.
@@ -27,7 +27,7 @@ extension SchemaBudget {
         let allowed = steps * Self.instructionsPerStep
         var work = allowed
         let isFound = compiled.isFound(in: text, work: &work)
-        // A search without a result has used all remaining steps, so this throws.
+        // Charge the steps used. This throws if the search stopped at its instruction limit.
         try spend(1 + (allowed - work) / Self.instructionsPerStep)
         return .success(isFound == true)
     }

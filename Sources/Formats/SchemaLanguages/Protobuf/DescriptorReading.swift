@@ -2,7 +2,8 @@ import KafkaText
 import KafkaWire
 
 extension ProtobufFile {
-    /// Returns whether a schema can be a descriptor. Every `.proto` statement has one of `;{ `.
+    /// Returns whether a schema's text may be a base64 `FileDescriptorProto`: it has no semicolon,
+    /// opening brace or space, one of which every `.proto` statement contains.
     static func isSerialized(_ text: String) -> Bool {
         !text.isEmpty && !text.utf8.contains { ";{ ".utf8.contains($0) }
     }
@@ -68,7 +69,7 @@ private struct DescriptorReader {
         var oneofs = json.list("oneof_decl").map { ProtobufOneof(name: $0.text("name")) }
         for part in json.list("field") {
             var field = field(part)
-            // A proto3 optional field has a synthetic oneof.
+            // Add the field to its oneof, unless that is the synthetic one of a proto3 `optional`.
             if let index = part["oneof_index"]?.integer, part["proto3_optional"]?.boolean != true,
                 oneofs.indices.contains(index)
             {
@@ -145,7 +146,7 @@ private struct DescriptorReader {
 
     private func options(_ json: JSONValue, _ message: String) -> [ProtobufOption] {
         (json["options"]?.object?.members ?? []).map { member in
-            // An extension is a custom option.
+            // An extension field, named `[name]` in JSON, is the custom option `(name)`.
             let isCustom = member.name.hasPrefix("[")
             return ProtobufOption(
                 name: isCustom ? "(\(member.name.dropFirst().dropLast()))" : member.name,

@@ -109,7 +109,7 @@ private struct ProtobufComparison {
     // MARK: Fields
 
     private enum Kind: Equatable {
-        /// Scalars of the same kind are interchangeable.
+        /// A scalar or enum, by wire encoding. Types with the same encoding are compatible.
         case scalar(String)
         case message(String)
         case map(key: String, value: String)
@@ -197,7 +197,8 @@ private struct ProtobufComparison {
         guard old.localName(oldName) == new.localName(newName) else {
             return try incompatibility("FIELD_NAMED_TYPE_CHANGED", location, change)
         }
-        // Messages in the same file are also reached at their definition, but compared only once.
+        // Compare the two message types. If they were already compared at their definitions, this
+        // reports no differences again.
         let scopes = (old: Self.scope(of: oldName), new: Self.scope(of: newName))
         let found = try compare(oldMessage, newMessage, in: scopes, at: old.localName(oldName))
         return try found.isEmpty
@@ -225,7 +226,7 @@ extension ProtobufSchema.TypeEntry {
 }
 
 extension ProtobufScalar {
-    /// The wire kind. Types of the same kind are interchangeable in a field.
+    /// The name of the type's wire encoding. A field may change between types that share it.
     fileprivate var wireKind: String {
         switch self {
         case .int32, .int64, .uint32, .uint64, .bool: "varint"

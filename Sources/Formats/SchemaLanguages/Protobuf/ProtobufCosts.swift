@@ -1,6 +1,7 @@
 import KafkaText
 
-/// Charges a parsed file for its canonical text, normalized form, descriptor and codec.
+/// Charges a `SchemaBudget` in advance for the work and memory of building a parsed `.proto` file's
+/// canonical text, normalized form, descriptor and codec.
 ///
 /// Those operations cannot throw, and their cost can exceed the size of the file by far: each field
 /// repeats the name of its scope, and each line is indented again at every level around it.
@@ -8,13 +9,13 @@ struct ProtobufCosts {
     let types: ProtobufTypes
     let budget: SchemaBudget
 
-    /// Returns the steps that `ProtobufTypes.resolve` takes at most.
+    /// Returns an upper bound on the work of resolving a type name, in `SchemaBudget` steps.
     static func resolution(of type: String, in scope: String) -> Int {
         let scopes = 1 + scope.utf8.count { $0 == UInt8(ascii: ".") }
         return scopes * (64 + scope.utf8.count + type.utf8.count) / 64
     }
 
-    /// Charges for all declarations of a file.
+    /// Counts all declarations of a file toward the step and memory limits, or throws beyond them.
     func charge(for file: ProtobufFile) throws(DataError) {
         let scope = file.package ?? ""
         try charge(for: file.options, depth: 0)
@@ -44,7 +45,7 @@ struct ProtobufCosts {
             }
         }
         for extend in extensions {
-            // A descriptor names the extended message once for each field.
+            // Charge for the extended message's name once per field, as a descriptor repeats it.
             for _ in 0...extend.fields.count {
                 try chargeForType(extend.message, in: scope, depth: depth)
             }
@@ -87,13 +88,13 @@ struct ProtobufCosts {
     private func chargeForType(_ type: String, in scope: String, depth: Int) throws(DataError) {
         guard ProtobufScalar(rawValue: type) == nil else { return }
         try budget.spend(Self.resolution(of: type, in: scope))
-        // The normalized form has the full name.
+        // Charge for the fully qualified type name, which the normalized schema contains.
         try chargeForText(bytes: scope.utf8.count + type.utf8.count, depth: depth)
     }
 
     private func charge(for reservations: [ProtobufReservation], depth: Int) throws(DataError) {
         for reservation in reservations {
-            // The normalized form repeats the options for each item.
+            // Charge for the options once per reserved item, as the normalized schema repeats them.
             for item in reservation.items {
                 let name = if case .name(let name) = item { name } else { "" }
                 try chargeForLine(name, depth: depth)
@@ -109,12 +110,13 @@ struct ProtobufCosts {
             let path = option.name.utf8.count { $0 == UInt8(ascii: ".") }
             count += try charge(for: option.value, option.name, depth: depth, nesting: path)
             try chargeForText(bytes: 2 * path * (16 + 2 * (depth + path)), depth: depth + path)
-            // Merging an option copies the earlier ones.
+            // Charge for normalization, which copies the earlier values when it merges an option.
             try budget.spend(count / 8)
         }
     }
 
-    /// Returns the number of values.
+    /// Charges the budget for an option's value, and returns the number of values in it, including
+    /// nested ones.
     private func charge(
         for value: ProtobufOption.Value, _ name: String, depth: Int, nesting: Int
     ) throws(DataError) -> Int {

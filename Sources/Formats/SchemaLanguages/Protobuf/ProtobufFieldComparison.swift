@@ -12,7 +12,7 @@ struct ProtobufFieldComparison {
     /// The old oneofs whose name, or one of whose fields, is still in the new message.
     private let keptOneofs: UTF8Set
     private let budget: SchemaBudget
-    /// The oneof of each old field that is in one.
+    /// The name of the enclosing oneof in the writer's message, by field number.
     private let oldOneofs: [Int: String]
     private let newOneofs: [Int: String]
 

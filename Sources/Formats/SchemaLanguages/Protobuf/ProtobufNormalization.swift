@@ -110,8 +110,8 @@ private struct ProtobufNormalizer {
 
     // MARK: Options
 
-    /// Sorts options by name and merges them: `(a).b = 1, (a).c = 2` becomes `(a) = { b: 1, c: 2
-    /// }`.
+    /// Sorts options by name and merges the parts of each custom option. For example, the options
+    /// `(a).b = 1, (a).c = 2` become `(a) = { b: 1, c: 2 }`.
     private func normalized(_ options: [ProtobufOption]) -> [ProtobufOption] {
         var merged: [ProtobufOption] = []
         for option in options.map(nested) {

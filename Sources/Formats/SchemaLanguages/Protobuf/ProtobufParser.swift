@@ -17,7 +17,8 @@ struct ProtobufParser {
         var file = ProtobufFile()
         while tokens.next != .end {
             if try tokens.take(";") { continue }
-            // Building an error counts lines, so it waits until one is needed.
+            // Save the position for a possible error. Building the error now would be slow, because
+            // that counts the preceding lines.
             let start = tokens
             switch try tokens.word("syntax, package, import, option, message or enum") {
             case "syntax":

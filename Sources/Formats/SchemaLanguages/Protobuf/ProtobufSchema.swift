@@ -91,7 +91,7 @@ package struct ProtobufSchema: Sendable {
         size = other.size
     }
 
-    /// Creates a schema for another form of the same file.
+    /// Creates a copy of `other` with a rewritten `file`, such as its normalized form.
     init(_ file: ProtobufFile, _ other: ProtobufSchema) {
         self.file = file
         types = other.types
@@ -144,7 +144,8 @@ private struct ProtobufSymbols {
 
     init(budget: SchemaBudget) { self.budget = budget }
 
-    /// Pays for the operations on the added files that cannot throw. See `ProtobufCosts`.
+    /// Charges the budget in advance for formatting, normalizing and building codecs from the added
+    /// files, because those operations cannot throw. See `ProtobufCosts`.
     func chargeForUse(with others: ProtobufTypes) throws(DataError) {
         let costs = ProtobufCosts(types: types.adding(others), budget: budget)
         for file in files { try costs.charge(for: file) }
@@ -161,7 +162,8 @@ private struct ProtobufSymbols {
             guard seen.insert(name).inserted else { continue }
             var text = texts[name] ?? WellKnownProtobuf.files[name]
             if text == nil, checks == .structure {
-                // Earlier releases accepted an import that is only Unicode-equivalent to a name.
+                // For a stored schema, fall back to a reference with a Unicode-equivalent name,
+                // which earlier releases accepted.
                 try budget.spend(imports.count * (1 + name.utf8.count / 8))
                 text = imports.first { $0.name == name }?.text
             }
@@ -199,7 +201,7 @@ private struct ProtobufSymbols {
         for type in enums { _ = try add(.enumeration(type), named: type.name, in: scope, file) }
     }
 
-    /// Returns the full name.
+    /// Registers a message or enum under its fully qualified name, and returns that name.
     private mutating func add(
         _ kind: ProtobufSchema.TypeEntry.Kind, named name: String, in scope: String,
         _ file: ProtobufFile

@@ -55,7 +55,7 @@ extension String {
     }
 }
 
-/// `keyword name { … }` with a blank line between its sections.
+/// Formats a `keyword name { … }` block, with a blank line between its non-empty sections.
 private func block(_ head: String, _ sections: [String]) -> String {
     let content = sections.filter { !$0.isEmpty }.map { "\n\($0.indented)" }
     return "\(head) {\(content.joined())}\n"
@@ -90,7 +90,7 @@ extension ProtobufEnum {
 
 extension ProtobufField {
     fileprivate var text: String {
-        // The language's built-in options are written last.
+        // Write the options `default` and `json_name` last.
         let last = ["default", "json_name"]
         let ordered =
             options.filter { !last.contains($0.name) }

@@ -175,7 +175,8 @@ enum WellKnownProtobuf {
         ),
     ]
 
-    /// The tags and parameters of fields, which clients use for rules.
+    /// The source of `confluent/meta.proto`: custom options with which Confluent's clients attach
+    /// documentation, parameters, tags and rules to declarations.
     static let meta = """
         syntax = "proto3"; package confluent; import "google/protobuf/descriptor.proto";
         message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3;

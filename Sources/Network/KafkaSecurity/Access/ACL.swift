@@ -16,7 +16,6 @@ public struct ACL: Hashable, Sendable {
     /// The wildcard for a resource name, principal name or host.
     public static let wildcard = "*"
 
-    /// Creates an ACL.
     public init(
         _ permission: ACLPermission, _ principal: String, _ operation: ACLOperation,
         _ resource: ACLResource, _ name: String, _ pattern: ACLPattern = .literal,
@@ -43,7 +42,7 @@ public struct ACL: Hashable, Sendable {
 /// A filter that selects ACLs. A `nil` field matches any value.
 public struct ACLFilter: Sendable {
     public enum Pattern: Equatable, Sendable {
-        /// Matches ACLs with exactly this pattern type and name.
+        /// Matches ACLs whose name equals the filter's, with this pattern type or, for `nil`, any.
         case exactly(ACLPattern?)
         /// Matches ACLs that apply to the resource with the filter's name.
         case covering

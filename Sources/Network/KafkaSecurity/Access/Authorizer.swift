@@ -34,7 +34,7 @@ public final class Authorizer: Sendable {
             var found = [literal[name], literal[ACL.wildcard]].compactMap(\.self)
             if name == ACL.wildcard, found.count == 2 { found.removeLast() }
             for length in lengths where length <= name.utf8.count {
-                // A length that ends inside a scalar is that of another name's prefix.
+                // Skip a prefix length that ends inside a UTF-8 character: it cannot match an ACL.
                 let prefix = String(validating: name.utf8.prefix(length), as: UTF8.self)
                 if let prefix, let rules = prefixed[prefix] {
                     found.append(rules)
@@ -149,7 +149,8 @@ public final class Authorizer: Sendable {
         guard !denied.contains(ACL.wildcard) else { return false }
         let allowed = names(section.literal, .allow)
         if allowed.contains(ACL.wildcard) { return true }
-        // Some names are always covered by no ACL.
+        // Without a wildcard ACL, some resource name has no ACL at all, and
+        // `allow.everyone.if.no.acl.found` allows access to it.
         if settings.allowsWithoutRules, section.literal[ACL.wildcard] == nil { return true }
         let deniedPrefixes = names(section.prefixed, .deny)
         return allowed.subtracting(denied).union(names(section.prefixed, .allow)).contains { name in

@@ -1,5 +1,5 @@
 extension BrokerConfigs {
-    /// Keys of data directories, logs and compaction, with the defaults of topic keys.
+    /// Broker configs for log directories, logs and compaction, including defaults for topics.
     static let log: [ConfigDefinition] = [
         define(
             "num.partitions", .int, "1", .atLeast(1), .medium, .readOnly,

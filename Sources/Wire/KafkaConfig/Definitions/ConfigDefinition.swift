@@ -42,7 +42,7 @@ public enum ConfigImportance: String, Sendable, Equatable {
 
 /// The scope in which a key can be updated dynamically (KIP-226).
 public enum ConfigScope: String, Sendable, Equatable {
-    /// A broker key that is only read at start.
+    /// A broker config that is read only at startup and cannot be updated dynamically.
     case readOnly = "read-only"
     /// A broker key that may change for one broker, not for all at once.
     case perBroker = "per-broker"
@@ -56,19 +56,17 @@ public enum ConfigScope: String, Sendable, Equatable {
 public struct ConfigDefinition: Sendable, Equatable {
     /// Name, as Apache Kafka spells it.
     public let name: String
-    /// The type of the value.
     public let type: ConfigType
     /// The default value, or `nil` if there is none.
     public let defaultValue: String?
     /// The constraint on values, in addition to the type.
     public let validValues: ValidValues
-    /// How much the key matters.
     public let importance: ConfigImportance
     /// The scope in which the key can be updated dynamically.
     public let scope: ConfigScope
     /// A one-sentence description, including units.
     public let documentation: String
-    /// Whether the key is omitted from descriptions unless it is set.
+    /// Whether DescribeConfigs omits the key unless it is set.
     public let isInternal: Bool
 
     init(

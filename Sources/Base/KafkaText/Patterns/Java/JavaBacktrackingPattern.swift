@@ -17,7 +17,7 @@ package struct JavaBacktrackingPattern: Sendable {
     /// The number of capturing groups.
     package var groupCount: Int { compiled.groupCount }
 
-    /// Returns whether the whole text matches, or nil beyond `maxSteps`.
+    /// Returns whether the whole text matches, or nil if matching exceeds `maxSteps`.
     package func matches(_ text: String) -> Bool? {
         let input = PatternInput(text, compiled.properties, work: Self.maxSteps)
         var search = BacktrackingSearch(compiled.program, input, dialect: .java17)

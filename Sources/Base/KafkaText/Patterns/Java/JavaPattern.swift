@@ -15,7 +15,8 @@ package struct JavaPattern: Sendable {
 
     /// Compiles a pattern.
     ///
-    /// - Throws: `DataError` for invalid or unsupported syntax, and beyond the limits above.
+    /// - Throws: `DataError` for invalid or unsupported syntax, or if the pattern exceeds `maxSize`
+    ///   or `maxNesting`.
     package init(_ text: String) throws(DataError) {
         compiled = try JavaProgram(text, dialect: .java, maxSize: Self.maxSize, nestedWeight: 10)
         if compiled.hasBackreferences { throw DataError("backreferences are not supported") }
@@ -38,7 +39,8 @@ package struct JavaPattern: Sendable {
 
     /// Replaces the first match if the whole text matches, as Kafka's `RegexRouter` does.
     ///
-    /// - Parameter replacement: `$1` and `${name}` stand for groups; a backslash quotes.
+    /// - Parameter replacement: `$1` and `${name}` stand for groups; a backslash escapes the next
+    ///   character.
     /// - Throws: `DataError` for a group that does not exist, and beyond `maxReplacedLength`.
     package func replacingFirstMatch(
         in text: String, with replacement: String

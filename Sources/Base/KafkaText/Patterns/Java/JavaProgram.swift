@@ -41,8 +41,8 @@ struct JavaProgram: Sendable {
         }
     }
 
-    /// Returns a replacement in which `$1` and `${name}` are groups, and a backslash quotes the
-    /// next character.
+    /// Expands a regex replacement template: `$1` and `${name}` become the text of that group, and
+    /// a backslash escapes the next character.
     ///
     /// - Throws: `DataError` for a group that does not exist and, if `isStrict`, for a backslash at
     ///   the end.
@@ -61,7 +61,8 @@ struct JavaProgram: Sendable {
         return result
     }
 
-    /// Reads the group after a `$`. Digits belong to its number as long as such a group exists.
+    /// Reads the group name or number after a `$` in a replacement, and returns the group's number.
+    /// As in Java, another digit is consumed only if a group with the longer number exists.
     private func takeGroup(_ rest: inout ArraySlice<Unicode.Scalar>) throws(DataError) -> Int {
         if rest.first == "{", let end = rest.firstIndex(of: "}") {
             let name = String(String.UnicodeScalarView(rest[..<end].dropFirst()))

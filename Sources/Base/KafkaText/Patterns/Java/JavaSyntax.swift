@@ -16,12 +16,13 @@ extension PatternParser {
         return scanner.skip("\\B") ? .unicodeWordBoundary(isNegated: true) : nil
     }
 
-    /// Parses a class in brackets, after its `[`.
+    /// Parses a Java character class such as `[a-z&&[^x]]`, after its `[`.
     mutating func javaBracketed() throws(PatternSyntaxError) -> PatternClass {
         try nest()
         defer { nesting -= 1 }
         let isInverted = scanner.skip("^")
-        // The complement of the intersection of all operands of `&&`.
+        // `a&&b` is computed as the complement of "not a or not b". `outside` collects the
+        // characters that at least one operand excludes.
         var outside = PatternClass()
         var operand: PatternClass?
         var isFirst = true
@@ -83,12 +84,12 @@ extension PatternParser {
             Self.javaProperties[name] ?? (name.hasPrefix("Is") ? String(name.dropFirst(2)) : name))
     }
 
-    /// Returns the set with the other case of its letters, if case is ignored.
+    /// Adds the other case of each letter to a character class if the pattern ignores case.
     func cased(_ set: PatternClass) -> PatternClass {
         guard flags.ignoresCase else { return set }
         guard flags.hasUnicodeCase || flags.hasUnicodeClasses else { return set.foldingASCIICase }
         var folded = set.foldingCase
-        // The characters beyond ASCII whose other case is an ASCII letter.
+        // Add the non-ASCII characters that case-fold to an ASCII letter, such as the Kelvin sign.
         for (letter, others) in [("k", "\u{212a}"), ("s", "\u{17f}"), ("i", "\u{130}\u{131}")]
         where letter.utf8.contains(where: folded.contains) {
             folded.formUnion(PatternClass(of: others.unicodeScalars))
@@ -115,7 +116,8 @@ extension PatternParser {
         "v": .verticalSpace,
     ]
 
-    /// Returns a class as the flag `U` redefines it, if that is not a plain Unicode property.
+    /// Returns the Unicode version of `\w`, `\d`, `\s`, `\p{Digit}` or `\p{Space}`, which Java's
+    /// flag `U` selects. Returns nil for any other name.
     private static func unicodeClass(_ name: String) -> PatternClass? {
         switch name {
         case "w": .unicodeWord
@@ -180,7 +182,8 @@ package enum JavaAnchor: Sendable {
 }
 
 extension PatternScanner {
-    /// Reads an escape that means something else in RE2, or returns nil if none is next.
+    /// Reads a Java regex escape that RE2 lacks or interprets differently, such as `\cX` or `\0nn`,
+    /// and returns its code point. Returns nil if none is next.
     mutating func takeJavaEscape() throws(PatternSyntaxError) -> UInt32? {
         let invalid = PatternSyntaxError("invalid escape sequence")
         if skip("\\_") { return UInt32(UInt8(ascii: "_")) }
@@ -202,7 +205,8 @@ extension PatternScanner {
         return try takeECMAEscape()
     }
 
-    /// Reads a backreference. Digits belong to its number as long as such a group exists.
+    /// Reads a numbered backreference such as `\1`. As in Java, another digit is consumed only if a
+    /// group with the longer number exists.
     mutating func takeJavaBackreference(groupCount: Int) -> Int? {
         guard var number = takeEscape(among: "123456789")?.decimalDigit else { return nil }
         while let digit = peek?.decimalDigit, number * 10 + digit <= groupCount {
