@@ -46,7 +46,8 @@ extension BrokerConfigs {
             "Milliseconds before a connection that failed to authenticate is closed."),
         define(
             "queued.max.requests", .int, "500", .atLeast(1), .high, .readOnly,
-            "Maximum number of queued requests before the broker stops reading from connections."),
+            "Number of in-flight requests on one connection at which the broker stops reading "
+                + "from it. Values above 128 act as 128."),
         define(
             "queued.max.request.bytes", .long, "-1", .any, .medium, .readOnly,
             "Maximum bytes of queued requests before the broker stops reading from connections; "

@@ -149,7 +149,8 @@ extension BrokerConfigs {
         define(
             "controller.quorum.election.backoff.max.ms", .int, "1000", .atLeast(0), .high,
             .readOnly,
-            "Maximum backoff in milliseconds between elections."),
+            "Maximum milliseconds that a voter waits before it starts an election after the leader "
+                + "resigns. The leader's preferred successors wait less."),
         define(
             "controller.quorum.append.linger.ms", .int, "25", .atLeast(0), .medium, .readOnly,
             "Milliseconds that the leader accumulates metadata writes before syncing them."),

@@ -34,7 +34,8 @@ extension BrokerConfigs {
             "TLS versions that are enabled."),
         define(
             "ssl.keystore.type", .string, "JKS", .any, .medium, .perBroker,
-            "Format of the key store: JKS, PKCS12 or PEM."),
+            "Format of the key store: JKS, PKCS12 or PEM. Martlet detects the format from the "
+                + "contents, regardless of this value."),
         define(
             "ssl.keystore.location", .string, nil, .any, .medium, .perBroker,
             "Path of the key store."),
@@ -52,7 +53,8 @@ extension BrokerConfigs {
             "Certificate chain in PEM format."),
         define(
             "ssl.truststore.type", .string, "JKS", .any, .medium, .perBroker,
-            "Format of the trust store: JKS, PKCS12 or PEM."),
+            "Format of the trust store: JKS, PKCS12 or PEM. Martlet detects the format from the "
+                + "contents, regardless of this value."),
         define(
             "ssl.truststore.location", .string, nil, .any, .medium, .perBroker,
             "Path of the trust store."),
