@@ -36,27 +36,11 @@ extension JSONSchemaComparison {
         found += try compareUnevaluated(
             old.unevaluated, new.unevaluated, "unevaluatedProperties", "UNEVALUATED_PROPERTIES",
             isLenient: isLenient)
-        found += try count(
+        found += try limit(
             old.maxProperties, new.maxProperties, "maxProperties", "MAX_PROPERTIES", isUpper: true)
-        found += try count(
+        found += try limit(
             old.minProperties, new.minProperties, "minProperties", "MIN_PROPERTIES", isUpper: false)
         return found
-    }
-
-    private func count(
-        _ old: Int?, _ new: Int?, _ keyword: String, _ rule: String, isUpper: Bool
-    ) throws(DataError) -> [SchemaDifference] {
-        guard let new, old != new else { return [] }
-        guard let old else {
-            return try incompatibility(
-                "\(rule)_ADDED", keyword,
-                "the \(roles.reader) schema adds \(keyword) \(new)")
-        }
-        guard isUpper ? new < old : new > old else { return [] }
-        return try incompatibility(
-            "\(rule)_\(isUpper ? "DECREASED" : "INCREASED")", keyword,
-            "\(keyword) is \(new) in the \(roles.reader) schema but \(old) in the \(roles.writer) "
-                + "schema")
     }
 
     // MARK: Properties in only one schema
@@ -254,11 +238,11 @@ extension JSONSchemaComparison {
         found += try compareUnevaluated(
             old.unevaluated, new.unevaluated, "unevaluatedItems", "UNEVALUATED_ITEMS",
             isLenient: false)
-        found += try count(old.maxItems, new.maxItems, "maxItems", "MAX_ITEMS", isUpper: true)
-        found += try count(old.minItems, new.minItems, "minItems", "MIN_ITEMS", isUpper: false)
-        found += try count(
+        found += try limit(old.maxItems, new.maxItems, "maxItems", "MAX_ITEMS", isUpper: true)
+        found += try limit(old.minItems, new.minItems, "minItems", "MIN_ITEMS", isUpper: false)
+        found += try limit(
             old.maxContains, new.maxContains, "maxContains", "MAX_CONTAINS", isUpper: true)
-        found += try count(
+        found += try limit(
             old.minContains, new.minContains, "minContains", "MIN_CONTAINS", isUpper: false)
         if new.isUnique, !old.isUnique {
             found += try incompatibility(

@@ -3,7 +3,7 @@ import KafkaText
 /// Compatibility rules for string and number limits, and for combined schemas.
 extension JSONSchemaComparison {
     /// Checks that a limit has not become stricter.
-    private func limit<Value: Comparable>(
+    func limit<Value: Comparable>(
         _ old: Value?, _ new: Value?, _ keyword: String, _ rule: String, isUpper: Bool
     ) throws(DataError) -> [SchemaDifference] {
         guard let new else { return [] }
