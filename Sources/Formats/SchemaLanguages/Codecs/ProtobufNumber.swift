@@ -80,18 +80,10 @@ package enum ProtobufNumber {
         case .float: self = .fixed32(Float(try Self.double(value)).bitPattern)
         case .int32, .sfixed32, .sint32:
             let number: Int32 = try Self.integer(value, scalar)
-            switch scalar {
-            case .int32: self = .varint(UInt64(bitPattern: Int64(number)))
-            case .sint32: self = .varint(UInt64(UInt32(bitPattern: number << 1 ^ number >> 31)))
-            default: self = .fixed32(UInt32(bitPattern: number))
-            }
+            self = ProtobufNumber(Int64(number), scalar)
         case .int64, .sfixed64, .sint64:
             let number: Int64 = try Self.integer(value, scalar)
-            switch scalar {
-            case .int64: self = .varint(UInt64(bitPattern: number))
-            case .sint64: self = .varint(UInt64(bitPattern: number << 1 ^ number >> 63))
-            default: self = .fixed64(UInt64(bitPattern: number))
-            }
+            self = ProtobufNumber(number, scalar)
         case .uint32: self = .varint(UInt64(try Self.integer(value, scalar) as UInt32))
         case .fixed32: self = .fixed32(try Self.integer(value, scalar))
         case .uint64: self = .varint(try Self.integer(value, scalar))
