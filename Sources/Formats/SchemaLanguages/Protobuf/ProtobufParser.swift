@@ -117,17 +117,22 @@ struct ProtobufParser {
     ) throws(DataError) -> ProtobufGroup {
         let name = try tokens.word("a group name")
         try tokens.expect("=")
-        var group = ProtobufGroup(
-            label: label, name: name, number: try tokens.integer("the number of group \(name)"))
+        let number = try tokens.integer("the number of group \(name)")
+        return ProtobufGroup(label: label, name: name, number: number, fields: try fieldBlock())
+    }
+
+    /// Parses the body of a group or an `extend` statement: fields in braces.
+    private mutating func fieldBlock() throws(DataError) -> [ProtobufField] {
+        var parsed: [ProtobufField] = []
         try tokens.expect("{")
         while try !tokens.take("}") {
             if try tokens.take(";") { continue }
             let word = try tokens.word("a field or '}'")
             let label = ProtobufField.Label(rawValue: word)
             let type = label == nil ? word : try tokens.word("a field type")
-            group.fields.append(try field(label, type))
+            parsed.append(try field(label, type))
         }
-        return group
+        return parsed
     }
 
     private mutating func oneof() throws(DataError) -> ProtobufOneof {
@@ -146,16 +151,8 @@ struct ProtobufParser {
     }
 
     private mutating func extend() throws(DataError) -> ProtobufExtension {
-        var extend = ProtobufExtension(message: try tokens.word("a message name"))
-        try tokens.expect("{")
-        while try !tokens.take("}") {
-            if try tokens.take(";") { continue }
-            let word = try tokens.word("a field or '}'")
-            let label = ProtobufField.Label(rawValue: word)
-            let type = label == nil ? word : try tokens.word("a field type")
-            extend.fields.append(try field(label, type))
-        }
-        return extend
+        let name = try tokens.word("a message name")
+        return ProtobufExtension(message: name, fields: try fieldBlock())
     }
 
     private mutating func reservation() throws(DataError) -> ProtobufReservation {
