@@ -104,7 +104,9 @@ package struct AvroSchema: Sendable {
     let imported: UTF8Set
     /// The size of its text and of the schemas that it references, in bytes.
     let size: Int
+}
 
+extension AvroSchema {
     /// Parses a schema.
     ///
     /// - Parameter imports: the referenced schemas, in dependency order.
@@ -124,14 +126,6 @@ package struct AvroSchema: Sendable {
         let imported = UTF8Set(parser.definitions.keys)
         root = try parser.parse(text)
         definitions = parser.definitions
-        self.imported = imported
-    }
-
-    init(root: AvroType, definitions: UTF8Dictionary<AvroDefinition>, imported: UTF8Set, size: Int)
-    {
-        self.size = size
-        self.root = root
-        self.definitions = definitions
         self.imported = imported
     }
 }

@@ -68,21 +68,9 @@ public struct ConfigDefinition: Sendable, Equatable {
     public let documentation: String
     /// Whether DescribeConfigs omits the key unless it is set.
     public let isInternal: Bool
+}
 
-    init(
-        name: String, type: ConfigType, defaultValue: String?, validValues: ValidValues,
-        importance: ConfigImportance, scope: ConfigScope, documentation: String, isInternal: Bool
-    ) {
-        self.name = name
-        self.type = type
-        self.defaultValue = defaultValue
-        self.validValues = validValues
-        self.importance = importance
-        self.scope = scope
-        self.documentation = documentation
-        self.isInternal = isInternal
-    }
-
+extension ConfigDefinition {
     /// Creates the definition of a plug-in's key. The plug-in decides when it can change.
     public init(
         _ name: String, _ type: ConfigType, _ defaultValue: String?, _ validValues: ValidValues,
