@@ -22,11 +22,7 @@ public enum PropertiesFile {
     /// - Throws: `PropertiesError` for a `\u` not followed by four hexadecimal digits, which Java
     ///   also rejects.
     public static func parse(_ text: String) throws(PropertiesError) -> [Entry] {
-        var entries: [Entry] = []
-        for line in logicalLines(text) {
-            entries.append(try entry(line))
-        }
-        return entries
+        try logicalLines(text).map { line throws(PropertiesError) in try entry(line) }
     }
 
     /// Serializes entries so that `parse` restores them. Characters outside printable ASCII are

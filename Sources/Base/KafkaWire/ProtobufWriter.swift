@@ -39,9 +39,7 @@ public struct ProtobufWriter {
 
     /// Writes an embedded message field.
     public mutating func message(_ field: Int, _ message: ProtobufWriter) {
-        tag(field, wireType: 2)
-        append(varint: UInt64(message.bytes.count))
-        bytes.append(contentsOf: message.bytes)
+        data(field, message.bytes)
     }
 
     /// Adds the fields of another message to this one.

@@ -143,10 +143,7 @@ package struct OutgoingConnection<Purpose> {
                 throw .login(error)
             }
             login = .proving(client)
-            switch step {
-            case .send(let bytes): return .ask(try token { bytes })
-            case .done: break
-            }
+            if case .send(let bytes) = step { return .ask(try token { bytes }) }
             login = nil
             if response.sessionLifetimeMs > 0 {
                 // Add jitter, as Kafka's clients do, so that connections do not all re-authenticate

@@ -65,12 +65,9 @@ extension BrokerConfigs {
         var counts: [String: Int] = [:]
         for entry in (values.text(key) ?? "").commaSeparated {
             guard let colon = entry.lastIndex(of: ":"),
-                let count = Int32(entry[entry.index(after: colon)...].javaTrimmed)
+                let count = Int32(entry[entry.index(after: colon)...].javaTrimmed),
+                case let host = entry[..<colon].javaTrimmed, HostPort.isValidHost(host)
             else { throw .invalidValue(name: key, value: entry, reason: "Expected host:count") }
-            let host = entry[..<colon].javaTrimmed
-            guard HostPort.isValidHost(host) else {
-                throw .invalidValue(name: key, value: entry, reason: "Expected host:count")
-            }
             counts[host] = Int(count)
         }
         return counts

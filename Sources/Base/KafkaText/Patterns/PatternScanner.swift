@@ -190,8 +190,8 @@ struct PatternScanner {
     /// Reads a decimal number. It is capped at 1,000,000, which exceeds every pattern limit.
     private mutating func takeNumber() -> Int? {
         var value: Int?
-        while let digit = peek, ("0"..."9").contains(digit) {
-            value = min((value ?? 0) * 10 + Int(digit.value - 48), 1_000_000)
+        while let digit = peek?.decimalDigit {
+            value = min((value ?? 0) * 10 + digit, 1_000_000)
             position += 1
         }
         return value

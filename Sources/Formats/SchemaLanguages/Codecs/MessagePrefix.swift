@@ -103,9 +103,7 @@ extension ProtobufSchema {
         }
         return indexes.isEmpty ? nil : name
     }
-}
 
-extension ProtobufSchema {
     /// Returns the indexes of a message by its full name, or nil if it is not in the file.
     package func indexes(of message: String) -> [Int]? {
         let package = file.package.map { "\($0)." } ?? ""

@@ -6,7 +6,7 @@ extension ProtobufSchema {
     /// - Throws: `DataError` for an invalid option value.
     package func serialized() throws(DataError) -> String {
         let codec = ProtobufCodec(merging(Self.descriptor), isPlain: true)
-        var writer = DescriptorWriter(types: types, isProto3: file.isProto3)
+        let writer = DescriptorWriter(types: types, isProto3: file.isProto3)
         let json = writer.json(file)
         return Base64.encode(try codec.encode(json, as: "google.protobuf.FileDescriptorProto"))
     }
@@ -16,14 +16,12 @@ private struct DescriptorWriter {
     let types: ProtobufTypes
     let isProto3: Bool
 
-    private typealias Members = KeyValuePairs<String, JSONValue?>
-
     /// Returns nil for an empty list, so that the field is omitted.
     private func list(_ elements: [JSONValue]) -> JSONValue? {
         elements.isEmpty ? nil : .array(elements)
     }
 
-    mutating func json(_ file: ProtobufFile) -> JSONValue {
+    func json(_ file: ProtobufFile) -> JSONValue {
         let scope = file.package ?? ""
         let imports = file.imports + file.publicImports
         return .members([
