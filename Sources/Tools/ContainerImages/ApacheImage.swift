@@ -5,7 +5,7 @@ import ToolSupport
 /// The configs that the scripts of `apache/kafka` and `confluentinc/cp-kafka` derive from
 /// variables.
 enum ApacheImage {
-    /// The cluster id of a node that was given none.
+    /// The cluster ID used for formatting if the environment does not set `CLUSTER_ID`.
     static let defaultClusterID = "5L6g3nShT-eMCtK--X86sw"
     /// A config file that is mounted here replaces the image's own.
     static let mountedConfig = "/mnt/shared/config/server.properties"

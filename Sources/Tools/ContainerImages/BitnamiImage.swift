@@ -9,7 +9,8 @@ struct BitnamiImage {
 
     private typealias Credentials = (user: String, password: String)
 
-    /// Variables that the image evaluates with a shell.
+    /// The environment variables that Bitnami's image evaluates with a shell. Martlet rejects them,
+    /// and suggests the replacement listed here.
     private static let unsupported = [
         "KAFKA_NODE_ID_COMMAND": "KAFKA_CFG_NODE_ID",
         "KAFKA_BROKER_ID_COMMAND": "KAFKA_CFG_NODE_ID",
@@ -34,7 +35,7 @@ struct BitnamiImage {
         self.given = given
     }
 
-    /// Returns the derived configs.
+    /// Returns the quorum, TLS and SASL configs that Bitnami's scripts derive from the environment.
     func configs() throws(Failure) -> [String: String] {
         var configs: [String: String] = [:]
         if given["controller.quorum.voters"] == nil {
@@ -54,7 +55,7 @@ struct BitnamiImage {
         return configs
     }
 
-    /// Returns the cluster id that the variables name.
+    /// Returns the cluster ID from `KAFKA_CLUSTER_ID`, or else from `KAFKA_KRAFT_CLUSTER_ID`.
     func clusterID() throws(Failure) -> String? {
         let older = try value("KAFKA_KRAFT_CLUSTER_ID")
         return try value("KAFKA_CLUSTER_ID") ?? older
@@ -68,7 +69,8 @@ struct BitnamiImage {
                 options = ["--initial-controllers", voters]
             } else if (given["controller.quorum.bootstrap.servers"] ?? "").commaSeparated.count > 1
             {
-                // Each controller would otherwise elect itself in a quorum of its own.
+                // Require the initial voters: if formatted with `--standalone`, each controller
+                // would elect itself in a quorum of its own.
                 throw Failure(
                     "KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS lists several controllers, "
                         + "so the initial voters are unknown.",
@@ -139,7 +141,8 @@ struct BitnamiImage {
             try value("KAFKA_TLS_TRUSTSTORE_FILE") ?? file("truststore.\(type.lowercased())")
         guard trusted != nil || given.keys.contains(where: { $0.contains("ssl.truststore.") })
         else {
-            // The node would otherwise accept the client certificates of every public CA.
+            // Require a trust store: without one, the node would accept client certificates from
+            // every public CA.
             throw Failure(
                 "A TLS listener requires the trust store kafka.truststore.\(type.lowercased()), "
                     + "which was not found.",
@@ -176,7 +179,7 @@ struct BitnamiImage {
         } else if listener == given["inter.broker.listener.name"]?.uppercased() ?? "INTERNAL" {
             own = try credentials("INTER_BROKER")
         }
-        // A mounted JAAS file replaces the users of the variables.
+        // If `kafka_jaas.conf` is mounted, derive no JAAS configs from the environment variables.
         guard container.firstExisting(Self.configDirectories.map { $0 + "kafka_jaas.conf" }) == nil
         else { return configs }
         func quoted(_ text: String) -> String {
@@ -199,7 +202,8 @@ struct BitnamiImage {
         return configs
     }
 
-    /// Returns the credentials that nodes use among themselves; nil without a password.
+    /// Returns the SASL user and password for inter-broker or controller connections; `nil` if
+    /// `KAFKA_<role>_PASSWORD` is not set.
     private func credentials(_ role: String) throws(Failure) -> Credentials? {
         guard let password = try value("KAFKA_\(role)_PASSWORD") else { return nil }
         let fallback = role == "CONTROLLER" ? "controller_user" : "user"

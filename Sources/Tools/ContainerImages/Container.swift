@@ -2,9 +2,8 @@ import ToolSupport
 
 /// The environment and the files of a container, as the entry points of Kafka's images read them.
 struct Container {
-    /// All environment variables.
     let environment: [String: String]
-    /// Goes before the images' fixed paths. It is empty except in tests.
+    /// A prefix for the absolute paths that the images use. It is empty except in tests.
     var root = ""
 
     /// Returns a variable's value; nil if it is unset or empty.

@@ -21,13 +21,15 @@ package struct ContainerSetup {
     ]
     private static let defaultLogDirectory = "/var/lib/martlet/data"
 
-    /// Replaces the config file. `MARTLET_*` variables and `--override` still win over it.
+    /// The node's resulting configs, which the server uses instead of its config file. `MARTLET_*`
+    /// variables and `--override` take precedence over them.
     package let entries: [PropertiesFile.Entry]
     /// Warnings to log at the start.
     package private(set) var warnings: [String] = []
     private let container: Container
     private let bitnami: BitnamiImage?
-    /// Whether the variables describe the whole node, as they must for the other images.
+    /// Whether the environment sets `process.roles`. The variables then configure the whole node,
+    /// as in Kafka's images, and the single-node defaults of Martlet's image are dropped.
     private let isDefinedByVariables: Bool
 
     /// - Parameter file: the entries of the file that `--config` names.
@@ -101,8 +103,8 @@ package struct ContainerSetup {
         return container.firstExisting([confluent]) ?? container.root + defaultLogDirectory
     }
 
-    /// Formats the log directories that are empty. Without a cluster id from the environment, a
-    /// single node formats them itself.
+    /// Formats the empty log directories if the environment sets a cluster ID or `process.roles`.
+    /// Otherwise it does nothing, and a single node formats them itself at startup.
     package func formatLogDirectories(of config: BrokerConfig, _ console: Console) throws {
         let requested = try container["CLUSTER_ID"] ?? bitnami?.clusterID()
         guard requested != nil || isDefinedByVariables else { return }
@@ -110,7 +112,8 @@ package struct ContainerSetup {
         let stored = MetaPropertiesEnsemble.load(
             directories: node.directories, metadataDirectory: node.metadataDirectory,
             from: PosixFileSystem())
-        // The node checks the stored id itself; only CLUSTER_ID must also agree with it.
+        // If a directory is already formatted, continue only to check its cluster ID against
+        // `CLUSTER_ID`. The node checks the stored IDs themselves at startup.
         guard container["CLUSTER_ID"] != nil || stored.valid.isEmpty else { return }
         var random = SystemRandomNumberGenerator()
         let fallback =

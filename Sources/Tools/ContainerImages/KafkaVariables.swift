@@ -6,7 +6,7 @@ import ToolSupport
 /// The environment variables by which Kafka's container images are configured: `KAFKA_*` for
 /// `apache/kafka` and `confluentinc/cp-kafka`, and `KAFKA_CFG_*` for `bitnami/kafka`.
 package struct KafkaVariables {
-    /// A variable and the config key that it spells.
+    /// An environment variable and the broker config key that its name maps to.
     private struct Variable {
         let name: String
         let key: String
@@ -17,7 +17,7 @@ package struct KafkaVariables {
     }
 
     private static let bitnamiPrefix = "KAFKA_CFG_"
-    /// Variables of the JVM and of the images' scripts, which spell no config.
+    /// The `KAFKA_*` variables of the JVM and the images' scripts, which are not broker configs.
     private static let notConfigs: Set<String> = [
         "KAFKA_VERSION", "KAFKA_OPTS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS",
         "KAFKA_GC_LOG_OPTS", "KAFKA_LOG4J_OPTS", "KAFKA_LOG4J_ROOT_LOGLEVEL", "KAFKA_LOG4J_LOGGERS",
@@ -26,7 +26,7 @@ package struct KafkaVariables {
         "KAFKA_SSL_KEYSTORE_CREDENTIALS", "KAFKA_SSL_KEY_CREDENTIALS",
         "KAFKA_SSL_TRUSTSTORE_FILENAME", "KAFKA_SSL_TRUSTSTORE_CREDENTIALS",
     ]
-    /// Bitnami's older names, which do not spell their keys.
+    /// Bitnami's older variable names and their config keys, which the naming rule does not yield.
     private static let bitnamiAliases = [
         "KAFKA_LOGS_DIRS": "log.dirs", "KAFKA_SEGMENT_BYTES": "log.segment.bytes",
         "KAFKA_MAX_MESSAGE_BYTES": "message.max.bytes",
@@ -34,7 +34,7 @@ package struct KafkaVariables {
 
     /// Whether the variables were written for Bitnami's image.
     let isBitnami: Bool
-    /// Sorted by name.
+    /// The environment variables that set configs, sorted by name.
     private let variables: [Variable]
 
     /// Selects the variables of `environment` that set configs.
@@ -43,7 +43,8 @@ package struct KafkaVariables {
         self.isBitnami = isBitnami
         variables = environment.sorted { $0.key < $1.key }.compactMap { name, value in
             if let key = BrokerConfig.key(ofVariable: name, prefix: Self.bitnamiPrefix) {
-                // Bitnami has no spelling for an underscore, and restores these two listener names.
+                // Bitnami maps every underscore to a dot, and then restores it in the listener
+                // names `sasl_ssl` and `sasl_plaintext`.
                 let key = key.replacing("sasl.ssl", with: "sasl_ssl")
                     .replacing("sasl.plaintext", with: "sasl_plaintext")
                 return Variable(name: name, key: key, value: value)
@@ -58,10 +59,11 @@ package struct KafkaVariables {
         }
     }
 
-    /// The names of the variables that spell a known config key.
+    /// The names of the environment variables that map to a known broker config.
     var knownNames: [String] { variables.filter(\.isKnown).map(\.name) }
 
-    /// The warning of a node that runs outside the image; empty if no variable spells a key.
+    /// A warning that these variables have no effect without `--container`; empty if none of them
+    /// maps to a known broker config.
     package var warningsIfIgnored: [String] {
         let names = knownNames
         guard !names.isEmpty else { return [] }
@@ -95,7 +97,8 @@ package struct KafkaVariables {
                     remedy: "Write the value as in a properties file, with \\\\ for a backslash.")
             }
         }
-        // Compose files of controller-only nodes often set this one to an empty string.
+        // Drop an empty `advertised.listeners`, which compose files of controller-only nodes often
+        // set.
         return entries.filter { $0.key != "advertised.listeners" || !$0.value.isEmpty }
     }
 }

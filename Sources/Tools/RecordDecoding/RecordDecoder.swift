@@ -106,7 +106,7 @@ package struct RecordDecoder {
         }
     }
 
-    /// Returns the value of a tagged field that is absent.
+    /// Returns the field's default value. A tagged field with this value is omitted from the JSON.
     private func defaultValue(_ field: RecordSchema.Field) -> JSONValue? {
         if field.defaultText == "null" { return .null }
         switch field.type {

@@ -14,7 +14,7 @@ package struct RecordSchema: Sendable {
         var low: Int
         var high: Int
 
-        /// Reads `3`, `3-5` or `3+`.
+        /// Parses a version range: `3`, `3-5` or `3+`.
         init?(_ text: Substring) {
             if text.hasSuffix("+") {
                 guard let low = Int(text.dropLast()) else { return nil }
@@ -34,7 +34,6 @@ package struct RecordSchema: Sendable {
         func contains(_ version: Int) -> Bool { version >= low && version <= high }
     }
 
-    /// The type of a field.
     indirect enum FieldType: Equatable, Sendable {
         case scalar(String)
         case structure(String)

@@ -25,7 +25,7 @@ package protocol AddOn: Codable, Sendable {
     func start() throws -> @Sendable () async -> Void
 }
 
-/// Everything that the node sends to a child.
+/// The JSON input that a node sends to the child process of an add-on (gateway or Connect worker).
 private struct ChildInput<Settings: AddOn>: Codable {
     var settings: Settings
     var parent: pid_t
@@ -74,8 +74,8 @@ extension AddOn {
         let log = Logger(label: label)
         yieldToBroker(log)
         limitMemory(to: input.memoryMax, log)
-        // The watch is never cancelled: Ctrl-C reaches the child too, and the node's SIGTERM that
-        // follows must not interrupt its shutdown.
+        // Keep the signal handlers installed: Ctrl-C reaches the child too, and the node's SIGTERM
+        // that follows must not interrupt its shutdown.
         let stopRequested = DispatchSemaphore(value: 0)
         _ = TerminationWatch { stopRequested.signal() }
         do {
@@ -89,8 +89,9 @@ extension AddOn {
         }
     }
 
-    /// The supervisor checks the child's memory at intervals. These two measures cover a child that
-    /// allocates faster than that, and a machine or container that runs out of memory first.
+    /// Sets a memory limit for this child process, and makes it the OOM killer's first choice. This
+    /// covers a child that allocates faster than the supervisor's periodic check, and a machine or
+    /// container that runs out of memory first.
     private static func limitMemory(to bytes: Int, _ log: Logger) {
         let maxThreads = 4 * System.coreCount + 128
         let error = mt_limit_memory(UInt64(bytes), UInt64(maxThreads))
@@ -110,8 +111,9 @@ extension AddOn {
 /// Lowers this process's priority, so that a broker on the same cores is scheduled first (ADR 22).
 /// Call it before other threads are started: they inherit the setting.
 package func yieldToBroker(_ log: Logger) {
-    // Beside a thread that never sleeps, a niceness of 5 leaves a quarter of the core. A thread
-    // that wakes preempts one whose time slice is longer than its own.
+    // Set a niceness of 5, which leaves this process a quarter of a core that it shares with a busy
+    // broker thread. Also set a long time slice (10 ms), so that a waking broker thread preempts
+    // it.
     let error = mt_schedule_thread(5, 10_000_000)
     guard error != 0 else { return }
     let reason = String(cString: strerror(error))

@@ -8,7 +8,7 @@ import NIOCore
 /// its memory limit (ADR 28). A thread of its own does all the work, so the node never waits for a
 /// child.
 package final class Supervisor: Sendable {
-    /// What to run, and within which limits.
+    /// The child process to supervise, with its memory limit and restart settings.
     struct Job: Sendable {
         /// Names the add-on in log messages: `the gateway`.
         var name: String
@@ -36,11 +36,12 @@ package final class Supervisor: Sendable {
 
     private let job: Job
     private let log: Logger
-    /// A pipe. Closing its write end requests the stop.
+    /// A pipe that the supervisor's thread polls. Closing its write end tells the thread to stop
+    /// the child and exit.
     private let stopPipe: (read: Int32, write: Int32)
     private let finished = DispatchSemaphore(value: 0)
 
-    /// Starts supervising.
+    /// Starts the thread that launches, monitors and restarts the child process.
     init(_ job: Job, log: Logger) throws(IOError) {
         var ends: [Int32] = [-1, -1]
         guard pipe(&ends) == 0 else { throw IOError(errnoCode: errno, reason: "pipe") }

@@ -1,5 +1,5 @@
-// On these platforms, the loader has relocated the addresses in the dynamic section to absolute
-// ones.
+// Only on these platforms has the loader made the addresses in the ELF dynamic section absolute,
+// which `unmapRelocations` relies on.
 #if canImport(Glibc) && (arch(x86_64) || arch(arm64))
     @preconcurrency import Glibc
 

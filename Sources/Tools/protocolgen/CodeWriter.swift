@@ -1,4 +1,4 @@
-/// Lines of Swift with indentation.
+/// Accumulates generated Swift source line by line, and tracks its indentation.
 struct CodeWriter {
     private(set) var text = ""
     private var depth = 0

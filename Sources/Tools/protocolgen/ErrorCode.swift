@@ -6,7 +6,7 @@ struct ErrorCode {
     var isRetriable: Bool
     var message: String
 
-    /// `offsetOutOfRange`.
+    /// The name of the error's Swift enum case, such as `offsetOutOfRange`.
     var caseName: String {
         let words = name.split(separator: "_").map(String.init)
         return words.enumerated().map { index, word in

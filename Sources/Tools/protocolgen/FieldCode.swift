@@ -11,12 +11,13 @@ struct FieldCode {
     var type: String { field.type.swiftName + (isOptional ? "?" : "") }
     /// Whether the Swift type is optional. `records` is not, because it has its own null value.
     var isOptional: Bool { field.nullable != nil && field.type != .records }
-    /// Versions in which the field can really occur.
+    /// The message versions that contain both the field and its enclosing struct.
     var present: VersionRange { field.versions.intersection(possible) ?? field.versions }
     /// The version condition under which the field is present; `nil` if it always is.
     var condition: String? { field.versions.condition(within: possible) }
 
-    /// Whether lengths are compact: a literal, or the local constant `flexible`.
+    /// The generated expression for whether the field uses compact lengths (KIP-482): `true`,
+    /// `false`, or the local constant `flexible` if that depends on the version.
     var compact: String {
         if field.isNonflexible { return "false" }
         return compactness(of: message, within: present)

@@ -29,7 +29,7 @@ struct Message {
     var isLatestUnstable: Bool
     var comments: [String]
     var fields: [Field]
-    /// Structs by name, in order of appearance.
+    /// The nested structs that the message declares, in order of appearance.
     var structs: [Struct] = []
 }
 
@@ -45,7 +45,6 @@ struct Struct {
     var isShared: Bool
 }
 
-/// One field.
 struct Field {
     var name: String
     var type: FieldType
@@ -63,7 +62,6 @@ struct Field {
     var line: Int
 }
 
-/// The type of a field.
 indirect enum FieldType: Equatable, Sendable {
     case bool, int8, int16, uint16, int32, uint32, int64, float64
     case string, uuid, bytes, records

@@ -35,7 +35,7 @@ struct VersionRange: Equatable {
         self.high = high
     }
 
-    /// `3-5`, or `3` for a single version.
+    /// The range as schemas spell it: `3-5`, or `3` for a single version.
     var text: String { low == high ? "\(low)" : "\(low)-\(high)" }
 
     /// Returns a Swift condition that tests whether `version`, known to be in `possible`, is in

@@ -1,12 +1,13 @@
 import ClusterSimulator
 import KafkaWire
 
-/// `simulate --marks`: how often each rare path was taken, over all seeds.
+/// Counts, for `simulate --marks`, how often each rare code path with a coverage marker (`Mark`)
+/// was taken over all seeds.
 struct MarkReport {
     private var reached: [Mark: Int] = [:]
     private var seeds: [Mark: Int] = [:]
 
-    /// Whether this build counts marks.
+    /// Whether this build records the coverage markers of rare code paths.
     static var isCounted: Bool {
         #if DEBUG || PLANTED_BUGS
             true
@@ -22,7 +23,8 @@ struct MarkReport {
         }
     }
 
-    /// Prints the marks, rarest last. Returns whether all were reached.
+    /// Prints how often each marked code path was taken, rarest last. Returns whether all were
+    /// reached.
     func printReport() -> Bool {
         let order = Mark.allCases.sorted {
             (seeds[$1] ?? 0, reached[$1] ?? 0, $0.rawValue)

@@ -2,7 +2,8 @@ import ClusterSimulator
 import Foundation
 import KafkaWire
 
-/// `simulate --planted NAME`: whether a bug is found, and after how many seeds.
+/// Implements `simulate --planted NAME`: enables a deliberately planted bug, and reports whether
+/// the simulator detects it, and after how many seeds.
 struct PlantedRun {
     /// The seeds to try, in order.
     var seeds: AnySequence<UInt64>

@@ -46,7 +46,7 @@ import Foundation
                 while let seed = queue.next() { queue.add(run(seed, way)) }
                 ended.signal()
             }
-            // The same stack size as a main thread.
+            // Give each simulation thread an 8 MiB stack, as a main thread has.
             thread.stackSize = 8 << 20
             thread.start()
         }
@@ -144,7 +144,7 @@ private struct Totals {
     /// A hash of all seeds' traces that is independent of their order, and equal for identical
     /// runs.
     var hash: UInt64 = 0
-    /// The minimum counts of any one seed.
+    /// The lowest numbers of operations and of injected faults in any one seed's run.
     var minOperations = Int.max
     var minFaults = Int.max
     /// The number of seeds with fewer operations or faults than a short simulation should have,
@@ -170,8 +170,8 @@ private struct Totals {
         marks.add(outcome)
     }
 
-    /// Returns a message if too many seeds had too little activity for the shape, or `nil` if at
-    /// most one seed, or one in a hundred, did.
+    /// Returns an error message if too many `--short` runs had too few operations or faults. One
+    /// seed, or one in a hundred, is tolerated.
     func lack(of shape: SimulatedShape) -> String? {
         guard shape == .short, lean > max(1, seeds / 100) else { return nil }
         return "\(lean) of \(seeds) seeds had fewer than \(SimulatedShape.minOperations) "
@@ -189,7 +189,7 @@ private struct Totals {
     }
 }
 
-/// The command line.
+/// The parsed command-line arguments of `simulate`.
 private struct Arguments {
     var seeds: AnySequence<UInt64>
     var minutes: Int?

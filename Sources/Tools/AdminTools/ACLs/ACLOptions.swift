@@ -6,7 +6,8 @@ import ToolSupport
 struct ACLOptions {
     /// One filter for each specified resource.
     let resources: [AccessRule]
-    /// The ACLs to add or remove, by resource. An empty list means all ACLs of that resource.
+    /// The ACLs to add or remove, by resource. With `--remove`, an empty list means all ACLs of
+    /// that resource.
     private(set) var rules: [(resource: AccessRule, rules: [AccessRule])] = []
     /// The principals whose ACLs are listed; empty for all principals.
     let principals: [String]
@@ -255,7 +256,7 @@ struct ACLOptions {
 }
 
 extension ACLOperation {
-    /// The name as written in options, such as `DescribeConfigs`.
+    /// The operation's name as `--operation` spells it, such as `DescribeConfigs`.
     fileprivate var pascalName: String {
         name.split(separator: "_").map { $0.prefix(1) + $0.dropFirst().lowercased() }.joined()
     }

@@ -23,9 +23,9 @@ extension AccessRule {
         permission.flatMap { ACLPermission(rawValue: $0.rawValue)?.name } ?? "ANY"
     }
 
-    /// The ACL's resource pattern.
+    /// The ACL's resource type, name and pattern type, formatted as `ResourcePattern(…)`.
     var resourceText: String { "ResourcePattern(\(resourceFields))" }
-    /// The resource pattern, formatted as a filter.
+    /// The ACL's resource type, name and pattern type, formatted as `ResourcePatternFilter(…)`.
     var filterText: String { "ResourcePatternFilter(\(resourceFields))" }
     private var resourceFields: String {
         "resourceType=\(resourceName), name=\(name ?? "<any>"), patternType=\(patternName)"

@@ -17,9 +17,10 @@ enum BrokerAPIVersionsTool: Tool {
     }
 }
 
-/// The list of APIs and versions, broker by broker.
+/// Prints the range of versions that each node supports for each API.
 enum APIVersionsReport {
-    /// Prints the report for all brokers, or for the controllers if the session connects to them.
+    /// Prints the API versions of all brokers, or of the controllers if the session connects to
+    /// them.
     static func run(_ cluster: AdminSession, _ console: Console) throws {
         for node in try cluster.call({ try await $0.describeCluster() }).nodes {
             let name =

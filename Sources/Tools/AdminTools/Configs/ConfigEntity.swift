@@ -3,13 +3,14 @@ import ToolSupport
 
 /// The entity that `configs` operates on: a type and an optional name.
 struct ConfigEntity: Equatable {
-    /// Kafka's name for the entity type, in the plural.
+    /// The value of `--entity-type`, such as `topics` or `brokers`.
     var type: String
     /// The entity name. `nil` means all entities of the type; an empty string means the default
     /// entity.
     var name: String?
 
-    /// Shorthand options for a named entity, and for a type's default entity.
+    /// Maps the shorthand options to entity types: `named` for options that take an entity name
+    /// (`--topic`), and `defaults` for those that select a default entity (`--user-defaults`).
     private static let named = [
         ("--topic", "topics"), ("--client", "clients"), ("--user", "users"),
         ("--broker", "brokers"), ("--broker-logger", "broker-loggers"), ("--ip", "ips"),
@@ -86,10 +87,10 @@ struct ConfigEntity: Equatable {
         }
     }
 
-    /// Whether this type has a default entity.
+    /// Whether `--entity-default` is valid for this entity type.
     var hasDefault: Bool { ["brokers", "users", "clients", "ips"].contains(type) }
 
-    /// The singular name of the type.
+    /// The entity type without its final `s`, for messages: `topic` for `topics`.
     var singular: String { String(type.dropLast()) }
 
     /// The protocol's resource type; `nil` for quotas and credentials, which have their own APIs.

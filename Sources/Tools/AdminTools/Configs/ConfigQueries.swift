@@ -6,7 +6,8 @@ extension ConfigEntry {
     /// Whether the config has its default value.
     var isDefault: Bool { source == .default }
 
-    /// The line that Kafka prints.
+    /// The config's line in the output of `configs --describe`: name, value, sensitivity and
+    /// synonyms.
     var line: String {
         let places = synonyms.map { "\($0.source.title):\($0.name)=\($0.value ?? "null")" }
         return "  \(name)=\(value ?? "null") sensitive=\(isSensitive)"
@@ -22,7 +23,7 @@ extension ConfigEntry {
 }
 
 extension ConfigEntry.Source {
-    /// Kafka's name, which `configs --describe` prints.
+    /// Kafka's name for the config source, as `configs --describe` prints it.
     var title: String {
         switch self {
         case .unknown: "UNKNOWN"

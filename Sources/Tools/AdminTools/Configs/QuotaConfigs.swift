@@ -2,7 +2,8 @@ import KafkaText
 import MartletClient
 import ToolSupport
 
-/// `configs` of users, clients and ips: their quotas, and the SCRAM credentials of users.
+/// Implements `martlet configs` for users, clients and IP addresses: describes and alters their
+/// quotas, and the SCRAM credentials of users.
 struct QuotaConfigs {
     private static let clientQuotaKeys = [
         "producer_byte_rate", "consumer_byte_rate", "request_percentage",
@@ -64,7 +65,8 @@ struct QuotaConfigs {
         }
     }
 
-    /// Returns the quotas of the entities, excluding entities that have additional types.
+    /// Returns the quotas that match the selected entities strictly: a query for a user omits the
+    /// quotas of (user, client ID) pairs.
     private func quotas(
         _ cluster: AdminSession
     ) throws -> [(entity: ClientQuotaEntity, values: [String: Double])] {
@@ -224,7 +226,8 @@ struct QuotaConfigs {
         try results[user]?.get()
     }
 
-    /// Reads `[iterations=8192,]password=secret`.
+    /// Parses a SCRAM credential of `--add-config`: `password=secret`, optionally preceded by
+    /// `iterations=8192,`.
     static func credential(
         _ mechanism: ScramMechanism, _ name: String, _ text: String
     ) throws(Failure) -> ScramCredential {

@@ -1,9 +1,10 @@
 import ClusterController
 import ToolSupport
 
-/// `version-mapping` and `feature-dependencies`, which `features` and `storage` share.
+/// Implements the subcommands `version-mapping` and `feature-dependencies`, which the `features`
+/// and `storage` tools share.
 package enum FeatureLookup {
-    /// The options of `version-mapping`.
+    /// The definition of the `version-mapping` subcommand.
     package static let mapping = Verb(
         name: "version-mapping", summary: "Print the feature levels of a release.",
         options: [
@@ -12,7 +13,7 @@ package enum FeatureLookup {
                 help: "A release (4.3) or metadata version (4.3-IV0); defaults to the latest "
                     + "stable version.")
         ])
-    /// The options of `feature-dependencies`.
+    /// The definition of the `feature-dependencies` subcommand.
     package static let dependencies = Verb(
         name: "feature-dependencies", summary: "Print the dependencies of feature levels.",
         options: [
@@ -21,7 +22,7 @@ package enum FeatureLookup {
                 isRepeatable: true)
         ])
 
-    /// Returns the metadata version for a release or level name.
+    /// Returns the metadata version for a release (`4.3`) or a version name (`4.3-IV0`).
     package static func version(_ name: String, allowUnstable: Bool) throws(Failure)
         -> MetadataVersion
     {
@@ -66,7 +67,8 @@ package enum FeatureLookup {
             guard (0...feature.latest).contains(level) else {
                 throw Failure("Feature level \(level) is not supported for feature \(name)")
             }
-            // The only dependency that Kafka 4.4 has.
+            // Kafka 4.4 has only one feature dependency: eligible leader replicas require
+            // `metadata.version` level 23.
             let needed: Int16 = feature == .eligibleLeaderReplicas && level >= 1 ? 23 : 0
             guard let version = MetadataVersion(rawValue: needed) else {
                 console.print("\(name)=\(level) has no dependencies.")

@@ -116,7 +116,8 @@ enum FeaturesTool: Tool {
             try add(MetadataVersion.featureName, version.rawValue)
             for feature in Feature.allCases {
                 let level = feature.defaultLevel(at: version)
-                // A feature that the release enables but no node supports is left unchanged.
+                // Set a feature to 0 only in a downgrade to a release in which Kafka disables it. A
+                // feature that the release enables but Martlet does not support is left unchanged.
                 let isLowered = verb != "upgrade" && feature.kafkaLevel(at: version) == 0
                 if level > 0 || isLowered { try add(feature.rawValue, level) }
             }

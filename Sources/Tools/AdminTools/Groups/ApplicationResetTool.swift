@@ -84,7 +84,8 @@ enum ApplicationResetTool: Tool {
         (options.value(option) ?? "").listParts().map { String($0).trimmed }.filter { !$0.isEmpty }
     }
 
-    /// Ensures that the group has no active members, removing them if `--force` is given.
+    /// Throws if the application's group has active members. With `--force`, the members of a
+    /// consumer group are removed instead; those of a streams group never are.
     private static func end(
         _ id: String, _ options: ParsedOptions, _ cluster: AdminSession, _ console: Console
     ) throws {

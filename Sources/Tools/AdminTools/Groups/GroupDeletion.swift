@@ -2,7 +2,7 @@ import KafkaText
 import MartletClient
 import ToolSupport
 
-/// `--delete` and `--delete-offsets` of `consumer-groups` and `streams-groups`.
+/// Implements `--delete` and `--delete-offsets` for `consumer-groups` and `streams-groups`.
 enum GroupDeletion {
     /// Deletes the groups. Returns 1 if any deletion fails.
     ///

@@ -2,7 +2,7 @@ import KafkaText
 import MartletClient
 import ToolSupport
 
-/// `consumer-groups --list`.
+/// Implements `consumer-groups --list`, which prints the groups, optionally with type and state.
 enum GroupListings {
     static func run(
         _ options: ParsedOptions, _ states: [GroupState], _ types: [GroupType],

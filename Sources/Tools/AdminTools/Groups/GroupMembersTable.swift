@@ -2,7 +2,7 @@ import KafkaText
 import MartletClient
 import ToolSupport
 
-/// `consumer-groups --describe --members`.
+/// The table that `consumer-groups --describe --members` prints, with one row per member.
 struct GroupMembersTable {
     private let group: GroupDescription
     /// False if only the header is printed for this group.
@@ -77,7 +77,7 @@ struct GroupMembersTable {
         return cells + (isMixed ? [upgraded(member).map(String.init) ?? GroupReports.missing] : [])
     }
 
-    /// `topic:0,1;other:2`.
+    /// Formats a member's partitions as `topic:0,1;other:2`, or as `-` if there are none.
     private static func text(_ partitions: [TopicPartition]) -> String {
         guard !partitions.isEmpty else { return GroupReports.missing }
         return byTopic(partitions).map { topic, numbers in

@@ -4,7 +4,7 @@ import ToolSupport
 
 /// An enumeration whose values brokers send as strings.
 protocol BrokerStringEnum: RawRepresentable, CaseIterable where RawValue == String {
-    /// The case for unrecognized strings.
+    /// The enum case that represents a string from the broker that matches no other case.
     static var unknown: Self { get }
 }
 
@@ -72,6 +72,7 @@ extension AdminSession {
 extension GroupDescription {
     var groupState: GroupState { GroupState(named: state) }
 
-    /// Whether this is a consumer group, or a group whose protocol type is unknown.
+    /// Whether the group's protocol type is `consumer`, or empty as for a group that only commits
+    /// offsets.
     fileprivate var isConsumerGroup: Bool { ["", "consumer"].contains(protocolType) }
 }

@@ -12,7 +12,7 @@ struct GroupOffsetsTable {
         /// The member that owns the partition; `nil` if it is unassigned.
         var member: GroupDescription.Member?
 
-        /// The number of unread records; `nil` unless both offsets are known.
+        /// The log end offset minus the committed offset; `nil` unless both are known.
         var lag: Int64? {
             guard let committed, let logEndOffset else { return nil }
             return logEndOffset.rawValue - committed.offset.rawValue
@@ -34,8 +34,8 @@ struct GroupOffsetsTable {
     let group: String
     let rows: [Row]
 
-    /// Returns the members' partitions, starting with the member that has the most, followed by the
-    /// unassigned partitions.
+    /// Returns one row per partition: first the assigned ones, starting with the member that has
+    /// the most, and then the unassigned ones that have a committed offset.
     static func rows(
         of group: GroupDescription, _ cluster: AdminSession
     ) throws -> [Row] {

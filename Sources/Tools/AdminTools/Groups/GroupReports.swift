@@ -4,7 +4,7 @@ import ToolSupport
 
 /// `consumer-groups --describe`: selects and prints the report for each group.
 struct GroupReports {
-    /// The placeholder for an unknown value.
+    /// The text of a table cell whose value is unknown.
     static let missing = "-"
 
     private let groups: [String]
@@ -19,7 +19,8 @@ struct GroupReports {
         self.console = console
     }
 
-    /// Prints the groups, sorted by name. Returns 1 if any could not be described.
+    /// Prints each group's report. Returns exit code 1 if a group is dead or could not be
+    /// described.
     func run() throws -> Int32 {
         let descriptions = try cluster.describeConsumerGroups(groups)
         var documents: [JSONValue] = []
@@ -101,7 +102,7 @@ struct GroupStateTable {
     private let group: GroupDescription
     private let address: BrokerAddress?
 
-    /// `address` is the coordinator's, where it is known.
+    /// - Parameter address: the address of the group's coordinator; `nil` if it is unknown.
     init(_ group: GroupDescription, _ address: BrokerAddress?) {
         self.group = group
         self.address = address

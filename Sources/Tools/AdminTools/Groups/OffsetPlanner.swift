@@ -1,7 +1,7 @@
 import MartletClient
 import ToolSupport
 
-/// Finds the offsets that one group is reset to.
+/// Computes the new committed offsets of one group for an offset reset.
 struct OffsetPlanner {
     private let cluster: AdminSession
     private let group: String
@@ -32,7 +32,8 @@ struct OffsetPlanner {
         }
     }
 
-    /// Returns the new offset of each partition, or `nil` if the plan file does not list the group.
+    /// Returns the offset to reset each partition to, or `nil` if the CSV file of `--from-file`
+    /// does not list the group.
     func offsets(
         for partitions: [TopicPartition], _ scenario: OffsetReset.Scenario
     ) throws -> [TopicPartition: Offset]? {

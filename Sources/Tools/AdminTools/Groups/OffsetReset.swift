@@ -9,7 +9,7 @@ struct OffsetReset {
     struct Kind: Sendable {
         var topic: String
         var allTopics: String
-        /// Looks up the states of groups.
+        /// Returns the state of each group, or the error of describing it.
         var states:
             @Sendable (AdminSession, [String]) throws -> UTF8Dictionary<
                 Result<GroupState, ClientError>
@@ -27,14 +27,14 @@ struct OffsetReset {
             })
     }
 
-    /// How new offsets are found.
+    /// The reset strategy, selected by an option such as `--to-earliest` or `--shift-by`.
     enum Scenario: Equatable {
         case earliest
         case latest
         case current
         case shift(Int64)
         case offset(Int64)
-        /// Milliseconds since 1970.
+        /// Resets to the first record at or after this time, in milliseconds since 1970.
         case time(Int64)
         case file(OffsetPlanFile)
     }
@@ -43,7 +43,7 @@ struct OffsetReset {
     enum Scope: Equatable {
         case allTopics
         case topics([String])
-        /// The partitions listed in the plan file.
+        /// The partitions listed in the CSV file of `--from-file`.
         case file
     }
 
@@ -88,8 +88,8 @@ struct OffsetReset {
     private let options: ParsedOptions
     private let console: Console
 
-    /// Validates the options and reads the plan file. Warns if neither `--execute` nor `--dry-run`
-    /// is given.
+    /// Validates the options and reads the CSV file of `--from-file`, if any. Warns if neither
+    /// `--execute` nor `--dry-run` is given.
     init(_ options: ParsedOptions, _ console: Console, _ kind: Kind = .consumers) throws {
         self.kind = kind
         try options.forbid("--execute", with: ["--dry-run"])
@@ -112,7 +112,8 @@ struct OffsetReset {
         self.console = console
     }
 
-    /// Returns the scenario selected by the options, or `nil` unless exactly one is given.
+    /// Returns the reset strategy that the options select (`--to-earliest`, `--shift-by`, …), or
+    /// `nil` unless exactly one is given.
     static func scenario(_ options: ParsedOptions) throws -> Scenario? {
         let given = scenarios.filter(options.has)
         guard given.count == 1, let name = given.first else { return nil }
@@ -143,7 +144,8 @@ struct OffsetReset {
         return .file
     }
 
-    /// Resets the groups and prints the new offsets. Returns 1 if any group was skipped.
+    /// Prints the groups' new offsets and, with `--execute`, commits them. Returns exit code 1 if a
+    /// group was skipped because it is active or missing from the CSV file.
     func run(_ groups: [String], _ cluster: AdminSession) throws -> Int32 {
         let states = try kind.states(cluster, groups)
         var plan: [(group: String, offsets: [TopicPartition: Offset])] = []

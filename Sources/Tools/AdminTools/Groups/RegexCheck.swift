@@ -2,7 +2,7 @@ import Coordinators
 
 /// `consumer-groups --validate-regex`: checks a subscription pattern as the broker would.
 enum RegexCheck {
-    /// Returns the line to print.
+    /// Returns a sentence that states that the regular expression is valid, or why it is not.
     static func verdict(on regex: String) -> String {
         let subject = "The regular expression `\(regex)` is"
         do {

@@ -14,7 +14,7 @@ struct StreamsGroupReports {
         self.console = console
     }
 
-    /// Prints the groups, sorted by name. Returns 1 if any could not be described.
+    /// Prints each group's report. Returns exit code 1 if a group could not be described.
     func run(_ groups: [String]) throws -> Int32 {
         let descriptions = try cluster.describeStreamsGroups(groups)
         var documents: [JSONValue] = []
@@ -144,7 +144,7 @@ extension StreamsGroupDescription.Task {
 }
 
 extension StreamsGroupDescription.Assignment {
-    /// `ACTIVE: 0:[1,2]; STANDBY: 1:[0]; `
+    /// A member's tasks by role and subtopology, formatted as `ACTIVE: 0:[1,2]; STANDBY: 1:[0]; `.
     fileprivate var text: String {
         [("ACTIVE", active), ("STANDBY", standby), ("WARMUP", warmup)].map { name, tasks in
             guard !tasks.isEmpty else { return "" }

@@ -2,7 +2,7 @@ import KafkaText
 import MartletClient
 import ToolSupport
 
-/// `--topic name` and `--topic name:0,1`: partitions of topics.
+/// The partitions that `--topic` arguments select: all of a topic (`name`), or some (`name:0,1`).
 struct TopicArguments {
     /// The partitions, sorted and deduplicated.
     private(set) var partitions: [TopicPartition] = []
@@ -38,7 +38,7 @@ struct TopicArguments {
         return found
     }
 
-    /// Returns the partitions, or throws the error of the first unknown topic.
+    /// Returns the partitions, or throws the error of the first topic that could not be described.
     func get() throws(Failure) -> [TopicPartition] {
         if let failure = failures.first { throw failure.error }
         return partitions

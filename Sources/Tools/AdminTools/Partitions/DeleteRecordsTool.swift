@@ -37,7 +37,8 @@ enum DeleteRecordsTool: Tool {
         return 0
     }
 
-    /// Parses the offsets from JSON. A `nil` offset deletes all records.
+    /// Parses the contents of `--offset-json-file` into the offset below which each partition's
+    /// records are deleted. The offset -1 becomes `nil`, which deletes all records.
     static func parse(_ text: String) throws(Failure) -> [TopicPartition: Offset?] {
         let document = try JSONValue(document: text)
         let version = document["version"]?.int64 ?? 1

@@ -103,7 +103,8 @@ struct PartitionRule {
         return [PartitionRule(topic: topic) { numbers.isEmpty || numbers.contains($0) }]
     }
 
-    /// Parses one rule: `topic`, `topic:3`, `topic:1-4`, `topic:1-`, `topic:-4` or `:3`.
+    /// Parses one entry of `--topic-partitions`: `topic`, `topic:3`, `topic:1-4`, `topic:1-`,
+    /// `topic:-4` or `:3`. A range excludes its upper bound.
     static func rule(_ text: String) throws(Failure) -> PartitionRule {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         guard parts.count <= 2 else { throw Failure("Invalid rule specification: \(text)") }

@@ -64,7 +64,7 @@ enum LeaderElectionTool: Tool {
         }
     }
 
-    /// Parses the partitions from JSON.
+    /// Parses the contents of `--path-to-json-file` into the partitions to elect leaders for.
     static func parse(_ text: String) throws(Failure) -> [TopicPartition] {
         guard let entries = try JSONValue(document: text)["partitions"]?.array else {
             throw Failure("Replica election data is missing \"partitions\" field")

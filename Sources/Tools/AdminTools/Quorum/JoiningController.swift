@@ -7,9 +7,9 @@ import ToolSupport
 /// A controller to be added as a voter, as described by its local configuration (KIP-853).
 struct JoiningController {
     let nodeID: Int32
-    /// The id of its metadata directory.
+    /// The directory ID of the controller's metadata log directory.
     let directoryID: KafkaUUID
-    /// One for each of `controller.listener.names`.
+    /// The controller's endpoints, one for each name in `controller.listener.names`.
     let endpoints: [VoterEndpoint]
 
     /// Reads the controller's properties and its formatted directory. Throws `Failure` naming the

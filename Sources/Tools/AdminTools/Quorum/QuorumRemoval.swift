@@ -4,12 +4,12 @@ import ToolSupport
 /// Removes a controller from the voters, and optionally unregisters it.
 struct QuorumRemoval {
     let nodeID: BrokerID
-    /// The id of its metadata directory.
+    /// The directory ID of the controller's metadata log directory.
     let directoryID: KafkaUUID
     let unregisters: Bool
 
-    /// Returns once both changes are committed. Throws `Failure` with instructions for finishing
-    /// the removal.
+    /// Removes the voter and, if requested, unregisters the controller; returns once that is
+    /// committed. If unregistering was requested, a failure includes the command that completes it.
     func run(_ cluster: AdminSession) throws {
         let (id, directory) = (nodeID, directoryID)
         do { try cluster.call { try await $0.removeRaftVoter(id, directory: directory) } } catch {

@@ -149,6 +149,6 @@ struct VoterEndpoint: Equatable, CustomStringConvertible {
     var listener: String
     var address: BrokerAddress
 
-    /// `LISTENER://host:port`
+    /// The endpoint, formatted as `LISTENER://host:port`.
     var description: String { "\(listener)://\(address)" }
 }

@@ -3,7 +3,7 @@ import ToolSupport
 
 /// Implements `reassign-partitions --execute`, `--verify` and `--cancel` for a plan.
 struct Reassignment {
-    /// How a plan is executed.
+    /// The options of `reassign-partitions --execute`.
     struct Settings {
         /// Whether to start even if other reassignments are in progress.
         var isAdditional = false

@@ -10,17 +10,18 @@ struct ReplicaID: Hashable, Comparable, CustomStringConvertible {
     static func < (a: ReplicaID, b: ReplicaID) -> Bool {
         (a.broker, a.partition) < (b.broker, b.partition)
     }
-    /// `topic-partition-broker`.
+    /// The replica, formatted as `topic-partition-broker`.
     var description: String { "\(partition)-\(broker)" }
 }
 
 /// A target replica assignment, as read from `--reassignment-json-file` or proposed by
 /// `--generate`.
 struct ReassignmentPlan: Equatable {
-    /// The placeholder that lets the broker choose the directory.
+    /// The `log_dirs` entry that lets the broker choose the replica's log directory.
     static let anyDirectory = "any"
 
-    /// The brokers of each partition, its preferred leader first; in the order of the file.
+    /// The target replicas of each partition, with the preferred leader first. The partitions are
+    /// in the order of the JSON file.
     var targets: [(partition: TopicPartition, replicas: [Int32])] = []
     /// The target directories of replicas, where the plan specifies one.
     var directories: [ReplicaID: String] = [:]
@@ -38,7 +39,8 @@ struct ReassignmentPlan: Equatable {
         self.directories = directories
     }
 
-    /// Parses the JSON. Throws `Failure` naming the invalid entry.
+    /// Parses the contents of `--reassignment-json-file`. Throws `Failure` naming the invalid
+    /// entry.
     init(json text: String) throws(Failure) {
         let document = try JSONValue(document: text)
         try Self.checkVersion(document)

@@ -1,9 +1,9 @@
 import MartletClient
 import ToolSupport
 
-/// A reassignment in progress, with plain broker IDs as in plans.
+/// The broker IDs of a partition reassignment that is in progress.
 struct OngoingReassignment: Equatable {
-    /// All brokers, those that are being added and removed included.
+    /// The partition's full replica set, including the replicas being added and removed.
     var replicas: [Int32]
     var adding: [Int32]
     var removing: [Int32]

@@ -23,7 +23,8 @@ struct ReplicationThrottles {
         self.console = console
     }
 
-    /// Returns the moves in progress, merged with those that `targets` requires.
+    /// Returns the source and destination brokers of each partition to throttle: those of the
+    /// reassignments in progress, and of the new ones that lead from `current` to `targets`.
     static func moves(
         ongoing: [TopicPartition: OngoingReassignment], targets: [TopicPartition: [Int32]],
         current: [TopicPartition: [Int32]]

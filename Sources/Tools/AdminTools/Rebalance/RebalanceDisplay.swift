@@ -12,7 +12,8 @@ struct RebalanceDisplay {
     private var copies: [TopicPartition: [Int32]] = [:]
     private var lastLine = ""
     private var lastShown = Int64.min
-    /// The minimum time between two lines of output, in milliseconds.
+    /// The minimum time between two progress lines when standard error is not a terminal, in
+    /// milliseconds.
     private static let pauseMilliseconds: Int64 = 5000
 
     init(_ plan: ReassignmentPlan, _ console: Console) {
@@ -20,7 +21,8 @@ struct RebalanceDisplay {
         self.console = console
     }
 
-    /// Returns the replicas whose sizes `show` needs.
+    /// Returns all replicas of the partitions being reassigned. Their sizes show how many bytes
+    /// have been copied.
     func places(_ progress: RebalanceExecution.Progress) -> [ReplicaID] {
         progress.inProgress.flatMap { partition, one in
             one.replicas.map { ReplicaID(broker: $0, partition: partition) }
@@ -74,7 +76,7 @@ struct RebalanceDisplay {
         lastShown = now
     }
 
-    /// Prints the final line.
+    /// Prints how many of the plan's partitions have been reassigned, as the last line of progress.
     func end(_ progress: RebalanceExecution.Progress) {
         console.print(
             "\(progress.done.count) of \(RebalanceReport.count(plan.targets.count, "partition")) "

@@ -17,9 +17,10 @@ struct RebalanceExecution {
         var retryTimeoutMilliseconds = 120_000
     }
 
-    /// The progress of a plan.
+    /// The partitions of a reassignment plan, classified by the state of their reassignment.
     struct Progress: Equatable {
-        /// The partitions that match the plan, including deleted ones.
+        /// The partitions that already have their planned replicas, and those that have been
+        /// deleted.
         var done: Set<TopicPartition> = []
         /// The partitions being reassigned to their planned replicas.
         var inProgress: [TopicPartition: OngoingReassignment] = [:]
@@ -70,7 +71,8 @@ struct RebalanceExecution {
         throttles = ReplicationThrottles(cluster, console)
     }
 
-    /// Returns the plan's current progress.
+    /// Queries the state of each planned reassignment. Throws if another reassignment is moving one
+    /// of the partitions to different brokers.
     func progress() throws -> Progress {
         // List the reassignments first, so that one that completes between the two requests is seen
         // as done.
@@ -119,7 +121,8 @@ struct RebalanceExecution {
         guard let rate = settings.throttle, progress.done.count < plan.targets.count else { return }
         let current = try queries.replicas(ofTopics: Set(plan.partitions.map(\.topic)).sorted())
         let rest = plan.replicas.filter { !progress.done.contains($0.key) }
-        // An offline broker sends no data and cannot be reconfigured.
+        // Do not throttle source brokers that are offline: they send no data, and their configs
+        // cannot be altered.
         let alive = Set(try queries.brokers().map(\.id))
         let moves = ReplicationThrottles.moves(
             ongoing: progress.inProgress, targets: rest, current: current

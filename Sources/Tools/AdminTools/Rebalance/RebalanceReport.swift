@@ -42,7 +42,8 @@ struct RebalanceReport {
             + "\(Self.count(leaders, "preferred leader")) to change."
     }
 
-    /// The full report.
+    /// The rebalance plan as text: each partition's change, a table of the brokers' load, and a
+    /// summary.
     var text: String {
         var lines = plan.changes.map { change in
             let what = change.isReorder ? "leader" : Self.bytes(change.movedBytes)

@@ -40,7 +40,8 @@ enum TopicDescriptions {
         }
     }
 
-    /// Returns whether any of the given filters matches the partition.
+    /// Returns whether the partition matches a given filter option, such as
+    /// `--under-replicated-partitions`.
     private static func matches(
         _ partition: TopicDescription.Partition, _ report: TopicReport, _ options: ParsedOptions,
         _ live: Set<BrokerID>

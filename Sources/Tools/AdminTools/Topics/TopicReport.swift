@@ -19,7 +19,8 @@ struct TopicReport {
         ids.map(\.description).joined(separator: ",")
     }
 
-    /// The line that Kafka prints above the partitions.
+    /// The topic's summary line in `topics --describe`: name, ID, partition count, replication
+    /// factor and non-default configs.
     var line: String {
         var line = "Topic: \(topic.name)"
         if topic.id != .zero { line += "\tTopicId: \(topic.id)" }
@@ -47,7 +48,8 @@ struct TopicReport {
             ? count - move.adding.count : count
     }
 
-    /// Returns the line that Kafka prints for a partition.
+    /// Returns a partition's line in `topics --describe`: leader, replicas, ISR, reassignment and
+    /// ELR.
     func line(of partition: TopicDescription.Partition) -> String {
         var line = "\tTopic: \(topic.name)\tPartition: \(partition.partition)"
         line += "\tLeader: \(partition.leader?.description ?? "none")"
@@ -62,7 +64,6 @@ struct TopicReport {
             + "\tLastKnownElr: \(partition.lastKnownEligibleLeaders.map(Self.list) ?? "N/A")"
     }
 
-    /// The report as JSON.
     var json: JSONValue {
         [
             "topic": .string(topic.name), "topicId": .string(topic.id.description),

@@ -11,7 +11,7 @@ struct TransactionAbort {
         var coordinatorEpoch: Int32
     }
 
-    /// How the transaction is identified.
+    /// Identifies the transaction to abort: by its start offset, or by producer ID and epochs.
     private enum Target {
         case startOffset(Offset)
         case marker(Marker)
@@ -37,7 +37,8 @@ struct TransactionAbort {
         guard let coordinatorEpoch: Int32 = try options.integer("--coordinator-epoch") else {
             throw Failure("Missing required argument --coordinator-epoch")
         }
-        // -1 means that no marker was ever written. Use 0, which cannot fence any coordinator.
+        // A coordinator epoch of -1 means that no marker was ever written. Send 0 instead, which
+        // cannot fence any coordinator.
         target = .marker(
             Marker(
                 producerID: ProducerID(producer), producerEpoch: epoch,

@@ -74,7 +74,7 @@ enum TransactionsTool: Tool {
         return 0
     }
 
-    /// Validates the verb's options and returns its action.
+    /// Validates the subcommand's options, and returns a closure that runs it against the cluster.
     private static func action(
         _ verb: String, _ options: ParsedOptions
     ) throws -> (AdminSession, Console) throws -> Void {

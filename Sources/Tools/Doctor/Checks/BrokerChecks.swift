@@ -91,7 +91,7 @@ extension ClusterSnapshot {
 
 /// One entry of the `listeners` config.
 struct ListenerText {
-    /// `NAME://host:port`
+    /// The listener as it is configured: `NAME://host:port`.
     var text: String
     var securityProtocol: String
 
@@ -112,6 +112,7 @@ struct ListenerText {
         (text ?? "").split(separator: ",").map { String($0).trimmed }.filter { !$0.isEmpty }
     }
 
-    /// Whether only this machine can connect to it.
+    /// Whether the listener binds a loopback address, so that only the broker's machine can reach
+    /// it.
     var isLocal: Bool { HostPort.parseListener(text)?.address.isLoopback ?? false }
 }

@@ -9,13 +9,14 @@ struct ClusterSnapshot {
     var brokers: [Broker] = []
     /// The topics, by name.
     var topics: [String: Topic] = [:]
-    /// Record ages, for the partitions where a check needs them.
+    /// The offsets that correspond to certain record ages, for partitions in which a group has lag.
     var ages: [TopicPartition: Ages] = [:]
     var transactions: [HangingTransactionInfo] = []
     var certificates: [Certificate] = []
-    /// The latest sample of the cluster's changing state.
+    /// The most recent state of the partitions, consumer groups and quorum voters.
     var now = Sample()
-    /// A sample from a few seconds earlier, taken only if one sample was inconclusive.
+    /// The same state a few seconds earlier. It is sampled twice only if a check needs a trend,
+    /// such as for consumer lag or an out-of-sync replica.
     var before: Sample?
     /// The information that could not be collected.
     var gaps: [Gap] = []
@@ -28,9 +29,9 @@ struct ClusterSnapshot {
     /// A piece of information that could not be collected.
     struct Gap: Equatable {
         var source: Source
-        /// `broker 2`, `group readers`; empty for the cluster.
+        /// The entity that could not be queried, such as `broker 2`; empty for the whole cluster.
         var subject: String
-        /// A clause for the report, such as `it does not response`.
+        /// Why the query failed, as the report prints it.
         var reason: String
     }
 
@@ -65,7 +66,7 @@ struct ClusterSnapshot {
     struct Certificate {
         /// The address that presented the certificate.
         var address: String
-        /// The expiry time.
+        /// When the certificate expires, in milliseconds since 1970.
         var end: Int64
     }
 }
@@ -89,7 +90,6 @@ extension ClusterSnapshot {
         var missing: [Int32: Int64] = [:]
     }
 
-    /// A consumer group.
     struct Group {
         var id: String
         /// The partitions currently assigned to its members.
@@ -101,7 +101,7 @@ extension ClusterSnapshot {
     /// A voter of the metadata quorum.
     struct Voter {
         var id: Int32
-        /// The id of its metadata directory, `nil` in a quorum of fixed voters.
+        /// The ID of the voter's metadata directory; `nil` in a static quorum.
         var directoryID: String?
         /// Milliseconds since its last fetch from the leader; `nil` if it has not fetched in this
         /// epoch.
@@ -116,7 +116,7 @@ extension ClusterSnapshot {
             case isOffline
             case unknownHost
             case connectionFailed(String)
-            /// Another node listens at that address.
+            /// A different node responds at the broker's advertised address.
             case wrongNode(String)
         }
         var id: Int32

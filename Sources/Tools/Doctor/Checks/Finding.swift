@@ -1,4 +1,4 @@
-/// A current or impending problem.
+/// A current or impending cluster problem that `martlet doctor` reports.
 struct Finding: Equatable {
     /// The affected entity: `topic orders`, `broker 2`, `cluster`.
     var subject: String
@@ -16,9 +16,10 @@ struct Finding: Equatable {
 struct Check: Sendable {
     /// The check's name in the output and in scripts.
     let name: String
-    /// A description for the manual.
+    /// The problem that the check detects, as the manual lists it.
     let summary: String
-    /// The information that the check needs and that may be unavailable.
+    /// The kind of cluster data that the check needs, such as metrics. If collecting it failed, the
+    /// report lists the check as not checked.
     let source: ClusterSnapshot.Source?
     let find: @Sendable (ClusterSnapshot) -> [Finding]
 

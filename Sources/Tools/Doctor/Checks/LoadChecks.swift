@@ -3,11 +3,13 @@ import ToolSupport
 
 /// Checks of how load is distributed.
 extension ClusterSnapshot {
-    /// The maximum ratio of a broker's load to the mean.
+    /// A broker counts as overloaded only if its load exceeds the mean by more than this factor.
     private static let tolerance = 1.3
-    /// The leader count difference below which skew is ignored.
+    /// Leader skew is reported only if a broker leads at least this many partitions more than the
+    /// mean.
     private static let fewLeaders: Int64 = 5
-    /// The record count below which skew may be due to chance.
+    /// Topics with fewer records are not checked for a hot partition, because the skew may be
+    /// chance.
     private static let fewRecords: Int64 = 10_000
 
     /// Returns the most loaded of the brokers that are far above the mean.

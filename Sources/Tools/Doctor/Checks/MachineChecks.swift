@@ -127,7 +127,8 @@ extension ClusterSnapshot {
                         + "delete that replica's directory; the broker then copies it from the "
                         + "leader", command: nil)
             }
-            // An hour with the default of 15 s.
+            // Report a stalled cleaner after 240 backoff intervals: an hour with the default of 15
+            // s.
             let limit =
                 240 * (broker.settings["log.cleaner.backoff.ms"].flatMap(Int64.init) ?? 15_000)
             guard let age = metrics.cleanerAge, age > limit else { return nil }

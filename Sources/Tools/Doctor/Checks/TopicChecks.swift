@@ -70,8 +70,8 @@ extension ClusterSnapshot {
         }
     }
 
-    /// Returns a command that adds replicas of these partitions on the brokers following their
-    /// current one.
+    /// Returns a reassignment command that gives each of these single-replica partitions up to two
+    /// more replicas on other brokers.
     private func moreReplicas(_ topic: String, _ partitions: [(number: Int32, Partition)]) -> String
     {
         let ids = brokers.filter { $0.reachability != .isOffline }.map(\.id)

@@ -11,7 +11,7 @@ struct DoctorReport {
         findings = checks.flatMap { check in check.find(snapshot).map { (check.name, $0) } }
     }
 
-    /// Returns the names of the checks affected by a gap.
+    /// Returns the names of the checks that need the cluster data that could not be collected.
     private func checks(_ gap: ClusterSnapshot.Gap) -> [String] {
         Check.all.filter { $0.source == gap.source }.map(\.name)
     }

@@ -67,7 +67,8 @@ extension ClusterSnapshot.Broker {
     /// Records the broker's configs.
     fileprivate mutating func take(_ entries: [ConfigEntry]) {
         for entry in entries { settings[entry.name] = entry.value }
-        // Skip Apache Kafka nodes: they have none of Martlet's keys and implement their own.
+        // Look for unknown and ineffective keys only on Martlet nodes. An Apache Kafka broker,
+        // which lacks `martlet.durability`, supports a different set of keys.
         guard settings["martlet.durability"] != nil else { return }
         let given = entries.filter { entry in
             entry.synonyms.contains { $0.name == entry.name && $0.source == .staticBroker }

@@ -2,7 +2,8 @@ import KafkaText
 import MartletClient
 import ToolSupport
 
-/// Queries the high watermark samples of the brokers' HTTP listeners.
+/// Queries the brokers' HTTP listeners for the time at which a partition's high watermark passed an
+/// offset.
 package enum LogTimeQuery {
     /// Returns when the high watermark passed `offset`, in milliseconds since 1970, if any broker
     /// knows.

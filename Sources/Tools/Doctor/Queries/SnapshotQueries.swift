@@ -10,7 +10,8 @@ struct SnapshotQueries {
     let metrics: [Int32: BrokerAddress]
     /// Whether the connection is encrypted.
     let usesTLS: Bool
-    /// The time between two samples, in milliseconds.
+    /// The delay between the two readings of the cluster's state that show a trend, in
+    /// milliseconds.
     let interval: Int
 
     /// - Parameter waiting: called before a second sample is taken.
@@ -40,7 +41,8 @@ struct SnapshotQueries {
         return snapshot
     }
 
-    /// Returns whether a second sample is needed, to assess consumer lag or out-of-sync replicas.
+    /// Returns whether the cluster's state must be read a second time to see a trend: a group lags
+    /// or has not committed, a replica is out of sync, or a voter has not fetched.
     static func needsSecondSample(_ snapshot: ClusterSnapshot) -> Bool {
         let now = snapshot.now
         let away = Set(snapshot.brokers.filter { $0.reachability == .isOffline }.map(\.id))

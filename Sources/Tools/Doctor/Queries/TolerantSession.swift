@@ -1,15 +1,16 @@
 import MartletClient
 import ToolSupport
 
-/// An admin session that tolerates partial failures: it records each failed query as a gap and
-/// continues.
+/// An admin session for `doctor` that continues after a failed query, and records the failure (a
+/// gap) so that the report can list the skipped checks.
 final class TolerantSession {
     let cluster: AdminSession
     private(set) var gaps: [ClusterSnapshot.Gap] = []
 
     init(_ cluster: AdminSession) { self.cluster = cluster }
 
-    /// Records a gap, at most once per source and subject.
+    /// Records that some cluster data could not be collected, at most once per kind of data and
+    /// entity.
     func recordGap(_ source: ClusterSnapshot.Source, _ subject: String, _ reason: String) {
         guard !gaps.contains(where: { $0.source == source && $0.subject == subject }) else {
             return
@@ -17,7 +18,8 @@ final class TolerantSession {
         gaps.append(.init(source: source, subject: subject, reason: reason))
     }
 
-    /// Runs `body` with the admin client. On failure, records a gap and returns `nil`.
+    /// Runs `body` with the admin client. If it throws, records the failure for the report and
+    /// returns `nil`.
     func call<Value: Sendable>(
         _ source: ClusterSnapshot.Source, _ subject: String = "",
         _ body: @escaping @Sendable (Admin) async throws -> Value
@@ -28,7 +30,7 @@ final class TolerantSession {
         }
     }
 
-    /// Returns the successful results, and records a gap for each failure.
+    /// Returns the successful results, and records each failed one for the report.
     func found<Key: Comparable, Value>(
         _ source: ClusterSnapshot.Source, _ results: [Key: Result<Value, ClientError>]?,
         _ subject: (Key) -> String

@@ -29,7 +29,8 @@ struct HistoryFile {
         }
     }
 
-    /// Returns the lines with these numbers.
+    /// Rereads the file, and returns the text of the given lines by line number. Returns nothing
+    /// for standard input, which cannot be reread.
     func lines(_ numbers: Set<Int>) throws(Failure) -> [Int: String] {
         var texts: [Int: String] = [:]
         guard path != "-", !numbers.isEmpty else { return texts }

@@ -142,8 +142,8 @@ struct IndexDump {
             return report.add(
                 path, "Indexed offset: \(entry.offset), found log offset: \(header.lastOffset)")
         }
-        // If the header's maximum timestamp is evidently too small, the index entry's timestamp is
-        // taken from the records.
+        // Do not compare with a batch header whose maximum timestamp is invalid: the broker then
+        // indexes the timestamp of the records instead.
         if header.maxTimestamp != entry.timestamp, !header.hasInvalidMaxTimestamp {
             report.add(
                 path, "Index timestamp: \(entry.timestamp), log timestamp: \(header.maxTimestamp)")

@@ -7,9 +7,9 @@ import KafkaText
 struct Glob: Equatable {
     private enum Token: Equatable {
         case literal(Character)
-        /// `?`
+        /// `?`, which matches any one character.
         case one
-        /// `*`
+        /// `*`, which matches any number of characters.
         case many
         case set([ClosedRange<Character>], isNegated: Bool)
     }

@@ -6,7 +6,7 @@ import KafkaWire
 
 /// Formats metadata objects as single lines, like the `toString` of Kafka's classes.
 enum ImageText {
-    /// `[a, b]`
+    /// Formats values as Java prints a list: `[a, b]`.
     static func list(_ values: [some CustomStringConvertible]) -> String {
         "[" + values.map(\.description).joined(separator: ", ") + "]"
     }
@@ -92,7 +92,7 @@ enum ImageText {
             + "iterations=\(credential.iterations))"
     }
 
-    /// Formats a token, reproducing Kafka's placement of parentheses.
+    /// Formats a delegation token as Kafka's metadata shell does, with its irregular parentheses.
     static func text(_ token: DelegationTokenRecord) -> String {
         "DelegationTokenDatatokenId=\(token.tokenID)(owner=\(token.owner)"
             + "(tokenRequester=\(token.requester)"
@@ -103,7 +103,7 @@ enum ImageText {
 
     // MARK: Quotas
 
-    /// `clientId(a)_ip(b)_user(c)`; the name of a default is empty.
+    /// Formats a quota entity as `clientId(a)_ip(b)_user(c)`. A default entity has an empty name.
     static func text(_ entity: ClientQuotaEntity) -> String {
         [("client-id", "clientId"), ("ip", "ip"), ("user", "user")].compactMap { type, title in
             entity[type].map { "\(title)(\(escape($0.name ?? "")))" }

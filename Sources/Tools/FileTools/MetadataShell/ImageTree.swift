@@ -12,7 +12,7 @@ struct ImageProvenance: Equatable {
     var timestamp: Int64 = 0
 }
 
-/// The metadata as a tree, with the names of Kafka's shell.
+/// Presents a metadata image as a directory tree, with the same paths as Kafka's metadata shell.
 enum ImageTree {
     /// Returns the root directory, `/`.
     static func root(_ image: MetadataImage, _ provenance: ImageProvenance) -> ShellNode {

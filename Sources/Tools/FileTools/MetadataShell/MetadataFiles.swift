@@ -11,7 +11,7 @@ import ToolSupport
 struct MetadataFiles {
     private(set) var image = MetadataImage.empty
     private(set) var provenance = ImageProvenance()
-    /// Version 0, type 3.
+    /// The key of a snapshot header control record: version 0, type 3.
     private static let snapshotHeaderKey: [UInt8] = [0, 0, 0, 3]
     /// The maximum decompressed size of one batch, in bytes.
     private static let decompressedLimit = 1 << 30
@@ -48,7 +48,8 @@ struct MetadataFiles {
 
     private static func base(_ name: String) -> Int64? { Int64(name.dropLast(4)) }
 
-    /// Replays a file, skipping the batches that end below `next`.
+    /// Applies a segment or snapshot file to the metadata image, skipping the batches that end
+    /// below offset `next`.
     private mutating func load(_ path: String, from next: Int64 = 0) throws {
         let file = try SegmentFile(path)
         let name = path.split(separator: "/").last.map(String.init) ?? path
@@ -100,7 +101,8 @@ struct MetadataFiles {
         try image.replay(records)
     }
 
-    /// Takes the timestamp of the last contained record from a snapshot header.
+    /// If the control record is a snapshot header, stores its `lastContainedLogTimestamp` as the
+    /// image's timestamp.
     private mutating func recordHeader(_ record: Record) throws {
         guard record.key == Self.snapshotHeaderKey, let value = record.value else { return }
         let header = try SnapshotHeaderRecord(decoding: value, version: 0)

@@ -54,7 +54,7 @@ struct ShellCommands {
     private let width: Int?
     private(set) var directory = ShellPath()
     private var history: [String] = []
-    /// Whether `exit` was given.
+    /// Whether the user has ended the shell with the `exit` command.
     private(set) var isOver = false
 
     init(_ root: ShellNode, _ console: Console, isInteractive: Bool, width: Int? = nil) {

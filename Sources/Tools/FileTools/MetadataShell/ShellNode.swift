@@ -68,7 +68,7 @@ struct ShellPath: Equatable, CustomStringConvertible {
     init() {}
 
     var description: String { "/" + names.joined(separator: "/") }
-    /// The last name; `/` for the root.
+    /// The last component of the path; `/` for the root.
     var last: String { names.last ?? "/" }
 }
 

@@ -15,9 +15,10 @@ struct InitialVoters {
         var directoryID: KafkaUUID
     }
 
-    /// Empty for a static quorum and for a node that joins one.
+    /// The initial voters of a dynamic quorum; empty for a static quorum, and for a node that joins
+    /// an existing quorum.
     private(set) var voters: [Voter] = []
-    /// Whether `controller.quorum.voters` names the voters instead.
+    /// Whether the quorum is static, with its voters listed in `controller.quorum.voters`.
     let isStatic: Bool
     private let nodeID: Int32
 
@@ -83,7 +84,7 @@ struct InitialVoters {
     /// The id that this node's metadata directory must have, when it is a voter.
     var ownDirectoryID: KafkaUUID? { voters.first { $0.nodeID == nodeID }?.directoryID }
 
-    /// Kafka's description of the metadata directory.
+    /// How the output of `storage format` describes the metadata directory, in Kafka's wording.
     var directoryKind: String {
         if voters.isEmpty { return "metadata directory" }
         return ownDirectoryID == nil

@@ -6,19 +6,19 @@ import ToolSupport
 /// The settings in a node's `server.properties` that `storage` needs.
 package struct NodeProperties: Equatable {
     var nodeID: Int32
-    /// `broker`, `controller` or both.
+    /// The entries of `process.roles`: `broker`, `controller` or both.
     var roles: [String]
     /// All log directories, including the metadata directory, sorted.
     package var directories: [String]
     /// The directory of the metadata log.
     package var metadataDirectory: String
-    /// `controller.quorum.voters`: a static quorum.
+    /// The value of `controller.quorum.voters`; empty unless the quorum is static.
     package var staticVoters: String
     /// The first of `controller.listener.names`.
     var controllerListener: String
     /// This controller's address; `nil` if the file does not specify one.
     var controllerAddress: (host: String, port: UInt16)?
-    /// `unstable.feature.versions.enable`
+    /// Whether `unstable.feature.versions.enable` is true.
     var allowsUnstable: Bool
 
     /// Whether `process.roles` includes `controller`.
@@ -37,7 +37,8 @@ package struct NodeProperties: Equatable {
         try self.init(try ProvidedFiles.serverProperties(file, environment), file)
     }
 
-    /// Parses the properties of the file `name`.
+    /// Extracts the settings from a node's properties. `name` identifies their source in error
+    /// messages.
     package init(_ properties: [String: String], _ name: String) throws(Failure) {
         func list(_ key: String) -> [String] {
             (properties[key] ?? "").split(separator: ",").map { String($0).trimmed }

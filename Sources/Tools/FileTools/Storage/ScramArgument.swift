@@ -5,7 +5,8 @@ import KafkaSecurity
 import KafkaText
 import ToolSupport
 
-/// `SCRAM-SHA-256=[name=alice,password=secret]` of `storage format --add-scram` (KIP-900).
+/// A parsed argument of `storage format --add-scram` (KIP-900), such as
+/// `SCRAM-SHA-256=[name=alice,password=secret]`.
 ///
 /// The brackets contain comma-separated fields: `name`; either `password`, or `salt` and
 /// `saltedpassword` in base64; and optionally `iterations` and `salt`. A value may be enclosed in

@@ -5,7 +5,7 @@ import ToolSupport
 struct ConsumptionPlan {
     var partition: Int32?
     var start: RecordReader.Start
-    /// Where to resume if an offset is no longer in the log.
+    /// The `auto.offset.reset` policy, which applies if there is no valid offset to consume from.
     var reset: RecordReader.Start
     /// The number of records to print; `nil` for no limit.
     var maxMessages: Int?

@@ -23,7 +23,8 @@ final class RecordReader {
 
     private let consumer: Consumer
     private let commits: Bool
-    /// The last delivered record, which determines the final commit.
+    /// The last record passed to the caller. On close, a group member commits only up to this
+    /// record in its partition.
     private var last: ConsumerRecord?
     /// How long to wait for a topic that does not exist yet.
     private static let patience = Duration.seconds(3)
@@ -109,7 +110,8 @@ final class RecordReader {
         defer { blocking { await consumer.close() } }
         guard commits, let last else { return }
         let id = TopicPartition(topic: last.topic, partition: last.partition)
-        // Skip a partition that was reassigned to another member.
+        // Rewind to just after the last delivered record, unless its partition has been reassigned
+        // to another member.
         if consumer.assignment.contains(id) { try consumer.seek(id, to: last.offset + 1) }
     }
 

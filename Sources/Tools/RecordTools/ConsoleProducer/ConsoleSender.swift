@@ -17,7 +17,7 @@ struct ConsoleSender {
         do {
             try enqueue(record)
         } catch let error as ClientError {
-            // Continue, because other lines may succeed.
+            // Record the failed send and continue, because later lines may succeed.
             failures.note(error)
         }
     }

@@ -159,7 +159,7 @@ private final class JoinTime: Sendable {
     }
 
     var total: Int64 { state.withLock { $0.total } }
-    /// Returns the time accumulated since the last call.
+    /// Returns the milliseconds spent waiting for a partition assignment since the last call.
     func takeRound() -> Int64 {
         state.withLock { state in
             defer { state.round = 0 }

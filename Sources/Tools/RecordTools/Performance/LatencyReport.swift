@@ -62,8 +62,8 @@ final class LatencyReport: Sendable {
         }
     }
 
-    /// Suppresses further progress lines, because another report has started. The total is still
-    /// reported.
+    /// Stops this report's periodic progress lines, because the warm-up has ended and the
+    /// steady-state report prints them. Its total is still reported.
     func stopProgress() { state.withLock { $0.reportsProgress = false } }
 
     /// Returns and clears the pending progress lines.

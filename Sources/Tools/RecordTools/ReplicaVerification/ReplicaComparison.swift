@@ -11,7 +11,7 @@ struct ReplicaComparison {
         var batches: [Batch]
     }
 
-    /// The compared fields of a batch.
+    /// The fields of a batch that are compared between replicas.
     struct Batch: Equatable {
         var lastOffset: Int64
         var checksum: UInt32
@@ -19,7 +19,7 @@ struct ReplicaComparison {
 
     /// Where two replicas differ.
     enum Difference: Equatable {
-        /// Their batches end at different offsets.
+        /// The corresponding batches of two replicas end at different offsets.
         case offsets(first: Int32, end: Int64, second: Int32, otherEnd: Int64)
         /// The batches that end at `offset` have different checksums.
         case checksums(
@@ -27,7 +27,7 @@ struct ReplicaComparison {
     }
 
     let partition: TopicPartition
-    /// All lower offsets have been compared.
+    /// The next offset to fetch from the replicas and compare.
     private(set) var offset: Int64
     /// The number of records between `offset` and the highest high watermark in the last responses.
     private(set) var lag: Int64 = 0

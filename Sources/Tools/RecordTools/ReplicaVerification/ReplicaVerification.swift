@@ -9,7 +9,7 @@ final class ReplicaVerification {
         var waitMilliseconds: Int32 = 1000
     }
 
-    /// The result of one round.
+    /// The result of fetching once from every broker and comparing the replicas' batches.
     struct Round {
         var differences: [(partition: TopicPartition, difference: ReplicaComparison.Difference)] =
             []
@@ -28,7 +28,7 @@ final class ReplicaVerification {
     /// The brokers that did not respond, tracked so that each outage is reported once.
     private var away: Set<BrokerID> = []
 
-    /// Starts at `start` in each partition.
+    /// Looks up the offset that `start` denotes in each partition, where the comparison begins.
     init(
         _ cluster: AdminSession, _ replicas: [TopicPartition: [BrokerID]], from start: OffsetSpec,
         _ settings: Settings, _ console: Console

@@ -7,7 +7,7 @@ import KafkaWire
 struct CommitHistory {
     struct Commit: Equatable {
         var offset: Int64
-        /// Milliseconds since 1970.
+        /// The commit timestamp, in milliseconds since 1970.
         var time: Int64
     }
 
@@ -24,8 +24,8 @@ struct CommitHistory {
         guard let commits = commits[group],
             let place = commits.firstIndex(where: { $0.offset > offset })
         else { return nil }
-        // Compaction keeps only the last commit in the cleaned range, so the first one found is
-        // only an upper bound.
+        // If the match is the group's oldest retained commit, compaction may have removed earlier
+        // ones, so its time is only an upper bound.
         return place == 0 ? .by(commits[place].time) : .at(commits[place].time)
     }
 

@@ -9,8 +9,7 @@ struct RecordTrace {
     var leader: Int32
     var leaderEpoch: Int32
     var state = State.unwritten(end: 0)
-    /// Consumers can read below `highWatermark`; transactional records are decided below
-    /// `lastStable`.
+    /// The partition's high watermark and last stable offset.
     var highWatermark: Int64 = 0
     var lastStable: Int64 = 0
     /// The leader's `martlet.durability`; `nil` if the leader is not a Martlet node.
@@ -30,7 +29,7 @@ struct RecordTrace {
         case present(RecordInfo)
         /// Deleted by retention or manually. The log now starts at `start`.
         case deleted(start: Int64)
-        /// Removed by compaction; the rest of its batch remains.
+        /// The record was removed by compaction.
         case compacted
         /// The offset is a transaction marker.
         case marker
@@ -65,7 +64,7 @@ struct RecordTrace {
 /// When a group committed an offset beyond a record.
 enum CommitTime: Equatable {
     case at(Int64)
-    /// At or before this time. Earlier commits were removed by compaction.
+    /// The commit happened at or before this time: compaction may have removed earlier commits.
     case by(Int64)
 }
 

@@ -11,7 +11,8 @@ struct TraceQueries {
     let offset: Int64
     /// HTTP addresses that override the brokers' configured listeners.
     let metrics: [Int32: BrokerAddress]
-    /// Longer than the interval between a follower's fetches from the leader.
+    /// How long a fetch from an in-sync follower waits for the record to become readable, in
+    /// milliseconds. It exceeds the interval between the follower's own fetches from the leader.
     private static let followerWaitMs: Int32 = 2000
 
     /// - Throws: if the partition does not exist, or its leader does not respond.

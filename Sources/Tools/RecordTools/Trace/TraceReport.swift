@@ -4,7 +4,7 @@ import ToolSupport
 /// Formats a `RecordTrace` as text and as JSON.
 struct TraceReport {
     let trace: RecordTrace
-    /// Describes the information that no node retains.
+    /// The report's fixed text about the facts of a record that no node stores.
     private static let neverRecorded =
         "the times of the append, sync and replication, which nodes do not record; the "
         + "consumers that fetched the record, because only commits are recorded"

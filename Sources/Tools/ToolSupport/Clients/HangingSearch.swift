@@ -10,9 +10,10 @@ package struct HangingTransaction {
 
 /// Looks for transactions that no coordinator will end.
 package struct HangingSearch {
-    /// The minimum age of a transaction's last record, in ms.
+    /// A transaction is considered only if its producer's last write is older than this many
+    /// milliseconds.
     package let age: Int64
-    /// The replica to query; `nil` for the leaders.
+    /// The broker whose replicas are queried; `nil` to query each partition's leader.
     package var broker: BrokerID?
     /// The maximum number of partitions per request.
     private static let batch = 500

@@ -80,8 +80,6 @@ extension OptionSpec {
     /// `--json`, for tools whose output scripts may parse.
     package static let json = OptionSpec.flag(
         "--json", help: "Print one JSON document instead of Kafka's text format (Martlet only).")
-    /// `--help`.
     package static let help = OptionSpec.flag("--help", "-h", help: "Print this help.")
-    /// `--version`.
     package static let version = OptionSpec.flag("--version", help: "Print the version.")
 }

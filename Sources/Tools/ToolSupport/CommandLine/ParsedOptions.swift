@@ -8,7 +8,7 @@ import KafkaText
 package struct ParsedOptions {
     /// One option as it was given.
     package struct Occurrence: Equatable {
-        /// Main spelling.
+        /// The option's canonical name, even if the user typed an alias or an abbreviation.
         package let name: String
         /// The value; `nil` for a flag, or if an optional value was omitted.
         package let value: String?

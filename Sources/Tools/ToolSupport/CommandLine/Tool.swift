@@ -2,7 +2,7 @@ import KafkaText
 
 /// A command-line tool: a subcommand of `martlet`, which can also be run under its Kafka name.
 package protocol Tool: SendableMetatype {
-    /// The subcommand, `topics`.
+    /// The subcommand of `martlet` that runs the tool, such as `topics`.
     static var name: String { get }
     /// Names under which Kafka ships the tool, without `.sh`: `kafka-topics`.
     static var kafkaNames: [String] { get }
@@ -10,11 +10,12 @@ package protocol Tool: SendableMetatype {
     static var summary: String { get }
     /// The tool's options, other than `--help` and `--version`. They also apply to its verbs.
     static var options: [OptionSpec] { get }
-    /// Verbs, for tools that have them: `format`, `info`.
+    /// The tool's own subcommands (verbs), such as `format` and `info` of `storage`; empty if it
+    /// has none.
     static var verbs: [Verb] { get }
     /// Whether arguments that belong to no option are allowed.
     static var allowsOperands: Bool { get }
-    /// The label of the operands in the help.
+    /// The placeholder for the positional arguments in the usage line, such as `worker.properties`.
     static var operands: String? { get }
     /// Whether `@file` expands to the arguments in a file, one per line.
     static var readsArgumentFiles: Bool { get }
@@ -25,7 +26,7 @@ package protocol Tool: SendableMetatype {
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32
 }
 
-/// A verb of a tool, with its own options.
+/// A subcommand (verb) of a tool, such as `format` in `storage format`, with its own options.
 package struct Verb: Sendable {
     /// The word that selects the verb.
     package let name: String
@@ -44,11 +45,12 @@ package struct Verb: Sendable {
 
 /// The parsed command line of a tool.
 package struct Invocation {
-    /// The verb, for tools that have verbs; empty for others.
+    /// The selected subcommand of the tool, such as `format`; empty if the tool has none.
     package var verb = ""
     /// The options of both the tool and the verb.
     package var options: ParsedOptions
-    /// The whole command line, for messages.
+    /// The tool's arguments as typed, which show whether a deprecated spelling of an option was
+    /// used.
     package var arguments: [String]
 }
 

@@ -16,7 +16,8 @@ package struct TopicPattern {
         }
     }
 
-    /// Whether the whole name matches within the step limit.
+    /// Returns whether the whole topic name matches; false if matching exceeds the regex engine's
+    /// limit on backtracking steps.
     package func matches(_ name: String) -> Bool { regex.matches(name) == true }
 }
 

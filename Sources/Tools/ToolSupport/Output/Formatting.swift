@@ -1,6 +1,6 @@
-/// Formats numbers and lists for findings.
+/// Formats counts, lists, sizes and durations for the messages of tools.
 package enum Formatting {
-    /// `1 replica`, `3 replicas`.
+    /// Formats a count with its noun in the singular or plural: `1 replica`, `3 replicas`.
     package static func count(_ number: some BinaryInteger, _ noun: String) -> String {
         "\(number) \(noun)\(number == 1 ? "" : "s")"
     }
@@ -16,12 +16,12 @@ package enum Formatting {
         return texts.dropLast().joined(separator: ", ") + " and \(last)"
     }
 
-    /// `broker 1`, `brokers 1 and 2`.
+    /// Formats broker IDs as `broker 1` or `brokers 1 and 2`.
     package static func brokers(_ ids: [Int32]) -> String {
         "broker\(ids.count == 1 ? "" : "s") \(list(ids))"
     }
 
-    /// `12.5 GB`.
+    /// Formats a byte count in decimal units, such as `12.5 GB`.
     package static func bytes(_ count: Int64) -> String {
         var number = Double(count)
         var unit = 0

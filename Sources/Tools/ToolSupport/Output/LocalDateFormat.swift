@@ -29,7 +29,7 @@ package struct LocalDateFormat: Sendable {
         }
     }
 
-    /// - Parameter milliseconds: since 1970.
+    /// Formats a time, given in milliseconds since 1970, in the local time zone.
     package func text(_ milliseconds: Int64) -> String {
         var seconds = time_t(ISOInstant(milliseconds: milliseconds).seconds)
         var time = tm()

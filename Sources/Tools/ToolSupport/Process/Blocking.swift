@@ -38,7 +38,8 @@ private final class CallingThread: TaskExecutor {
         wakeup.signal()
     }
 
-    /// Returns after `finish`.
+    /// Runs the enqueued jobs on the calling thread until `finish` has been called and no job
+    /// remains.
     func run() {
         while true {
             wakeup.wait()

@@ -6,7 +6,7 @@
     import Darwin
 #endif
 
-/// The two clocks that tools need.
+/// The wall clock and the monotonic clock, in milliseconds.
 package enum Clocks {
     /// Milliseconds since 1970.
     package static var wall: Int64 { milliseconds(CLOCK_REALTIME) }

@@ -11,7 +11,8 @@ struct ConnectAddOn: AddOn {
     static let command = "node-connect"
     static let name = "the Connect worker"
     static let label = "martlet.connect"
-    /// Long, because each restart rebalances the group of workers.
+    /// The uptime after which the worker's restart backoff is reset. It is long, because each
+    /// restart rebalances the group of workers.
     static let stableAfter = Duration.seconds(30)
 
     /// The node's keys that begin with `martlet.connect.`.
@@ -32,16 +33,18 @@ struct ConnectAddOn: AddOn {
         properties = config.staticConfigs.texts.filter {
             $0.key.hasPrefix(Self.label + ".") && $0.key != Self.memoryKey
         }
-        // An invalid key stops the node's start, instead of failing each start of the child.
+        // Validate the worker's configs now, so that an invalid key fails the node's startup
+        // instead of every start of the child process.
         do throws(ConfigError) { _ = try worker() } catch { throw Failure("\(error)") }
     }
 
-    /// Starts supervising. If that fails, it logs the reason and returns nil, and the node keeps
-    /// running.
+    /// Starts the Connect worker in a supervised child process. If that fails, it logs the reason
+    /// and returns nil, and the node keeps running.
     ///
     /// - Parameter listeners: the node's listeners, with their ports.
     func launch(_ config: BrokerConfig, listeners: [NodeOptions.Listener]) -> Supervisor? {
-        // The worker has no credentials unless the config file gives it some.
+        // Prefer a listener without SASL: the worker has no credentials unless the config file
+        // gives it some.
         guard let listener = listeners.first(where: { !config.usesSASL($0) }) ?? listeners.first
         else { return nil }
         var addOn = self

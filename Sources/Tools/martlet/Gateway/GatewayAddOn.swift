@@ -16,7 +16,8 @@ struct GatewayAddOn: AddOn {
     static let command = "node-gateway"
     static let name = "the gateway"
     static let label = "martlet.gateway"
-    /// Short, because one client that can crash the gateway must not keep the others waiting.
+    /// The uptime after which the gateway's restart backoff is reset. It is short, because one
+    /// client that can crash the gateway must not keep the others waiting.
     static let stableAfter = Duration.milliseconds(500)
 
     private var host: String
@@ -71,7 +72,8 @@ struct GatewayAddOn: AddOn {
         var addOn = self
         addOn.clientProperties = config.clientProperties(listener)
         if addOn.isEncrypted {
-            // ssl.client.auth is for Kafka's clients; the gateway's users send a password.
+            // Give the HTTPS listener the node's `ssl.*` configs, except `ssl.client.auth`: the
+            // gateway's users authenticate with a password, not a certificate.
             addOn.tlsProperties = config.staticConfigs.texts.mapValues(\.trimmed).filter {
                 $0.key.hasPrefix("ssl.") && $0.key != "ssl.client.auth"
             }

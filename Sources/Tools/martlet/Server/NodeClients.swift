@@ -2,8 +2,8 @@ import BrokerCore
 import ClientCore
 import KafkaConfig
 
-/// How the clients of a node's add-ons reach it. They never use the node's own credentials or
-/// certificate.
+/// Derives the client configs with which a node's gateway and Connect worker connect to it. They
+/// never use the node's own credentials or certificate.
 extension BrokerConfig {
     private func securityProtocol(_ listener: NodeOptions.Listener) -> SecurityProtocol {
         listeners.first { $0.name == listener.name }?.securityProtocol ?? .plaintext

@@ -21,9 +21,8 @@ enum ServerLauncher {
         config: String?, overrides: [(key: String, value: String)], isContainer: Bool = false,
         _ console: Console
     ) throws -> Int32 {
-        // For the children, and before any thread reads the environment. Where Swift's backtracer
-        // is installed, its prompt and its symbol lookup would delay the restart of a crashed
-        // child.
+        // Configure Swift's backtracer for the child processes, before any thread reads the
+        // environment. Its prompt and its symbol lookup would delay the restart of a crashed child.
         setenv("SWIFT_BACKTRACE", "interactive=no,symbolicate=fast,warnings=suppressed", 0)
         let environment = ProcessInfo.processInfo.environment
         let file = try config.map { try TextFile.properties($0) }
@@ -61,7 +60,8 @@ enum ServerLauncher {
             }
         }
         if let failure { logger.critical("shutting down the node after a fatal error: \(failure)") }
-        // The add-ons stop first, because they commit their offsets to this node.
+        // Stop the gateway and the Connect worker first, because they commit their offsets to this
+        // node.
         Supervisor.stop(addOns)
         try server.stop()
         return failure == nil ? 0 : 1
