@@ -13,3 +13,13 @@ extension ToolGroup {
             MetadataQuorumTool.self, FeaturesTool.self, BrokerAPIVersionsTool.self,
         ])
 }
+
+extension ParsedOptions {
+    /// Throws if an option in `allowed` is given, but `action` is not among the actions listed for
+    /// it.
+    func check(_ action: String, allows allowed: [(String, [String])]) throws(Failure) {
+        for (option, actions) in allowed where has(option) && !actions.contains(action) {
+            throw .usage("Option \(option) can't be used with option \(action).")
+        }
+    }
+}

@@ -13,19 +13,11 @@ enum ConsumerGroupsTool: Tool {
         "--validate-regex",
     ]
     static let options: [OptionSpec] =
-        ClientOptions.specs + [
-            .flag("--list", help: "List the groups."),
-            .flag("--describe", help: "Describe the offsets, members or state of groups."),
-            .flag("--delete", help: "Delete inactive groups and their committed offsets."),
-            .flag("--reset-offsets", help: "Reset the committed offsets of inactive groups."),
-            .flag("--delete-offsets", help: "Delete committed offsets of one group."),
+        GroupOptions.leading + [
             .value(
                 "--validate-regex", label: "regex",
                 help: "Check the syntax of a subscription's regular expression (RE2)."),
-            .value(
-                "--group", label: "group", help: "The group ID; may be repeated.",
-                isRepeatable: true),
-            .flag("--all-groups", help: "Select all groups, instead of --group."),
+            GroupOptions.group, GroupOptions.allGroups,
             .value(
                 "--topic", label: "topic[:p1,p2]",
                 help: "With --reset-offsets and --delete-offsets: the topic, optionally with a "
@@ -34,23 +26,12 @@ enum ConsumerGroupsTool: Tool {
                 "--all-topics",
                 help: "With --reset-offsets: all partitions that have a committed offset."),
             .flag("--members", help: "With --describe: list the members."),
-            .flag("--offsets", help: "With --describe: list offsets and lag (the default)."),
-            .optionalValue(
-                "--state", label: "state1,state2",
-                help: "With --describe: print the state of the group. With --list: print each "
-                    + "group's state, or list only groups in these states."),
+            GroupOptions.offsets, GroupOptions.state,
             .optionalValue(
                 "--type", label: "type1,type2",
                 help: "With --list: print each group's type, or list only groups of these types."),
-            .flag("--verbose", help: "With --describe: print additional columns."),
-        ] + OffsetReset.options + [
-            .value(
-                "--timeout", label: "ms",
-                help: "The timeout of the operation, including the wait for coordinators that "
-                    + "are still loading.",
-                default: "30000"),
-            .json,
-        ]
+            GroupOptions.verbose,
+        ] + GroupOptions.trailing
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let options = invocation.options
@@ -104,11 +85,7 @@ enum ConsumerGroupsTool: Tool {
             ("--group", ["--describe", "--delete", "--reset-offsets", "--delete-offsets"]),
             ("--topic", ["--reset-offsets", "--delete-offsets"]),
         ]
-        for (option, actions) in allowed where options.has(option) {
-            guard actions.contains(action) else {
-                throw .usage("Option \(option) can't be used with option \(action).")
-            }
-        }
+        try options.check(action, allows: allowed)
         try options.forbid("--group", with: ["--all-groups"])
         let needsGroups = ["--describe", "--delete", "--reset-offsets"].contains(action)
         if needsGroups, !options.has("--group"), !options.has("--all-groups") {

@@ -12,16 +12,8 @@ enum StreamsGroupsTool: Tool {
         "--list", "--describe", "--delete", "--reset-offsets", "--delete-offsets",
     ]
     static let options: [OptionSpec] =
-        ClientOptions.specs + [
-            .flag("--list", help: "List the groups."),
-            .flag("--describe", help: "Describe the offsets, members or state of groups."),
-            .flag("--delete", help: "Delete inactive groups and their committed offsets."),
-            .flag("--reset-offsets", help: "Reset the committed offsets of inactive groups."),
-            .flag("--delete-offsets", help: "Delete committed offsets of one group."),
-            .value(
-                "--group", label: "group", help: "The group ID; may be repeated.",
-                isRepeatable: true),
-            .flag("--all-groups", help: "Select all groups, instead of --group."),
+        GroupOptions.leading + [
+            GroupOptions.group, GroupOptions.allGroups,
             .value(
                 "--input-topic", label: "topic[:p1,p2]",
                 help: "With --reset-offsets and --delete-offsets: the topic, optionally with a "
@@ -31,12 +23,8 @@ enum StreamsGroupsTool: Tool {
                 help: "With --reset-offsets and --delete-offsets: all source topics of the "
                     + "group, except its internal topics."),
             .flag("--members", help: "With --describe: list the members and their tasks."),
-            .flag("--offsets", help: "With --describe: list offsets and lag (the default)."),
-            .optionalValue(
-                "--state", label: "state1,state2",
-                help: "With --describe: print the state of the group. With --list: print each "
-                    + "group's state, or list only groups in these states."),
-            .flag("--verbose", help: "With --describe: print additional columns."),
+            GroupOptions.offsets, GroupOptions.state,
+            GroupOptions.verbose,
             .value(
                 "--delete-internal-topic", label: "topic",
                 help: "With --reset-offsets --execute: delete this internal topic of the group. "
@@ -45,14 +33,7 @@ enum StreamsGroupsTool: Tool {
                 "--delete-all-internal-topics",
                 help: "With --delete, or with --reset-offsets --execute: delete all internal "
                     + "topics of the groups."),
-        ] + OffsetReset.options + [
-            .value(
-                "--timeout", label: "ms",
-                help: "The timeout of the operation, including the wait for coordinators that "
-                    + "are still loading.",
-                default: "30000"),
-            .json,
-        ]
+        ] + GroupOptions.trailing
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let options = invocation.options
@@ -111,11 +92,7 @@ enum StreamsGroupsTool: Tool {
             ("--delete-internal-topic", ["--reset-offsets"]),
             ("--delete-all-internal-topics", ["--reset-offsets", "--delete"]),
         ]
-        for (option, actions) in allowed where options.has(option) {
-            guard actions.contains(action) else {
-                throw .usage("Option \(option) can't be used with option \(action).")
-            }
-        }
+        try options.check(action, allows: allowed)
         try options.forbid("--group", with: ["--all-groups"])
         if action != "--list", !options.has("--group"), !options.has("--all-groups") {
             throw .usage("Option \(action) takes one of these options: --all-groups, --group.")

@@ -24,11 +24,7 @@ enum TopicDescriptions {
         _ report: TopicReport, _ options: ParsedOptions, _ live: Set<BrokerID>,
         _ console: Console
     ) {
-        let filters = [
-            "--under-replicated-partitions", "--unavailable-partitions",
-            "--under-min-isr-partitions", "--at-min-isr-partitions",
-        ]
-        let isFiltered = filters.contains(where: options.has)
+        let isFiltered = TopicsTool.reports.contains(where: options.has)
         let onlyOverrides = options.has("--topics-with-overrides")
         if !isFiltered, !onlyOverrides || report.configs.contains(where: { !$0.isDefault }) {
             console.print(report.line)

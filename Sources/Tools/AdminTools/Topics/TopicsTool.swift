@@ -8,7 +8,8 @@ enum TopicsTool: Tool {
     static let kafkaNames = ["kafka-topics"]
     static let summary = "Create, delete, describe or change topics."
     private static let actions = ["--list", "--describe", "--create", "--alter", "--delete"]
-    private static let reports = [
+    /// The options that filter the partitions of `--describe`.
+    static let reports = [
         "--under-replicated-partitions", "--unavailable-partitions", "--under-min-isr-partitions",
         "--at-min-isr-partitions",
     ]
@@ -120,11 +121,7 @@ enum TopicsTool: Tool {
             ("--if-not-exists", ["--create"]), ("--exclude-internal", ["--list", "--describe"]),
         ]
         let describing = (reports + ["--topics-with-overrides"]).map { ($0, ["--describe"]) }
-        for (option, actions) in allowed + describing where options.has(option) {
-            guard actions.contains(action) else {
-                throw .usage("Option \(option) can't be used with option \(action).")
-            }
-        }
+        try options.check(action, allows: allowed + describing)
         try options.forbid("--topics-with-overrides", with: reports)
         for report in reports {
             try options.forbid(report, with: reports.filter { $0 != report })
