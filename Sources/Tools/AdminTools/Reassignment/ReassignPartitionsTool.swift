@@ -163,10 +163,7 @@ enum ReassignPartitionsTool: Tool {
         }) {
             throw Failure("Topic \(missing) not found.")
         }
-        let places = current.flatMap { partition, brokers in
-            brokers.map { ReplicaID(broker: $0, partition: partition) }
-        }
-        let directories = try queries.directories(of: places).compactMapValues(\.current)
+        let existing = try queries.plan(of: current)
         let usesRacks = !options.has("--disable-rack-aware")
         let brokers = try queries.brokers().filter { wanted.contains($0.id) }.map {
             UsableBroker(id: $0.id, rack: usesRacks ? $0.rack : nil, isFenced: false)
@@ -177,10 +174,10 @@ enum ReassignPartitionsTool: Tool {
                 "Not all brokers have rack information.",
                 remedy: "Add --disable-rack-aware to ignore racks.")
         }
-        let proposed = try replicaID(current, brokers)
+        let proposed = try propose(current, brokers)
         console.print(
             "Current partition replica assignment\n"
-                + ReassignmentPlan(current, directories: directories).json + "\n\n"
+                + existing.json + "\n\n"
                 + "Proposed partition reassignment configuration\n"
                 + ReassignmentPlan(proposed).json)
     }
@@ -200,7 +197,7 @@ enum ReassignPartitionsTool: Tool {
 
     /// Proposes new assignments topic by topic. Every partition gets the replication factor of its
     /// topic's partition 0.
-    private static func replicaID(
+    private static func propose(
         _ current: [TopicPartition: [Int32]], _ brokers: [UsableBroker]
     ) throws -> [TopicPartition: [Int32]] {
         var generator = SystemRandomNumberGenerator()

@@ -63,8 +63,7 @@ struct Reassignment {
     }
 
     private func currentReplicas() throws -> [TopicPartition: [Int32]] {
-        let topics = Set(plan.partitions.map(\.topic)).sorted()
-        let all = try queries.replicas(ofTopics: topics)
+        let all = try queries.replicas(ofTopics: plan.topicNames)
         let missing = plan.partitions.filter { all[$0] == nil }
         guard missing.isEmpty else {
             throw Failure("Unable to find partition: \(Self.names(missing))")
@@ -74,13 +73,10 @@ struct Reassignment {
     }
 
     private func printCurrent(_ current: [TopicPartition: [Int32]]) throws {
-        let places = current.flatMap { partition, brokers in
-            brokers.map { ReplicaID(broker: $0, partition: partition) }
-        }
-        let directories = try queries.directories(of: places).compactMapValues(\.current)
+        let existing = try queries.plan(of: current)
         console.print(
             "Current partition replica assignment\n\n"
-                + ReassignmentPlan(current, directories: directories).json
+                + existing.json
                 + "\n\nSave this to use as the --reassignment-json-file option during rollback")
     }
 
@@ -226,7 +222,8 @@ struct Reassignment {
         list.map(\.description).joined(separator: ",")
     }
 
-    private static func lines(
+    /// Formats each rejected partition and its error on a line.
+    static func lines(
         _ failures: [(partition: TopicPartition, error: ClientError)]
     ) -> String {
         failures.map { "\($0.partition): \($0.error.cause)" }.joined(separator: "\n")

@@ -16,7 +16,7 @@ struct ReplicaID: Hashable, Comparable, CustomStringConvertible {
 
 /// A target replica assignment, as read from `--reassignment-json-file` or proposed by
 /// `--generate`.
-struct ReassignmentPlan: Equatable {
+struct ReassignmentPlan {
     /// The `log_dirs` entry that lets the broker choose the replica's log directory.
     static let anyDirectory = "any"
 
@@ -27,11 +27,11 @@ struct ReassignmentPlan: Equatable {
     var directories: [ReplicaID: String] = [:]
 
     var partitions: [TopicPartition] { targets.map(\.partition).sorted() }
+    /// The names of the plan's topics, sorted.
+    var topicNames: [String] { Set(targets.map(\.partition.topic)).sorted() }
     var replicas: [TopicPartition: [Int32]] {
         Dictionary(targets.map { ($0.partition, $0.replicas) }) { first, _ in first }
     }
-
-    static func == (a: ReassignmentPlan, b: ReassignmentPlan) -> Bool { a.json == b.json }
 
     /// Creates a plan from a replica assignment.
     init(_ replicas: [TopicPartition: [Int32]], directories: [ReplicaID: String] = [:]) {

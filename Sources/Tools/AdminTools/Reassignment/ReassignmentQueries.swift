@@ -64,6 +64,15 @@ struct ReassignmentQueries {
         return found
     }
 
+    /// Returns the existing assignment `current` as a plan, with each replica's log directory.
+    func plan(of current: [TopicPartition: [Int32]]) throws -> ReassignmentPlan {
+        let places = current.flatMap { partition, brokers in
+            brokers.map { ReplicaID(broker: $0, partition: partition) }
+        }
+        let paths = try directories(of: places).compactMapValues(\.current)
+        return ReassignmentPlan(current, directories: paths)
+    }
+
     /// Returns the size of each replica in bytes, omitting replicas that do not exist yet.
     func sizes(of places: [ReplicaID]) throws -> [ReplicaID: Int64] {
         var sizes: [ReplicaID: Int64] = [:]

@@ -97,7 +97,7 @@ struct ReplicationThrottles {
         try alter(
             all,
             [(Self.leaderRate, nil), (Self.followerRate, nil), (Self.directoryRate, nil)])
-        let topics = Set(plan.partitions.map(\.topic)).sorted()
+        let topics = plan.topicNames
         console.print(
             "Clearing topic-level throttles on topic\(topics.count == 1 ? "" : "s") "
                 + topics.joined(separator: ","))

@@ -51,7 +51,7 @@ struct RebalanceDisplay {
         }
         var line =
             "\(progress.done.count) of "
-            + "\(RebalanceReport.count(plan.targets.count, "partition")) done, "
+            + "\(Formatting.count(plan.targets.count, "partition")) done, "
             + "\(progress.inProgress.count) in progress"
         if whole > 0 {
             line +=
@@ -79,7 +79,7 @@ struct RebalanceDisplay {
     /// Prints how many of the plan's partitions have been reassigned, as the last line of progress.
     func end(_ progress: RebalanceExecution.Progress) {
         console.print(
-            "\(progress.done.count) of \(RebalanceReport.count(plan.targets.count, "partition")) "
+            "\(progress.done.count) of \(Formatting.count(plan.targets.count, "partition")) "
                 + "done.")
     }
 }

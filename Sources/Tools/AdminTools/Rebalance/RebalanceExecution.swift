@@ -77,7 +77,7 @@ struct RebalanceExecution {
         // List the reassignments first, so that one that completes between the two requests is seen
         // as done.
         let ongoing = try queries.ongoing()
-        let current = try queries.replicas(ofTopics: Set(plan.partitions.map(\.topic)).sorted())
+        let current = try queries.replicas(ofTopics: plan.topicNames)
         let progress = Progress(plan, current, ongoing)
         guard progress.diverted.isEmpty else {
             throw Failure(
@@ -119,7 +119,7 @@ struct RebalanceExecution {
 
     private func limit(_ progress: Progress, _ settings: Settings) throws {
         guard let rate = settings.throttle, progress.done.count < plan.targets.count else { return }
-        let current = try queries.replicas(ofTopics: Set(plan.partitions.map(\.topic)).sorted())
+        let current = try queries.replicas(ofTopics: plan.topicNames)
         let rest = plan.replicas.filter { !progress.done.contains($0.key) }
         // Do not throttle source brokers that are offline: they send no data, and their configs
         // cannot be altered.
@@ -146,7 +146,7 @@ struct RebalanceExecution {
         guard failures.isEmpty else {
             throw Failure(
                 "Some partitions cannot be moved:\n"
-                    + failures.map { "\($0.partition): \($0.error.cause)" }.joined(separator: "\n"),
+                    + Reassignment.lines(failures),
                 remedy: "Create a new plan.")
         }
     }
@@ -196,7 +196,7 @@ struct RebalanceExecution {
         let isDone = progress.done.count == plan.targets.count
         console.print(
             "\(progress.done.count) of "
-                + "\(RebalanceReport.count(plan.targets.count, "partition")) done, "
+                + "\(Formatting.count(plan.targets.count, "partition")) done, "
                 + "\(progress.inProgress.count) in progress.")
         if isDone { try throttles.clear(plan, brokers: try queries.brokers().map(\.id)) }
         return isDone
@@ -213,10 +213,10 @@ struct RebalanceExecution {
         guard failures.isEmpty else {
             throw Failure(
                 "Cannot cancel the reassignment of these partitions:\n"
-                    + failures.map { "\($0.partition): \($0.error.cause)" }.joined(separator: "\n"))
+                    + Reassignment.lines(failures))
         }
         console.print(
-            "Cancelled the reassignment of \(RebalanceReport.count(active.count, "partition")).")
+            "Cancelled the reassignment of \(Formatting.count(active.count, "partition")).")
         try throttles.clear(plan, brokers: try queries.brokers().map(\.id))
     }
 }

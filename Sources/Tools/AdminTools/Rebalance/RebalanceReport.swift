@@ -20,11 +20,6 @@ struct RebalanceReport {
         return "\(Decimals.text(value, unit == 0 || value >= 99.95 ? 0 : 1)) \(units[unit])"
     }
 
-    /// `n things`, or `1 thing`.
-    static func count(_ number: Int, _ thing: String) -> String {
-        "\(number) \(thing)\(number == 1 ? "" : "s")"
-    }
-
     private static func brokers(_ list: [Int32]) -> String {
         list.map(String.init).joined(separator: ",")
     }
@@ -37,9 +32,9 @@ struct RebalanceReport {
         let replicas = plan.changes.reduce(0) { $0 + $1.added.count }
         let bytes = plan.changes.reduce(Int64(0)) { $0 + $1.movedBytes }
         let leaders = plan.changes.count { $0.from.first != $0.to.first }
-        return "\(Self.count(plan.changes.count, "partition")) to change: "
-            + "\(Self.count(replicas, "replica")) to copy (\(Self.bytes(bytes))), "
-            + "\(Self.count(leaders, "preferred leader")) to change."
+        return "\(Formatting.count(plan.changes.count, "partition")) to change: "
+            + "\(Formatting.count(replicas, "replica")) to copy (\(Self.bytes(bytes))), "
+            + "\(Formatting.count(leaders, "preferred leader")) to change."
     }
 
     /// The rebalance plan as text: each partition's change, a table of the brokers' load, and a
