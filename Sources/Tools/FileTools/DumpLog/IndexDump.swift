@@ -32,16 +32,12 @@ struct IndexDump {
 
     /// Parses the offset and position of each offset index entry. The trailing zeros of a
     /// preallocated file are ignored.
-    static func offsetEntries(_ bytes: [UInt8], base: Int64) -> [(offset: Int64, position: Int)] {
+    private func offsetEntries(_ bytes: [UInt8], base: Int64) -> [(offset: Int64, position: Int)] {
         var entries: [(offset: Int64, position: Int)] = []
         for start in stride(from: 0, to: bytes.count - 7, by: 8) {
-            let words = (0..<2).map { word in
-                bytes[(start + 4 * word)..<(start + 4 * word + 4)].reduce(UInt32(0)) {
-                    $0 << 8 | UInt32($1)
-                }
-            }
-            if words[0] == 0, start > 0 { break }
-            entries.append((base + Int64(words[0]), Int(words[1])))
+            let relative = integer(bytes, start, UInt32.self)
+            if relative == 0, start > 0 { break }
+            entries.append((base + Int64(relative), Int(integer(bytes, start + 4, UInt32.self))))
         }
         return entries
     }
@@ -52,7 +48,7 @@ struct IndexDump {
         let file = try SegmentFile(path)
         guard file.size > 0 else { return console.print("\(path) is empty.") }
         let bytes = try file.read(at: 0, count: file.size)
-        let entries = Self.offsetEntries(bytes, base: base)
+        let entries = offsetEntries(bytes, base: base)
         if sanityOnly { return sanity(path, file.size, 8, entries.map(\.offset), base) }
         let log = try SegmentFile(Self.logPath(path))
         // A preallocated index that nothing has been written to holds one entry of zeros.

@@ -76,17 +76,15 @@ final class SegmentFile {
 
 /// The problems found during a dump.
 final class DamageReport {
-    private(set) var notes: [String] = []
+    /// Whether no problem was found.
+    private(set) var isEmpty = true
     private let console: Console
 
     init(_ console: Console) { self.console = console }
 
-    /// Whether no problem was found.
-    var isEmpty: Bool { notes.isEmpty }
-
     /// Records a problem with a file and immediately prints it to standard error.
     func add(_ path: String, _ what: String) {
-        notes.append("\(path): \(what)")
+        isEmpty = false
         console.error("\(path): \(what)")
     }
 }

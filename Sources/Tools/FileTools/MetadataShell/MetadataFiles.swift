@@ -13,8 +13,6 @@ struct MetadataFiles {
     private(set) var provenance = ImageProvenance()
     /// The key of a snapshot header control record: version 0, type 3.
     private static let snapshotHeaderKey: [UInt8] = [0, 0, 0, 3]
-    /// The maximum decompressed size of one batch, in bytes.
-    private static let decompressedLimit = 1 << 30
 
     /// Loads a snapshot (`….checkpoint`) or a log segment.
     init(file path: String) throws {
@@ -90,7 +88,7 @@ struct MetadataFiles {
         let bytes = batch.bytes
         try RecordBatchHeader.verifyCRC(bytes.span.bytes, header: batch.header)
         var records: [MetadataRecord] = []
-        for record in try BatchReader.records(bytes.span.bytes, limit: Self.decompressedLimit) {
+        for record in try BatchReader.records(bytes.span.bytes, limit: LogDump.decompressedLimit) {
             guard let value = record.value else { continue }
             if batch.header.isControl {
                 try recordHeader(record)

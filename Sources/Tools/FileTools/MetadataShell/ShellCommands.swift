@@ -93,7 +93,7 @@ struct ShellCommands {
 
     private mutating func run(_ name: String, _ arguments: [String]) -> Bool {
         switch name {
-        case "cat": return each(arguments, name) { show($0, $1, $2) }
+        case "cat": return each(arguments, name) { show($0, $2) }
         case "tree": return each(arguments, name) { _, _, node in print(node.text()) }
         case "find": return each(arguments.isEmpty ? ["."] : arguments, name) { find($0, $2) }
         case "ls": return list(arguments.isEmpty ? ["."] : arguments)
@@ -134,7 +134,7 @@ struct ShellCommands {
         return succeeded
     }
 
-    private func show(_ target: String, _ path: ShellPath, _ node: ShellNode) -> Bool {
+    private func show(_ target: String, _ node: ShellNode) -> Bool {
         node.isDirectory ? reportError("cat: \(target): Is a directory") : print(node.text())
     }
 

@@ -4,7 +4,7 @@ import KafkaText
 import ToolSupport
 
 /// The settings in a node's `server.properties` that `storage` needs.
-package struct NodeProperties: Equatable {
+package struct NodeProperties {
     var nodeID: Int32
     /// The entries of `process.roles`: `broker`, `controller` or both.
     var roles: [String]
@@ -23,11 +23,6 @@ package struct NodeProperties: Equatable {
 
     /// Whether `process.roles` includes `controller`.
     package var isController: Bool { roles.contains("controller") }
-
-    package static func == (a: NodeProperties, b: NodeProperties) -> Bool {
-        a.nodeID == b.nodeID && a.roles == b.roles && a.directories == b.directories
-            && a.metadataDirectory == b.metadataDirectory
-    }
 
     /// Reads the file with environment overrides, as the node does. Throws `Failure` naming a
     /// missing or invalid key.
