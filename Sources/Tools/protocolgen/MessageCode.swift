@@ -9,7 +9,7 @@ struct MessageCode {
         code.documentation(documentation)
         code.block("public struct \(message.name): \(conformance), Sendable") { code in
             writeStatics(&code)
-            writeBody(message.fields, message.versions, owner: message.name, isTop: true, &code)
+            writeBody(message.fields, message.versions, isTop: true, &code)
             for nested in message.structs {
                 code.line()
                 let known =
@@ -18,8 +18,7 @@ struct MessageCode {
                     : nested.comments
                 code.documentation(known)
                 code.block("public struct \(nested.name): WireStruct, Sendable") { code in
-                    writeBody(
-                        nested.fields, nested.versions, owner: nested.name, isTop: false, &code)
+                    writeBody(nested.fields, nested.versions, isTop: false, &code)
                 }
             }
         }
@@ -83,8 +82,7 @@ struct MessageCode {
 
     /// Writes the properties, initializers, decoder and encoder.
     private func writeBody(
-        _ fields: [Field], _ possible: VersionRange, owner: String, isTop: Bool,
-        _ code: inout CodeWriter
+        _ fields: [Field], _ possible: VersionRange, isTop: Bool, _ code: inout CodeWriter
     ) {
         let fields = fields.map { FieldCode(field: $0, message: message, possible: possible) }
         for field in fields {
@@ -120,7 +118,7 @@ struct MessageCode {
         }
     }
 
-    private func writeFlexible(_ possible: VersionRange, _ body: String, _ code: inout CodeWriter) {
+    private func writeFlexible(_ body: String, _ code: inout CodeWriter) {
         guard let flexible = message.flexible, body.contains("flexible") else { return }
         let condition = flexible.condition(within: message.versions) ?? "true"
         code.line("let flexible = \(condition)")
@@ -156,7 +154,7 @@ struct MessageCode {
             "public init(from reader: inout WireReader, version: Int16) throws(WireError)"
         ) { code in
             if isTop { code.line("try Self.check(version)") }
-            writeFlexible(possible, body.text, &code)
+            writeFlexible(body.text, &code)
             code.append(body)
         }
     }
@@ -196,7 +194,7 @@ struct MessageCode {
             "public func encode(to writer: inout WireWriter, version: Int16) throws(WireError)"
         ) { code in
             if isTop { code.line("try Self.check(version)") }
-            writeFlexible(possible, body.text, &code)
+            writeFlexible(body.text, &code)
             code.append(body)
         }
     }

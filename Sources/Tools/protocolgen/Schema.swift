@@ -40,9 +40,6 @@ struct Struct {
     var fields: [Field]
     /// Versions of the message in which some field may hold this struct.
     var versions: VersionRange
-    /// Whether the struct is declared in its own `struct` block, so that its versions are derived
-    /// from the fields that use it.
-    var isShared: Bool
 }
 
 struct Field {

@@ -169,7 +169,7 @@ struct SchemaParser {
         message.structs.append(
             Struct(
                 name: name, comments: shared ? line.comments : [], fields: [],
-                versions: versions, isShared: shared))
+                versions: versions))
         message.structs[index].fields = try parseFields(&message, versions, line.number)
     }
 
