@@ -8,12 +8,10 @@ enum ConnectDistributedTool: Tool {
     static let summary = "Run a Kafka Connect worker in distributed mode."
     static let operands: String? = "worker.properties"
     static let allowsOperands = true
-    static let options: [OptionSpec] = [
-        .flag("-daemon", help: "Not supported: use a service manager.", isHidden: true)
-    ]
+    static let options: [OptionSpec] = [.daemon]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
-        try ConnectLauncher.checkDaemon(invocation)
+        try invocation.options.rejectDaemon()
         guard let file = invocation.options.operands.first, invocation.options.operands.count == 1
         else { throw Failure.usage("Specify exactly one argument: the worker's properties file.") }
         let properties = try StandaloneWorker.properties(of: file)
@@ -39,11 +37,11 @@ enum ConnectMirrorMakerTool: Tool {
             "--clusters", label: "cluster ...",
             help: "Run only the replication flows that target these clusters.",
             isRepeatable: true),
-        .flag("-daemon", help: "Not supported: use a service manager.", isHidden: true),
+        .daemon,
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
-        try ConnectLauncher.checkDaemon(invocation)
+        try invocation.options.rejectDaemon()
         let operands = invocation.options.operands
         guard let file = operands.first else {
             throw Failure.usage(

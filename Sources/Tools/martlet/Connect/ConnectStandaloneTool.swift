@@ -8,12 +8,10 @@ enum ConnectStandaloneTool: Tool {
     static let summary = "Run a Kafka Connect worker in standalone mode."
     static let operands: String? = "worker.properties [connector.properties ...]"
     static let allowsOperands = true
-    static let options: [OptionSpec] = [
-        .flag("-daemon", help: "Not supported: use a service manager.", isHidden: true)
-    ]
+    static let options: [OptionSpec] = [.daemon]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
-        try ConnectLauncher.checkDaemon(invocation)
+        try invocation.options.rejectDaemon()
         let files = invocation.options.operands
         guard !files.isEmpty else {
             throw Failure.usage(
@@ -22,7 +20,7 @@ enum ConnectStandaloneTool: Tool {
         }
         var program = try StandaloneProgram(files, connectors: BuiltInConnectors.all)
         program.build = Version.text
-        try ConnectLauncher.run(program, console)
+        try ConnectLauncher.run(program)
         return 0
     }
 }
@@ -74,21 +72,15 @@ enum ConnectTool: Tool {
         program.build = Version.text
         program.hasAPI = properties["listeners"] != nil
         program.endsWithSource = true
-        try ConnectLauncher.run(program, console)
+        try ConnectLauncher.run(program)
         return 0
     }
 }
 
 /// Runs a worker asynchronously while the command blocks.
 enum ConnectLauncher {
-    static func run(_ program: StandaloneProgram, _ console: Console) throws {
+    static func run(_ program: StandaloneProgram) throws {
         try blocking { try await program.run(whenReady: reportReady) }
-    }
-
-    static func checkDaemon(_ invocation: Invocation) throws(Failure) {
-        guard invocation.options.has("-daemon") else { return }
-        throw Failure(
-            "-daemon is not supported.", remedy: "Run martlet under systemd, nohup or '&'.")
     }
 
     /// Prints the REST API's address to standard error, because standard output may be used by a

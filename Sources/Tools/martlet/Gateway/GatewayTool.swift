@@ -39,18 +39,16 @@ enum GatewayTool: Tool {
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let options = invocation.options
         let servers = try options.required("--bootstrap-server")
-        var properties = try options.value("--command-config").map {
-            try ClientOptions.properties($0)
-        }
-        properties = properties ?? [:]
-        properties?["bootstrap.servers"] = servers
+        let file = options.value("--command-config")
+        var properties: [String: String] = try file.map { try ClientOptions.properties($0) } ?? [:]
+        properties["bootstrap.servers"] = servers
         let listener = try options.required("--listener")
         let address: HTTPListenerAddress
         do throws(RESTError) { address = try HTTPListenerAddress(gatewayListener: listener) } catch
         {
             throw Failure("--listener \(listener): \(error.message).")
         }
-        var settings = GatewaySettings(address, properties: properties ?? [:])
+        var settings = GatewaySettings(address, properties: properties)
         settings.allowedOrigins = (options.value("--allowed-origins") ?? "").listParts()
             .map(\.javaTrimmed).filter { !$0.isEmpty }
         settings.version = Version.text

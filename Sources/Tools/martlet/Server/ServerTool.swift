@@ -19,15 +19,12 @@ enum ServerTool: Tool {
             "--container",
             help: "Apply KAFKA_* and KAFKA_CFG_* variables and format new log directories, as "
                 + "Kafka's container images do. The entry point of Martlet's image passes it."),
-        .flag("-daemon", help: "Not supported: use a service manager.", isHidden: true),
+        .daemon,
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let options = invocation.options
-        guard !options.has("-daemon") else {
-            throw Failure(
-                "-daemon is not supported.", remedy: "Run martlet under systemd, nohup or '&'.")
-        }
+        try options.rejectDaemon()
         let files = (options.value("--config").map { [$0] } ?? []) + options.operands
         guard files.count <= 1 else {
             throw Failure.usage("Specify at most one properties file; got \(files.count).")
@@ -46,5 +43,20 @@ enum ServerTool: Tool {
         }
         return try ServerLauncher.run(
             config: files.first, overrides: overrides, isContainer: isContainer, console)
+    }
+}
+
+extension OptionSpec {
+    /// The `-daemon` flag of Kafka's start scripts, which is parsed only to be rejected.
+    static let daemon = OptionSpec.flag(
+        "-daemon", help: "Not supported: use a service manager.", isHidden: true)
+}
+
+extension ParsedOptions {
+    /// Throws if `-daemon` is given.
+    func rejectDaemon() throws(Failure) {
+        guard has("-daemon") else { return }
+        throw Failure(
+            "-daemon is not supported.", remedy: "Run martlet under systemd, nohup or '&'.")
     }
 }
