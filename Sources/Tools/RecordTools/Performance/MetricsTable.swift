@@ -7,10 +7,8 @@ enum MetricsTable {
         let rows = metrics.map { metric in
             (name: "\(metric.group):\(metric.name):\(tags(metric))", value: metric.value)
         }.sorted { $0.name < $1.name }
-        let width = max("Metric Name".count, rows.map(\.name.count).max() ?? 0)
-        func padded(_ text: String) -> String {
-            text + String(repeating: " ", count: width - text.count)
-        }
+        let width = TextColumns.width(rows.map(\.name), atLeast: "Metric Name".count)
+        func padded(_ text: String) -> String { TextColumns.pad(text, width) }
         return ["", "\(padded("Metric Name"))   Value"]
             + rows.map { "\(padded($0.name)) : \(Decimals.text($0.value, 3))" }
     }

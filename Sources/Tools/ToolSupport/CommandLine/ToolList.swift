@@ -72,8 +72,7 @@ package struct ToolList: Sendable {
         for group in groups {
             text += "\n\(group.title):\n"
             for tool in group.tools {
-                let padding = String(repeating: " ", count: width - tool.name.count + 2)
-                text += "  \(tool.name)\(padding)\(tool.summary)\n"
+                text += "  \(TextColumns.pad(tool.name, width + 2))\(tool.summary)\n"
             }
         }
         return text + "\n'martlet <command> --help' lists a command's options.\n"

@@ -38,10 +38,7 @@ package enum Usage {
         var help = spec.help
         if let value = spec.defaultValue, !value.isEmpty { help += " (default: \(value))" }
         var lines = wrap(help)
-        if head.count < indent {
-            head += String(repeating: " ", count: indent - head.count)
-            head += lines.removeFirst()
-        }
+        if head.count < indent { head = TextColumns.pad(head, indent) + lines.removeFirst() }
         let margin = String(repeating: " ", count: indent)
         return ([head] + lines.map { margin + $0 }).joined(separator: "\n") + "\n"
     }
