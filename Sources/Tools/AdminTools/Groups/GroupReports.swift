@@ -90,7 +90,7 @@ struct GroupReports {
         case .stable: break
         case .unknown, .notReady:
             throw Failure(
-                "Group '\(group.id)' is in state NotReady, which is not a valid state of a "
+                "Group '\(group.id)' is in state \(group.state), which is not a valid state of a "
                     + "consumer group.")
         }
         return rows > 0

@@ -13,7 +13,7 @@ enum LeaderElectionTool: Tool {
             .bootstrapServer,
             .value(
                 "--command-config", "--admin.config", label: "file",
-                help: "Deprecated; use --command-config."),
+                help: "A properties file with client configs. --admin.config is deprecated."),
             .value(
                 "--election-type", label: "type",
                 help: "'preferred' moves leadership to the first replica. 'unclean' elects an "
