@@ -3,8 +3,8 @@ import HTTPServer
 import NIOConcurrencyHelpers
 import NIOCore
 
-/// Counts the connections of all listeners, and tracks the listeners that are waiting for a
-/// connection to close.
+/// Counts the open connections of all listeners, and tracks the listeners that have stopped
+/// accepting at `max.connections` until a connection closes.
 final class OpenConnections: @unchecked Sendable {
     // Sendable: all state is guarded by `lock`.
     private let lock = NIOLock()
@@ -19,7 +19,8 @@ final class OpenConnections: @unchecked Sendable {
         lock.withLock { readLimits = limits }
     }
 
-    /// Counts a connection until it closes, and returns whether it is admitted.
+    /// Counts a newly accepted connection until it closes. Returns whether it is admitted, or
+    /// exceeds its IP address's connection limit or creation rate.
     func accepted(_ channel: any Channel, on listener: String) -> ConnectionCounts.Admission {
         let address = channel.remoteAddress?.ipAddress ?? "unknown"
         let admission = lock.withLock {
@@ -37,8 +38,8 @@ final class OpenConnections: @unchecked Sendable {
         return admission
     }
 
-    /// Counts a connection's file descriptor. Returns `false` if it would use up a reserved
-    /// descriptor.
+    /// Counts a new connection's file descriptor against the process limit. Returns `false` if the
+    /// connection must be rejected, because the remaining descriptors are reserved.
     func hasDescriptor(for channel: any Channel, on listener: String) -> Bool {
         budget.admit(channel, isProtected: lock.withLock { readLimits(listener).isProtected })
     }
@@ -87,7 +88,8 @@ final class AcceptGate: ChannelDuplexHandler {
             return
         }
         let channel = context.channel
-        // The event loop of a closed listener may already have shut down.
+        // Resume accepting only if the listener is still open: the event loop of a closed listener
+        // may already have shut down.
         let again: @Sendable () -> Void = {
             if channel.isActive { channel.eventLoop.execute { channel.read() } }
         }
@@ -106,7 +108,8 @@ final class AcceptGate: ChannelDuplexHandler {
                 channel,
                 "the process is running out of file descriptors; raise the limit (LimitNOFILE=, "
                     + "ulimit -Hn)")
-            // The descriptor is free only once the connection's event loop has closed it.
+            // Pause accepting until the rejected connection's event loop has closed it, because
+            // only then is its file descriptor free again.
             isHandingOver = true
             return resumeAfterTurn(of: channel, context)
         }

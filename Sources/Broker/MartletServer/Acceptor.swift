@@ -30,7 +30,7 @@ public struct Binding: Sendable, Equatable {
     var boundHost: String { host.isEmpty ? "0.0.0.0" : host }
 }
 
-/// Binds listeners and hands each connection to the `LoopShell` of its event loop.
+/// Binds listeners, and hands each accepted connection to the event loop that will serve it.
 ///
 /// Connections are accepted on a dedicated thread with a lower priority than the event loops, so
 /// that a connection storm does not delay connected clients.
@@ -58,7 +58,8 @@ final class Acceptor: @unchecked Sendable {
     /// The `nice` increment of the accepting thread.
     private static let niceness: Int32 = 5
 
-    /// - Parameter acceptGroup: one thread, which outlives the event loops of `group`.
+    /// - Parameter acceptGroup: the single thread that accepts connections. It must outlive the
+    ///   event loops of `group`, which serve them.
     init(
         group: MultiThreadedEventLoopGroup, acceptGroup: MultiThreadedEventLoopGroup,
         brokerListeners: [String], frameLimit: Int, logins: SaslOptions,

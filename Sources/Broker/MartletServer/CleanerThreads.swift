@@ -28,12 +28,14 @@ final class CleanerThreads: @unchecked Sendable {
     /// The number of cleaner threads.
     var count: Int { threads.count }
 
-    /// Starts a round for each idle cleaner that is due. Must be called on the event loop.
+    /// Starts a compaction round on each idle log cleaner that is due for one. Must be called on
+    /// the event loop.
     func startRounds() {
         let view = shell.view
         let wanted = Int(view.controller.brokerConfigs.number("log.cleaner.threads"))
         if wanted != cleaners.count {
-            // Resizing could assign a log that is being cleaned to another cleaner.
+            // Change the number of cleaners only while all are idle, because it could assign a log
+            // that is being cleaned to another cleaner.
             guard busy.isEmpty else { return }
             threads.resize(to: wanted)
             cleaners = (0..<wanted).map { makeCleaner(CleanerAssignment(index: $0, of: wanted)) }

@@ -38,7 +38,8 @@ final class CleanerThrottle: @unchecked Sendable {
         condition.broadcast()
     }
 
-    /// Reduces `owed` by the bytes that the elapsed time allows.
+    /// Subtracts from the throttle's backlog of bytes (`owed`) the amount that the rate limit has
+    /// allowed since the last call.
     private func settle() {
         let now = clock.now.monotonicNs
         owed = max(0, owed - Double(now - lastNs) / 1e9 * max(1, rate()))
@@ -46,6 +47,6 @@ final class CleanerThrottle: @unchecked Sendable {
     }
 
     private static let shortestPause = 0.001
-    /// The maximum delay before a rate change is noticed, in seconds.
+    /// The longest that a throttled cleaner sleeps before it rereads the rate limit, in seconds.
     private static let maxPause = 0.5
 }

@@ -23,7 +23,8 @@ final class ClientListeners: @unchecked Sendable {
     private var state: State
     private var actions: [@Sendable () -> Void] = []
 
-    /// Reserves the ports. `ports` has the ones chosen for bindings with port 0.
+    /// Reserves the listeners' ports without listening yet. For a listener configured with port 0,
+    /// `ports` then has the port that the system chose.
     init(_ bindings: [Binding], _ acceptor: Acceptor) throws(NodeError) {
         var held: [BoundSocket] = []
         var bindings = bindings
@@ -42,7 +43,7 @@ final class ClientListeners: @unchecked Sendable {
         state = .held(held)
     }
 
-    /// The ports in the order of the bindings.
+    /// The reserved port of each client listener, in the order of the bindings.
     var ports: [Int] { bindings.map(\.port) }
 
     /// Starts accepting clients. Does nothing if the node is stopping.

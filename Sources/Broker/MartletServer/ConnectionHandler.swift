@@ -16,7 +16,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     private let listener: String
     private let serves: APIListeners
     private let loop: LoopShell
-    /// `nil` under TLS.
+    /// The socket for direct reads and writes that bypass NIO's pipeline; `nil` under TLS.
     private let socket: PlainSocket?
     private var buffer: FrameBuffer
     private let frameLimit: Int
@@ -35,17 +35,19 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     /// The number of writes queued in the channel that the socket has not accepted yet.
     private var queued = 0
     private var isClosing = false
-    /// The memory last reported to the budget, and the parts held by requests and large responses,
-    /// in bytes.
+    /// The bytes last reported to the node's memory budget for this connection, and the parts of
+    /// that held by in-flight requests and by large unsent responses.
     private var reportedBytes = 0
     private var requestBytes = 0
     private var responseBytes = 0
     private var usedSinceSweep = true
     private var isAwaitingSweep = false
-    /// A response buffer up to this size is not worth a sweep.
+    /// The size in bytes up to which a response buffer is kept on an idle connection. A larger one
+    /// registers the connection for the periodic release of idle buffers (`sweep`).
     private static let maxRetainedJoinedBytes = 1024
     private var slices = SlicesInFlight()
-    /// Whether frames are being delivered, during which `buffer` must not be accessed otherwise.
+    /// Whether request frames are being delivered from the receive buffer. Other code must not
+    /// access or release that buffer in the meantime.
     private var isReading = false
     private var hasAuthenticated = false
 
@@ -112,7 +114,8 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
                 // The read buffer is not used after this call, so it is safe to mutate in place.
                 try buffer.add(UnsafeMutableRawBufferPointer(mutating: raw)) { take(&$0, $1) }
             }
-            // A read that filled its buffer probably left more data in the socket.
+            // A read that filled its buffer probably left more data in the socket, so read more of
+            // the incomplete frame directly from the socket.
             if let socket, bytes.writableBytes == 0, pauses.isEmpty, !isClosing {
                 try buffer.complete(by: socket.read) { take(&$0, $1) }
             }
@@ -127,7 +130,8 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         if buffer.capacity > 0 { awaitSweep() }
     }
 
-    /// Passes a frame to the loop. Returns whether to continue reading.
+    /// Passes a request frame to the broker's event loop. Returns `false` if the connection is
+    /// closing, so that no more frames are delivered.
     private func take(_ frame: inout MutableRawSpan, _ isFollowed: Bool) -> Bool {
         loop.received(&frame, on: self, isFollowed: isFollowed)
         return !isClosing
@@ -135,7 +139,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
 
     func channelReadComplete(context: ChannelHandlerContext) { loop.readEnded(on: self) }
 
-    /// Why reading is suspended.
+    /// The reasons for which the broker has stopped reading from a connection.
     struct Pauses: OptionSet {
         let rawValue: UInt8
         /// The client is not reading its responses fast enough.
@@ -199,15 +203,17 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         loop.holds(id, bytes)
     }
 
-    /// Registers the connection for the next sweep. Only connections with buffers are swept,
-    /// because visiting thousands of others would stall the loop.
+    /// Registers the connection for the next periodic release of idle buffers (`sweep`). Only
+    /// connections that have buffers register, because visiting thousands of others would stall the
+    /// event loop.
     private func awaitSweep() {
         guard !isAwaitingSweep else { return }
         isAwaitingSweep = true
         loop.sweepLater(id)
     }
 
-    /// Releases the buffers if the client has sent nothing since the last sweep.
+    /// Releases the connection's buffers if the client has sent nothing since the previous call,
+    /// which is about a second earlier.
     func sweep() {
         isAwaitingSweep = false
         guard !usedSinceSweep else {
@@ -271,8 +277,8 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         joined.moveReaderIndex(to: joined.writerIndex)
     }
 
-    /// Writes `joined` directly to the socket, bypassing the channel, which must have nothing
-    /// queued. Returns whether the socket accepted all of it.
+    /// Writes the coalesced responses (`joined`) directly to the socket, bypassing the NIO channel,
+    /// which must have no writes queued. Returns whether the socket accepted all of the bytes.
     private func sendJoined(to socket: PlainSocket, isFollowed: Bool = false) -> Bool {
         joined.readWithUnsafeReadableBytes {
             $0.isEmpty ? 0 : socket.write($0, isFollowed: isFollowed)
@@ -335,8 +341,8 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         context.write(wrapOutboundOut(data), promise: sent)
     }
 
-    /// Returns whether record slices are still waiting to be sent. Closes the connection if they
-    /// have been truncated.
+    /// Returns whether records from log files are still waiting to be sent to the client. Closes
+    /// the connection if the log has been truncated so that the oldest of them are gone.
     func checkSlices() -> Bool {
         if slices.isCut { abortConnection() }
         return !slices.isEmpty

@@ -38,8 +38,8 @@ final class ControllerThread: @unchecked Sendable {
         condition.unlock()
     }
 
-    /// Hands over the node's leaderships, and blocks until that completes or times out: after 30
-    /// seconds, or after a few seconds without contact with a controller.
+    /// Performs controlled shutdown: hands over the node's leaderships, and blocks until that
+    /// completes. It times out after 30 seconds, or 3 seconds without contact with a controller.
     func leave() {
         let done = DispatchSemaphore(value: 0)
         submit { [self] controller in
@@ -79,7 +79,8 @@ final class ControllerThread: @unchecked Sendable {
                 work(controller)
                 carryOut(controller.takeEffects())
             }
-            // Messages received in the meantime are processed before timeouts fire.
+            // Fire the controller's timers only after the queued work, so that a message that has
+            // already arrived is processed before a timeout for it.
             guard let due = controller.nextDeadline, due <= clock.monotonicMs else { continue }
             controller.timersDue()
             carryOut(controller.takeEffects())

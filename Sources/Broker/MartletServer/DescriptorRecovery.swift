@@ -11,11 +11,13 @@ import PosixFiles
 /// client a retriable one. Any other thread waits, because an operation such as a sync, a
 /// truncation or a write of the quorum state cannot be abandoned halfway.
 final class DescriptorRecovery: FileSystem {
-    /// The pause between two attempts, in ms.
+    /// The pause between two attempts of a file operation that found no free descriptor, in ms.
     static let retryBackoffMs = 20
-    /// The number of attempts on an event loop.
+    /// The maximum number of attempts of a file operation that finds no free descriptor on an event
+    /// loop thread, which must not wait.
     static let maxAttemptsOnEventLoop = 3
-    /// The number of attempts while the node starts or stops: two seconds' worth.
+    /// The maximum number of attempts of a file operation that finds no free descriptor while the
+    /// node starts or stops. They take about two seconds.
     static let maxAttemptsWhileNotRunning = 100
 
     private let base: any FileSystem
@@ -27,20 +29,23 @@ final class DescriptorRecovery: FileSystem {
         var isRunning = false
     }
 
-    /// Wraps `base`; `report` is called when a thread starts to wait.
+    /// Wraps the file system `base`. `report` is called when a thread starts to wait for a free
+    /// file descriptor.
     init(_ base: any FileSystem, report: @escaping @Sendable (NodeEvent) -> Void) {
         self.base = base
         self.report = report
     }
 
-    /// Called once the node runs. From then on, threads wait without a time limit.
+    /// Marks the node as running. From then on, threads other than event loops wait for a free file
+    /// descriptor without a time limit.
     ///
     /// - Parameter closeIdleFiles: must not block on a partition's lock.
     func nodeStarted(closeIdleFiles: @escaping @Sendable () -> Void) {
         state.withLockedValue { $0 = State(closeIdleFiles: closeIdleFiles, isRunning: true) }
     }
 
-    /// Bounds all waits again, so that the node's threads can end.
+    /// Limits the time that threads wait for a free file descriptor again, so that they can end
+    /// during shutdown.
     func nodeStopping() { state.withLockedValue { $0.isRunning = false } }
 
     /// Closes idle log files when descriptors are scarce, so that sockets can be opened too.
@@ -61,7 +66,8 @@ final class DescriptorRecovery: FileSystem {
         }
     }
 
-    /// Frees descriptors for the next attempt; throws `error` if there must be none.
+    /// Closes idle log files before a file operation is retried, after a pause if the thread may
+    /// wait. Throws `error` if the attempts are exhausted.
     private func prepareRetry(after attempts: Int, _ error: FileError) throws(FileError) {
         let state = state.withLockedValue { $0 }
         if MultiThreadedEventLoopGroup.currentEventLoop != nil {

@@ -1,2 +1,2 @@
-// `OTLPSettings` takes an endpoint.
+// Re-export `HTTPEndpoint`, because it appears in the public API of `OTLPSettings`.
 @_exported public import struct SimpleHTTP.HTTPEndpoint

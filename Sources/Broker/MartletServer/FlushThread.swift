@@ -14,7 +14,8 @@ final class FlushThread: @unchecked Sendable {
     // Sendable: `schedule`, `wakesAt` and `stopping` are guarded by `condition`.
     private let condition = TimedCondition()
     private var schedule: FlushSchedule
-    /// When the thread will next wake up without a signal; `nil` while it is running.
+    /// When the sleeping flush thread wakes up unless it is signaled (monotonic ns); `nil` while it
+    /// is running.
     private var wakesAt: Int64?
     private var stopping = false
     private let ended = ConditionLock(value: false)
@@ -44,7 +45,7 @@ final class FlushThread: @unchecked Sendable {
         condition.lock()
         schedule.want(cell, urgency, now: clock.now.monotonicNs)
         let isLate = wakesAt.map { (schedule.nextDue ?? .max) < $0 } ?? false
-        // One signal is enough, so treat the thread as running from now on.
+        // Mark the flush thread as running, so that further requests do not signal it again.
         if isLate { wakesAt = nil }
         condition.unlock()
         // Signal after unlocking, so that the woken thread does not block on the lock.

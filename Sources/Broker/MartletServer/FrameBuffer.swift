@@ -9,7 +9,8 @@ struct FrameBuffer: ~Copyable {
     var limit: Int
     /// The maximum capacity kept between frames. A larger buffer is freed once it is empty.
     private static let keptBytes = 2 << 20
-    /// Below this size, copying is cheaper than a separate `read` call.
+    /// The minimum number of bytes that are read from the socket directly into the frame buffer.
+    /// For fewer, copying is cheaper than a separate `read` call.
     private static let minDirectReadBytes = 16_384
 
     init(limit: Int) {
@@ -18,7 +19,7 @@ struct FrameBuffer: ~Copyable {
     }
     deinit { memory.deallocate() }
 
-    /// Bytes held in memory.
+    /// The allocated size of the frame buffer in bytes.
     var capacity: Int { memory.count }
 
     enum Fault: Error, CustomStringConvertible {
@@ -80,8 +81,8 @@ struct FrameBuffer: ~Copyable {
         UnsafeMutableRawBufferPointer(rebasing: memory[used..<used + count])
     }
 
-    /// Records that `count` bytes were written to `room`, and delivers the frame if it is complete.
-    /// Returns whether to continue.
+    /// Records that `count` more bytes were copied into the buffer, and passes the frame to `body`
+    /// if it is now complete. Returns `false` if `body` wants no more frames.
     private mutating func didRead(
         _ count: Int, isFollowed: Bool, _ body: FrameConsumer
     ) throws(Fault) -> Bool {

@@ -10,7 +10,8 @@ extension ImplementedKeys {
         "alter.config.policy.class.name", "client.quota.callback.class",
     ]
 
-    /// - Throws: `NodeError` if one of the `restrictions` is set, because none is supported yet.
+    /// - Throws: `NodeError` if a Java policy or quota callback class is configured, because
+    ///   Martlet cannot run it and would allow what it forbids.
     static func checkRestrictions(_ config: BrokerConfig) throws(NodeError) {
         for key in restrictions {
             guard let name = config.text(key), !name.isEmpty else { continue }

@@ -6,12 +6,13 @@ import LogStorage
 import NIOCore
 import Replication
 
-/// The I/O shell of one event loop. It executes the effects of its `BrokerLoop` and contains no
-/// broker logic.
+/// Performs the I/O of one event loop. It passes socket and timer events to the broker's request
+/// logic (`BrokerLoop`), executes the effects that this returns, and has no broker logic itself.
 ///
 /// Everything here runs on the event loop's thread.
 final class LoopShell: @unchecked Sendable {
-    // Sendable: `submit` alone may be called from other threads; it hops to the event loop.
+    // Sendable: the methods that other threads may call hop to the event loop before they access
+    // mutable state.
     let eventLoop: any EventLoop
     let log: EventLog
     private let core: BrokerLoop
@@ -23,19 +24,21 @@ final class LoopShell: @unchecked Sendable {
     private var timer: Scheduled<Void>?
     private var timerInstant = Int64.max
     private var isDraining = false
-    /// The effects being executed.
+    /// The batch of the broker logic's effects, such as responses to send, that is being executed.
     private var effects: [LoopEffect] = []
-    /// When the last bytes arrived. The clock is read again for each timed request in them.
+    /// When bytes last arrived from a client. If requests are being timed, the monotonic time is
+    /// read again for each further request in the same read.
     private var arrival = ClockReading(wallMs: 0, monotonicNs: 0)
     private var isArrivalFresh = false
     private var lastReader: ConnectionID?
-    /// When this wakeup started to batch responses (monotonic ns).
+    /// When the event loop started to hold responses back in order to flush them together
+    /// (monotonic ns); `nil` while it is not doing so.
     private var batchingSince: Int64?
     private static let maxBatchingNs: Int64 = 500_000
     private var isWatchingSlices = false
     private let peers: PeerShell
-    /// A short scheduler time slice lets a waking loop preempt a thread with a longer slice (ADR
-    /// 22).
+    /// The scheduler time slice that an event loop's thread requests, in ns. It is short, so that a
+    /// waking loop preempts a thread with a longer slice (ADR 22).
     private static let sliceNs: UInt64 = 100_000
 
     init(
@@ -66,7 +69,8 @@ final class LoopShell: @unchecked Sendable {
         core.connected(
             handler.id, listener: listener, serves: serves, clientAddress: clientAddress,
             now: clock.now)
-        // The new connection may evict others.
+        // Execute the effects now, because admitting the new connection may close other
+        // connections.
         drain()
     }
 
@@ -98,11 +102,12 @@ final class LoopShell: @unchecked Sendable {
         if !core.awaitsNextFrame { carryOut() }
     }
 
-    /// Sends the responses to the first read of a wakeup immediately, and batches the rest until
-    /// the wakeup ends (ADR 23).
+    /// Called after each socket read. It flushes the responses to the first connection read in an
+    /// event loop iteration immediately, and holds back later ones until the iteration ends or 0.5
+    /// ms have passed (ADR 23).
     func readEnded(on handler: ConnectionHandler) {
-        // A wakeup reads each connection once. Two reads in a row mean that it is the only active
-        // connection, or is about to close.
+        // Flush immediately if this connection was also the last one read. An event loop iteration
+        // reads each connection once, so it is the only active one, or is about to close.
         guard handler.id != lastReader else { return drain() }
         lastReader = handler.id
         if let since = batchingSince {
@@ -111,7 +116,8 @@ final class LoopShell: @unchecked Sendable {
                 return
             }
         } else {
-            // Tasks run after all ready sockets have been read.
+            // Flush the held-back responses in a task, which NIO runs only after it has read all
+            // ready sockets.
             eventLoop.execute { [self] in
                 batchingSince = nil
                 drain()
@@ -132,7 +138,8 @@ final class LoopShell: @unchecked Sendable {
         }
     }
 
-    /// Switches new connections, incoming and outgoing, to `logins`; from any thread.
+    /// Applies new SASL settings to the connections, incoming and outgoing, that are opened from
+    /// now on. May be called from any thread.
     func use(_ logins: SaslOptions) {
         execute { [self] in
             core.logins = logins.listeners
@@ -149,7 +156,8 @@ final class LoopShell: @unchecked Sendable {
         node.memory.holds(connection, bytes, on: self)
     }
 
-    /// Executes an order of the memory budget. May be called from any thread.
+    /// Pauses, resumes or closes a connection as the node's memory budget directs. A pause must be
+    /// applied on the event loop; the other orders may come from any thread.
     func applyBudgetOrder(_ order: MemoryBudget.Order) {
         switch order {
         case .pause(let id):
@@ -170,7 +178,8 @@ final class LoopShell: @unchecked Sendable {
         }
     }
 
-    /// Registers a connection that has buffers for the next `sweep`.
+    /// Registers a connection that has buffers, so that the next `sweep` releases them if it is
+    /// idle.
     func sweepLater(_ connection: ConnectionID) { unswept.append(connection) }
 
     /// Releases the buffers of idle connections. May be called from any thread.
@@ -182,7 +191,8 @@ final class LoopShell: @unchecked Sendable {
         }
     }
 
-    /// Reports the loop's metrics to `fold`. May be called from any thread.
+    /// Passes this event loop's metrics to the node's metrics aggregator. May be called from any
+    /// thread.
     func report(to fold: MetricsAggregator) {
         execute { [self] in fold.take(core.report(now: clock.monotonicNs)) }
     }
@@ -228,7 +238,8 @@ final class LoopShell: @unchecked Sendable {
         switch effect {
         case .send(let id, let response):
             guard let handler = handlers[id] else { return }
-            // Records may be written to the socket immediately, which counts as send time.
+            // End the request's processing time here, because `send` may write records to the
+            // socket immediately, and that counts as response send time.
             if core.isTiming, !response.slices.isEmpty { core.worked(until: clock.monotonicNs) }
             handler.send(response)
             if unflushed.last !== handler { unflushed.append(handler) }
@@ -263,10 +274,12 @@ final class LoopShell: @unchecked Sendable {
         }
     }
 
-    /// How long a connection may keep trying to send records that have been truncated.
+    /// The interval at which the records that are waiting to be sent from log files are checked for
+    /// truncation of the log.
     private static let sliceCheck = TimeAmount.milliseconds(250)
 
-    /// Periodically checks unsent record slices for truncation, for as long as there are any.
+    /// Periodically closes the connections whose unsent records have been truncated from the log,
+    /// for as long as any connection has records waiting to be sent.
     private func watchSlices() {
         guard !isWatchingSlices else { return }
         isWatchingSlices = true

@@ -14,7 +14,7 @@ public struct MaintenanceIntervals: Sendable {
     public var logStartOffsets = TimeAmount.seconds(60)
     /// `log.retention.check.interval.ms`
     public var retention = TimeAmount.minutes(5)
-    /// How often follower lag is checked.
+    /// How often partition leaders check whether a follower lags too far behind to stay in the ISR.
     public var followers = TimeAmount.seconds(1)
     /// The delay before the cleaner first checks for work (`log.cleaner.backoff.ms`, which may
     /// change later).

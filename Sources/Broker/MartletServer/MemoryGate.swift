@@ -13,7 +13,7 @@ final class MemoryGate: @unchecked Sendable {
     private let clock = Clock()
     private let short = Atomic(false)
 
-    /// Whether the limit has been reached. The value may be slightly stale.
+    /// Whether connections have used up the node's memory budget. The value may be slightly stale.
     var isShort: Bool { short.load(ordering: .relaxed) }
 
     init(limit: Int) { budget = MemoryBudget(limit: limit) }

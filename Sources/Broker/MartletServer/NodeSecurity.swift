@@ -11,7 +11,8 @@ import Synchronization
 final class NodeSecurity: Sendable {
     let certificates: NodeCertificates
     let checks: CredentialVerifiers
-    /// `nil` for a node that was configured in code, and so has neither TLS nor SASL.
+    /// The node's static configuration; `nil` for a node that was configured in code, and so has
+    /// neither TLS nor SASL.
     private let file: BrokerConfig?
     private let isAlone: Bool
     private let log: EventLog
@@ -19,18 +20,21 @@ final class NodeSecurity: Sendable {
 
     private struct State {
         var logins: SaslOptions
-        /// The configs that were last tried, and the error if they could not be applied.
+        /// The dynamic TLS and SASL configs that were last tried, and the error if they could not
+        /// be applied.
         var attempted = DynamicSecurityConfigs()
         var failure: NodeError?
-        /// The end of the local metadata log at startup. Earlier images are outdated.
+        /// The end offset of the local metadata log at startup. Metadata images before it are
+        /// ignored, because their TLS and SASL configs are outdated.
         var startOffset = Offset.zero
-        /// Whether a failure stops the node. A broker that is catching up replays values that may
-        /// have been replaced since, and accepts no clients yet.
+        /// Whether a failure to apply dynamic TLS or SASL configs stops the node. It is false while
+        /// a broker catches up, because it then replays values that may have been replaced since,
+        /// and accepts no clients yet.
         var isCurrent: Bool
         var hasFailed = false
     }
 
-    /// Loads the stores that the file names.
+    /// Loads the key stores and trust stores that the node's configuration file names.
     ///
     /// - Throws: `NodeError` for an unusable store or a missing Kerberos library.
     init(
@@ -48,8 +52,8 @@ final class NodeSecurity: Sendable {
     /// The SASL settings in effect.
     var logins: SaslOptions { state.withLock { $0.logins } }
 
-    /// Applies the configs of the local metadata log. Call it before any connection is accepted or
-    /// opened.
+    /// Applies the dynamic TLS and SASL configs stored in the local metadata log. Call it before
+    /// any connection is accepted or opened.
     ///
     /// - Throws: `NodeError` naming the keys, after stopping `controller`.
     func start(with controller: NodeController) throws(NodeError) {
@@ -64,16 +68,16 @@ final class NodeSecurity: Sendable {
         throw failure
     }
 
-    /// The result of `follow`.
+    /// The result of applying the dynamic TLS and SASL configs of new metadata (`follow`).
     enum Outcome {
         case unchanged
         /// Event loops must switch to these SASL settings.
         case changed(SaslOptions)
-        /// The node must stop. Returned once.
+        /// The configs cannot be applied, so the node must stop. Returned at most once.
         case failed(NodeError)
     }
 
-    /// Applies the configs of a newly published view.
+    /// Applies the dynamic TLS and SASL configs in the node's newly published metadata.
     ///
     /// - Parameter startsServing: whether the broker has caught up and is about to accept clients.
     func follow(_ view: BrokerView, startsServing: Bool) -> Outcome {
@@ -101,13 +105,15 @@ final class NodeSecurity: Sendable {
         } catch {
             let prefix = "Invalid dynamic configuration: "
             guard configs.hasVariables else { return prefix + error.description }
-            // The error may quote a value that a config provider has read from a secret.
+            // Log the error instead of returning it to the client, because it may quote a secret
+            // that a config provider has read.
             log.report(.connection(.securityConfigsRejected(reason: error.description)))
             return prefix + "the reason is in the broker's log, because the values use variables"
         }
     }
 
-    /// Returns whether `configs` are new and have been applied.
+    /// Applies dynamic TLS and SASL configs, or records why that failed. Returns `false` if it
+    /// failed or they are the same as in the last attempt.
     @discardableResult
     private func apply(_ configs: DynamicSecurityConfigs, _ state: inout State) -> Bool {
         guard let file, configs != state.attempted else { return false }

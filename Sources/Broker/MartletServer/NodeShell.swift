@@ -55,12 +55,14 @@ final class NodeShell: @unchecked Sendable {
         self.security = security
     }
 
-    /// The most recently published view.
+    /// The latest immutable snapshot of the broker's metadata and partitions, as published by the
+    /// controller's thread.
     var view: BrokerView { lock.withLock { latestView } }
 
     // MARK: Start and stop
 
-    /// Creates a `BrokerLoop` for each event loop. Connections may be accepted afterwards.
+    /// Creates the request-handling state (`BrokerLoop`) of each event loop. Connections may be
+    /// accepted afterwards.
     func prepare(_ eventLoops: [any EventLoop], _ limits: LoopLimits) {
         let (certificates, logins) = (security.certificates, security.logins)
         var peers = PeerSettings()
@@ -94,7 +96,8 @@ final class NodeShell: @unchecked Sendable {
 
     /// Starts the flush threads and the controller's thread.
     func start(controller: sending NodeController, directories: [String]) {
-        // The directories own the logs, which own the file system.
+        // Capture the log directories weakly to avoid a reference cycle: they own the logs, which
+        // own the file system that stores this closure.
         files.nodeStarted { [weak logs = controller.directories] in logs?.closeIdleFiles() }
         for directory in directories {
             flushers[directory] = FlushThread(
@@ -123,7 +126,8 @@ final class NodeShell: @unchecked Sendable {
         whileLoopsRun { controllerPeers?.report(to: fold) }
     }
 
-    /// Records the end offsets of the partitions that groups consume, on this and other brokers.
+    /// Samples the end offsets of the partitions that groups consume, on this and other brokers,
+    /// for the consumer lag metrics.
     private func sampleGroupLag() {
         pool.submit { [self] state in
             guard case .active = state else { return }
@@ -196,7 +200,8 @@ final class NodeShell: @unchecked Sendable {
         }
     }
 
-    /// Prefetches slices on an I/O thread, so that an event loop does not block on the disk.
+    /// Reads ranges of log files into the page cache on an I/O thread, so that an event loop does
+    /// not block on the disk, and then resumes the waiting fetch.
     func warm(_ slices: [FileSlice], _ ticket: WaitTicket) {
         pool.submit { [self] state in
             guard case .active = state else { return }
@@ -205,8 +210,8 @@ final class NodeShell: @unchecked Sendable {
                     try slice.prefetch()
                 }
             } catch {
-                // The loop gets the same error when it reads, and knows which partition is
-                // affected.
+                // Only log the failed read-ahead. The event loop gets the same error when it reads
+                // the records, and knows which partition is affected.
                 log.report(.log(.readAheadFailed(reason: "\(error)")))
             }
             loops[Int(ticket.loop)].submit { core, _ in core.warmed(ticket) }
@@ -231,7 +236,9 @@ final class NodeShell: @unchecked Sendable {
         controllerThread?.submit(work)
     }
 
-    /// Executes the effects of a maintenance round.
+    /// Executes the effects of a periodic maintenance task: wakes delayed requests, requests
+    /// flushes, and passes disk failures, deletions, finished moves and ISR changes to the
+    /// controller's thread.
     func carryOut(_ outcome: NodeMaintenance.Outcome) {
         wake(outcome.wakes, except: nil)
         for (directory, error) in outcome.failures { directoryFailed(directory, error) }
@@ -249,7 +256,8 @@ final class NodeShell: @unchecked Sendable {
     }
 
     private func carryOut(_ effects: NodeController.Effects) {
-        // Before the view is published, so that the configs that it describes are in effect.
+        // Apply dynamic TLS and SASL configs before the new metadata is published to the event
+        // loops, so that the configs that it describes are already in effect.
         let isSecured = followSecurity(effects)
         if let view = effects.view {
             lock.withLock { latestView = view }
@@ -258,7 +266,8 @@ final class NodeShell: @unchecked Sendable {
         }
         if effects.serves, isSecured { startAcceptingClients() }
         wake(effects.wakes, except: nil)
-        // Complete requests only after publishing the view that their responses reflect.
+        // Complete requests only after the new metadata has been published, because their responses
+        // reflect it.
         for (ticket, message) in effects.completions { complete(ticket, message) }
         for load in effects.loads { submit(load) }
         for job in effects.jobs { submit(job) }

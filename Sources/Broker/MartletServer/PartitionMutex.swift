@@ -1,7 +1,7 @@
 import BrokerCore
 import Glibc
 
-/// The lock of one partition in production.
+/// The pthread mutex that guards one partition in a real server, as opposed to a simulation.
 ///
 /// It is recursive for one purpose: a thread that runs out of file descriptors while it holds the
 /// lock closes the files of that partition too (`DescriptorRecovery`).

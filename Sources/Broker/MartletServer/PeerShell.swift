@@ -5,10 +5,11 @@ import KafkaTLS
 import NIOCore
 import NIOPosix
 
-/// The I/O shell for one owner's connections to other nodes, on one event loop. It contains no
-/// protocol logic.
+/// Performs the socket I/O for a set of connections to other nodes: those of one event loop, or
+/// those of the controller. It runs on one event loop and contains no protocol logic.
 final class PeerShell: @unchecked Sendable {
-    // Sendable: `send` alone may be called from other threads; it hops to the event loop.
+    // Sendable: the methods that other threads may call hop to the event loop before they access
+    // mutable state.
     private let eventLoop: any EventLoop
     private let clock: Clock
     private let certificates: NodeCertificates
@@ -55,7 +56,7 @@ final class PeerShell: @unchecked Sendable {
         }
     }
 
-    /// Sets the SASL credentials for new connections; from any thread.
+    /// Sets the SASL credentials for new connections to other nodes. May be called from any thread.
     func use(_ logins: SaslOptions) {
         eventLoop.execute { [self] in
             core.setCredentials(broker: logins.broker, controller: logins.controller)

@@ -7,7 +7,8 @@ import NIOCore
 /// An error is treated as zero bytes transferred; the channel detects it on its own next call.
 struct PlainSocket {
     private let channel: any Channel
-    /// Valid while the channel is active, which changes only on its event loop.
+    /// The socket's file descriptor. It is valid while the channel is active, which changes only on
+    /// the channel's event loop.
     private let descriptor: Int32
 
     /// `nil` for a channel that has no socket.

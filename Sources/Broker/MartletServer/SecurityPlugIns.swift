@@ -2,12 +2,13 @@ import BrokerCore
 import KafkaConfig
 import KafkaSecurity
 
-/// Rejects the Java classes that would decide who a client is. Apache Kafka's own classes are
-/// accepted, because Martlet implements their behavior.
+/// Rejects configs that name custom Java classes for authentication or for building principals.
+/// Apache Kafka's own classes are accepted, because Martlet implements their behavior.
 enum SecurityPlugIns {
     private static let package = "org.apache.kafka.common.security."
 
-    /// Checks the keys that do not depend on a SASL mechanism, with any listener prefix.
+    /// Checks that no custom principal builder, SSL engine factory or security provider is
+    /// configured, with or without a listener prefix.
     ///
     /// - Throws: `NodeError` with the key, its value and the remedy.
     static func check(_ config: BrokerConfig) throws(NodeError) {
@@ -33,7 +34,7 @@ enum SecurityPlugIns {
         }
     }
 
-    /// Checks the classes that authenticate clients with `mechanism`.
+    /// Checks that no custom Java class is configured to authenticate clients with `mechanism`.
     ///
     /// - Throws: `NodeError` with the key, its value and the remedy.
     static func checkServer(
@@ -64,7 +65,8 @@ enum SecurityPlugIns {
         }
     }
 
-    /// Checks the classes that supply this node's credentials for other nodes.
+    /// Checks that no custom Java class is configured to supply this node's SASL credentials for
+    /// other nodes.
     ///
     /// - Throws: `NodeError` with the key, its value and the remedy.
     static func checkClient(_ values: MechanismValues) throws(NodeError) {

@@ -1,7 +1,8 @@
 import BrokerCore
 import KafkaConfig
 
-/// The TLS and SASL settings of a configuration, checked but with no store read yet.
+/// The validated TLS and SASL settings of a configuration, before any key store or trust store has
+/// been read.
 struct SecuritySettings {
     let tls: [TLSOptions]
     let logins: SaslOptions
@@ -20,7 +21,8 @@ struct SecuritySettings {
         try Self.checkListeners(of: file, remainIn: config)
         try Self.checkStoreSources(dynamic, config)
         try SecurityPlugIns.check(config)
-        // Listeners that only the dynamic configs add are not bound, so their keys do not matter.
+        // Ignore dynamic changes to the listeners when reading the TLS and SASL settings: a
+        // listener that only the dynamic configs add is not bound, so its keys do not matter.
         let served: BrokerConfig
         do throws(ConfigError) { served = try file.overridden(by: dynamic.withoutListeners) } catch
         {
@@ -30,7 +32,8 @@ struct SecuritySettings {
         logins = try SaslOptions(served, isAlone: isAlone)
     }
 
-    /// The node binds the listeners of its file, so none of them may have been removed or changed.
+    /// Throws if the dynamic configs remove or change a listener of the configuration file, because
+    /// the node binds exactly the listeners in that file.
     private static func checkListeners(
         of file: BrokerConfig, remainIn config: BrokerConfig
     ) throws(NodeError) {
@@ -49,7 +52,8 @@ struct SecuritySettings {
                 + "\(keys.joined(separator: " and ")) there")
     }
 
-    /// Inline PEM takes precedence over a file, and would silently override a dynamic location.
+    /// Throws if a dynamic config sets a key store or trust store location while the same store is
+    /// also set as inline PEM, which takes precedence and would silently override the file.
     private static func checkStoreSources(
         _ dynamic: DynamicSecurityConfigs, _ config: BrokerConfig
     ) throws(NodeError) {

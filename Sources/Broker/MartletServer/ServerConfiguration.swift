@@ -178,7 +178,7 @@ extension ServerConfiguration {
 }
 
 extension DelegationTokenSettings {
-    /// `nil` if `delegation.token.secret.key` is not set.
+    /// Reads the delegation token settings; `nil` if `delegation.token.secret.key` is not set.
     fileprivate init?(_ config: BrokerConfig) {
         guard let secret = config.text("delegation.token.secret.key") else { return nil }
         self.init(secret: Secret(secret))

@@ -10,7 +10,8 @@ struct SlicesInFlight {
     private var slices = CircularBuffer<FileSlice>()
 
     var isEmpty: Bool { slices.isEmpty }
-    /// Whether the oldest slice has been truncated and can no longer be sent.
+    /// Whether the log file has been truncated so that the oldest pending range of records can no
+    /// longer be sent.
     var isCut: Bool { slices.first.map { !$0.isWhole } ?? false }
 
     mutating func began(_ slice: FileSlice) { slices.append(slice) }

@@ -18,7 +18,8 @@ public struct MartletTrait: TestTrait, SuiteTrait, TestScoping {
         for test: Test, testCase: Test.Case?,
         performing function: @Sendable () async throws -> Void
     ) async throws {
-        // This is also called for the suite itself, which needs no broker.
+        // The scope is also provided for the suite itself, which has no test case and needs no
+        // broker.
         guard testCase != nil else { return try await function() }
         let martlet = try await Martlet.run(configure)
         do {

@@ -1,7 +1,7 @@
 import KafkaWire
 
-/// An instant on a monotonic clock. The I/O shell reads the clock; cores only compare and add
-/// instants.
+/// An instant on a monotonic clock. Only the client's I/O layer reads the clock; its state machines
+/// just compare and add instants.
 public struct ClientInstant: Comparable, Hashable, Sendable {
     /// Nanoseconds since some moment before the client started.
     public var nanoseconds: Int64

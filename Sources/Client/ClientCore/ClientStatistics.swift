@@ -1,7 +1,7 @@
 public import KafkaProtocol
 public import KafkaWire
 
-/// A client's activity since its measures were last taken, and its current buffer usage. Counters
+/// A client's activity since its statistics were last taken, and its current buffer usage. Counters
 /// are updated per request or batch, never per record, so their cost is negligible.
 public struct ClientStatistics: Sendable {
     /// The latency of one request.
@@ -18,7 +18,7 @@ public struct ClientStatistics: Sendable {
         public var duration: Duration
     }
 
-    // The counters from here on cover the time since the measures were last taken.
+    // The counters from here on cover the time since the statistics were last taken.
 
     public var requests = 0
     public var sentBytes = 0
@@ -30,13 +30,13 @@ public struct ClientStatistics: Sendable {
     public private(set) var latencies: [Latency] = []
     /// The throttle times of the responses that have such a field, including zero.
     public private(set) var throttles: [Throttle] = []
-    /// The records that a producer has written.
+    /// The number of records that a producer has sent successfully.
     public var recordsSent = 0
     public var recordsFailed = 0
     public var recordsRetried = 0
     /// The size in bytes of each batch as sent, and how long it was queued.
     public private(set) var batches: [(bytes: Int, waited: Duration)] = []
-    /// The records that a consumer's application has processed.
+    /// The number of records that a consumer's application has processed.
     public var recordsConsumed = 0
     public var consumedBytes = 0
     /// The size in bytes of each Fetch response.

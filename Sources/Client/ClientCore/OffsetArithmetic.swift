@@ -1,8 +1,8 @@
 public import KafkaWire
 
-// The export of a single type does not carry its operators, and an export of all of KafkaWire would
-// add names such as `SplitMix64` to every program. This module is exported whole, so it repeats the
-// two operators. Code that imports KafkaWire uses the originals.
+// These two `Offset` operators repeat those of KafkaWire, so that applications get them.
+// Re-exporting only the type does not carry its operators, and re-exporting all of KafkaWire would
+// add names such as `SplitMix64` to every program. Code that imports KafkaWire uses the originals.
 
 /// Returns the offset `count` records later.
 @_disfavoredOverload @inlinable public func + (offset: Offset, count: Int64) -> Offset {

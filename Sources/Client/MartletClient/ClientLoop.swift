@@ -6,8 +6,8 @@ package import NIOCore
 import NIOPosix
 import Synchronization
 
-/// Runs a client's core. One event loop owns its sockets and its timer, and one lock guards the
-/// core.
+/// The I/O layer of a client, which runs the client's protocol state machine (its core). One event
+/// loop owns the sockets and the timer, and one lock guards the core.
 ///
 /// Application threads take the lock only to submit work; the event loop performs the effects. The
 /// lock is never held while waiting or while outputs are delivered.
@@ -25,7 +25,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     private let emit: @Sendable ([Machine.Output]) -> Void
     // Accessed only on the event loop.
     private var channels: [ConnectionID: any Channel] = [:]
-    /// The connection attempts that the core is waiting for.
+    /// The connection attempts in progress that the client has not abandoned.
     private var connecting: Set<ConnectionID> = []
     private var timer: Scheduled<Void>?
     private var timerAt: ClientInstant?
@@ -65,8 +65,8 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         ClientInstant(nanoseconds: Int64(NIODeadline.now().uptimeNanoseconds))
     }
 
-    /// Runs `body` on the core under the lock. If it returns `wakes`, the core is advanced soon
-    /// afterwards.
+    /// Runs `body` on the client's state machine under the lock. If `body` returns `wakes`, the
+    /// event loop advances the state machine soon afterwards.
     @inline(__always)
     package func enter<Result>(
         _ body: (inout Machine, ClientInstant) -> (result: Result, wakes: Bool)
@@ -75,7 +75,8 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         return enterUntimed { machine in body(&machine, now) }
     }
 
-    /// Like `enter`, but does not read the clock.
+    /// Runs `body` on the client's state machine under the lock, like `enter`, but does not read
+    /// the clock.
     @inline(__always)
     func enterUntimed<Result>(
         _ body: (inout Machine) -> (result: Result, wakes: Bool)
@@ -95,7 +96,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
 
     // MARK: On the event loop
 
-    /// Advances the core and performs its effects.
+    /// Passes `events` to the client's state machine, advances it, and performs the resulting I/O.
     private func pump(_ events: [ConnectionEvent] = []) {
         guard !isStopped else { return deliverLateOutputs() }
         let now = Self.now
@@ -122,7 +123,8 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         if !done.isFinishing { finalPush.take()?.succeed() }
     }
 
-    /// The results of advancing the core.
+    /// The values that are taken out of the client's state machine, under the lock, after advancing
+    /// it.
     private struct Advance {
         var effects: [ConnectionEffect]
         var outputs: [Machine.Output]
@@ -150,7 +152,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         return wake
     }
 
-    /// Delivers the outputs that a stopped core produces for late calls.
+    /// Delivers the results of calls that were made after the client was closed.
     private func deliverLateOutputs() {
         let outputs = lock.withLock { _ in
             isPumpDue = false
@@ -179,7 +181,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         let (maxFrameBytes, tls) = (network.maxResponseBytes, tls)
         let longest = min(network.connectTimeoutMax, .seconds(86_400))
         var bootstrap = ClientBootstrap(group: eventLoop)
-            // The core's own connect timeout expires first.
+            // Set NIO's connect timeout above the client's own, so that the client's expires first.
             .connectTimeout(.seconds(1) + .nanoseconds(longest.wholeNanoseconds))
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelOption(
@@ -218,7 +220,8 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     }
 
     private func connected(_ id: ConnectionID, _ channel: any Channel) {
-        // The core may have abandoned the attempt in the meantime.
+        // Close the new connection if the client has stopped or abandoned the attempt in the
+        // meantime.
         guard !isStopped, connecting.remove(id) != nil else { return channel.close(promise: nil) }
         channels[id] = channel
         if tls == nil { pump([.connected(id)]) }
@@ -239,8 +242,8 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         }
     }
 
-    /// Schedules the core to advance at `wake` or earlier. A timer that fires early is cheaper than
-    /// a new timer for each request.
+    /// Schedules the client's state machine to advance at `wake`. A timer that is already set for
+    /// an earlier time is kept, because firing early is cheaper than a new timer for each request.
     private func schedule(_ wake: ClientInstant?, _ now: ClientInstant) {
         guard let wake else { return }
         if let timerAt, timerAt <= wake { return }
@@ -294,7 +297,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     // MARK: Shutdown
 
     /// Stops the client: pushes final metrics if the cluster has subscribed to them, applies `last`
-    /// to the core, performs its effects and closes all connections.
+    /// to the state machine, performs the resulting I/O and closes all connections.
     package func stop(_ last: @escaping @Sendable (inout Machine, ClientInstant) -> Void) async {
         do {
             try await eventLoop.flatSubmit { self.pushLast() }.get()

@@ -2,8 +2,8 @@ import ClientCore
 import KafkaWire
 import Synchronization
 
-/// A consumer's single reader. It takes fetched chunks from the core, decodes them on the reading
-/// task, and reports its progress to the core.
+/// The reading side of a consumer, used by one task at a time. It takes fetched data from the
+/// consumer's state machine, decodes it on the reading task, and reports the position back.
 final class ConsumerReader: @unchecked Sendable {
     // Sendable: the properties marked below are accessed only by the reading task, and `isReading`
     // ensures that there is only one.
@@ -192,11 +192,13 @@ final class ConsumerReader: @unchecked Sendable {
         }
     }
 
-    /// Reports the reader's position within the current batch to the core.
+    /// Updates the consumer's position to the first record of the current batch that the
+    /// application may not have processed yet.
     func reportProgress() {
         let progress = progress.withLock { $0 }
         guard let batch = progress.batch else { return }
-        // If `place` still refers to the previous batch, this one has only just started.
+        // If the recorded index still belongs to the previous batch, reading of this batch has only
+        // just started, so use index 0.
         let place = place.load(ordering: .acquiring)
         let index = place >> 32 == progress.serial ? Int(place & 0xFFFF_FFFF) : 0
         let isEmpty = batch.records.isEmpty

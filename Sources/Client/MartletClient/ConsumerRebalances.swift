@@ -3,7 +3,7 @@ import ClientCore
 /// Delivers rebalance events, and waits for the consumer to leave its group.
 extension ConsumerWaiters {
     /// - Parameters:
-    ///   - finish: notifies the core that a revocation has been handled.
+    ///   - finish: notifies the consumer's state machine that a revocation has been handled.
     ///   - before: called before an event is handled.
     func handleRevocations(
         finish: @escaping @Sendable (UInt64) -> Void, before: @escaping @Sendable () -> Void
@@ -67,7 +67,7 @@ extension ConsumerWaiters {
         waiter?.resume()
     }
 
-    /// Calls `leave`, then waits until the core has left the group or `limit` expires.
+    /// Calls `leave`, then waits until the consumer has left its group or `limit` expires.
     func waitLeft(
         _ loop: ClientLoop<ConsumerCore>, atMost limit: Duration, _ leave: () -> Void
     ) async {

@@ -19,12 +19,12 @@ final class ConsumerWaiters: Sendable {
         var reader: CheckedContinuation<Bool, Never>?
         /// When the reader's wait times out.
         var deadline: ClientInstant?
-        /// When the timer fires. All waits share one timer, because most end long before their
-        /// deadlines.
+        /// When the timer for poll timeouts fires. All waits share one timer, because most end long
+        /// before their deadlines.
         var alarm: ClientInstant?
         /// Whether data arrived while no reader was waiting.
         var isReadable = false
-        /// Whether the next wait must end immediately.
+        /// Whether the next `poll` that would wait must return immediately, because of `interrupt`.
         var isInterrupted = false
         var isClosed = false
         /// The task that waits for the consumer to leave its group; `hasLeft` records that it has.
@@ -95,8 +95,8 @@ final class ConsumerWaiters: Sendable {
         }
     }
 
-    /// Starts a wait, or completes it immediately. Returns the time for which a timer must be set,
-    /// if any.
+    /// Registers the reading task's wait for records, or completes it immediately. Returns the time
+    /// for which a timer must be set, if any.
     private func begin(
         _ continuation: CheckedContinuation<Bool, Never>, until deadline: ClientInstant?
     ) -> ClientInstant? {
@@ -121,8 +121,8 @@ final class ConsumerWaiters: Sendable {
         return alarm
     }
 
-    /// Sets the timer. When it fires, it ends an expired wait, or is set again for a later
-    /// deadline.
+    /// Sets the timer for poll timeouts. When it fires, it ends the reading task's wait if that has
+    /// expired, or is set again for the wait's later deadline.
     private func set(_ alarm: ClientInstant, _ loop: ClientLoop<ConsumerCore>) {
         loop.at(alarm) { [weak loop] in
             var (late, next): (CheckedContinuation<Bool, Never>?, ClientInstant?)
@@ -148,7 +148,7 @@ final class ConsumerWaiters: Sendable {
         reader?.resume(returning: isReadable)
     }
 
-    /// Ends the current wait or, if there is none, the next one.
+    /// Ends the reading task's current wait for records or, if there is none, its next one.
     func interrupt() {
         let reader = state.withLock { state in
             state.isInterrupted = state.reader == nil

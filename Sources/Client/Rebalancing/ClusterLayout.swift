@@ -16,7 +16,7 @@ package struct LayoutPartition: Equatable, Sendable {
     package var replicas: [Int32]
     /// The size of one replica in bytes.
     package var size: Int64 = 0
-    /// Whether a plan may change it.
+    /// Whether a rebalance plan may change this partition's replicas.
     package var isMovable = true
 }
 
@@ -33,13 +33,16 @@ package struct ClusterLayout: Equatable, Sendable {
 package struct RebalanceGoals: Equatable, Sendable {
     /// The brokers that must end up with no replicas.
     package var drained: Set<Int32>
-    /// The brokers to fill up to their share.
+    /// The brokers that receive replicas until they have their fair share, such as newly added
+    /// ones.
     package var filled: Set<Int32>
     /// The brokers that keep their replicas and receive no new ones.
     package var excluded: Set<Int32>
-    /// The allowed deviation from the mean, as a fraction of it.
+    /// The allowed deviation of a broker's load from the mean of all brokers, as a fraction of that
+    /// mean.
     package var tolerance = 0.1
-    /// The deviation in bytes that is always allowed.
+    /// The deviation of a broker's stored bytes from the mean that is allowed in addition to the
+    /// relative tolerance.
     package var slackBytes: Int64 = 1 << 20
 
     package init(drained: Set<Int32> = [], filled: Set<Int32> = [], excluded: Set<Int32> = []) {
@@ -64,7 +67,7 @@ package struct RebalancePlan: Equatable, Sendable {
         package var isReorder: Bool { added.isEmpty && from.count == to.count }
     }
 
-    /// Sorted by partition.
+    /// The reassignments, sorted by partition.
     package var changes: [Change] = []
     /// Messages that describe the goals that cannot be met.
     package var problems: [String] = []

@@ -7,8 +7,8 @@ struct LeaderSpread {
 
     init(_ goals: RebalanceGoals) { tolerance = goals.tolerance }
 
-    /// Transfers leadership until all participants lead about as many partitions, or no transfer is
-    /// possible.
+    /// Reorders replicas until all brokers that take part in the rebalance are the preferred leader
+    /// of about as many partitions, or no transfer of leadership is possible.
     func apply(to state: inout ReplicaDistribution) {
         let participants = state.participants
         guard participants.count > 1 else { return }
@@ -16,12 +16,13 @@ struct LeaderSpread {
             Double(participants.reduce(0) { $0 + state.leaders[$1] }) / Double(participants.count)
         let upper = Int(max(mean.rounded(.up), (mean * (1 + tolerance)).rounded(.down)))
         let lower = Int(min(mean.rounded(.down), (mean * (1 - tolerance)).rounded(.up)))
-        // The transfers of one pass may open new paths.
+        // Repeat until a pass changes nothing, because its leadership transfers may enable others.
         while pass(over: &state, upper, lower) {}
     }
 
-    /// Searches once for a path for each broker with too many or too few leaders. Returns whether
-    /// any was found.
+    /// Transfers preferred leadership from brokers with too many leaders and to brokers with too
+    /// few, skipping a broker once no chain of transfers helps it. Returns whether any was
+    /// transferred.
     private func pass(
         over state: inout ReplicaDistribution, _ upper: Int, _ lower: Int
     ) -> Bool {
@@ -49,7 +50,8 @@ struct LeaderSpread {
 
     private typealias Step = (partition: Int, broker: Int)
 
-    /// Returns the shortest path to `target` from a broker that satisfies `isWanted`.
+    /// Returns the shortest chain of leadership transfers that moves one leadership to `target`
+    /// from a broker that satisfies `isWanted`.
     private func way(
         to target: Int, in state: ReplicaDistribution, _ isWanted: (Int) -> Bool
     ) -> [Step]? {
@@ -83,7 +85,8 @@ struct LeaderSpread {
         return steps
     }
 
-    /// Returns the shortest path from `source` to a broker that satisfies `isWanted`.
+    /// Returns the shortest chain of leadership transfers that moves one leadership from `source`
+    /// to a broker that satisfies `isWanted`.
     private func way(
         from source: Int, in state: ReplicaDistribution, _ isWanted: (Int) -> Bool
     ) -> [Step]? {

@@ -3,12 +3,14 @@ struct LoadDimension {
     enum Kind { case bytes, replicas }
 
     let kind: Kind
-    /// The target load per unit of weight.
+    /// The mean load of the brokers: replicas per broker, or bytes per broker of average disk
+    /// capacity.
     let mean: Double
     let upper: Double
     let lower: Double
 
-    /// Computes the band around the participants' mean.
+    /// Computes the range of loads that count as balanced, around the mean of the brokers that take
+    /// part in the rebalance.
     init(_ kind: Kind, of distribution: ReplicaDistribution, _ goals: RebalanceGoals) {
         self.kind = kind
         var total = 0.0
@@ -42,7 +44,7 @@ struct LoadDimension {
         kind == .bytes ? distribution.weights[broker] : 1
     }
 
-    /// Returns the broker's load per unit of weight.
+    /// Returns the broker's replica count, or its bytes divided by its relative disk capacity.
     func load(of broker: Int, _ distribution: ReplicaDistribution) -> Double {
         Self.amount(kind, on: broker, distribution) / Self.weight(kind, of: broker, distribution)
     }
@@ -53,10 +55,11 @@ struct LoadDimension {
         return amount / Self.weight(kind, of: broker, distribution)
     }
 
-    /// Returns how far a load is outside the band.
+    /// Returns how far a broker's load is outside the range that counts as balanced; 0 within it.
     func violation(_ load: Double) -> Double { max(0, load - upper, lower - load) }
 
-    /// Returns how much moving the replica reduces the two brokers' total distance from the band.
+    /// Returns how much moving the replica reduces the total distance of the two brokers' loads
+    /// from the balanced range.
     func gain(
         of partition: Int, from source: Int, to target: Int, _ distribution: ReplicaDistribution
     ) -> Double {

@@ -27,7 +27,8 @@ package struct RebalancePlanner {
     private mutating func run() {
         drain()
         if goals.drained.isEmpty || !goals.filled.isEmpty {
-            // Each round reduces the violations, so the loop terminates.
+            // Repeat until no replica moves. Every move reduces the rack or load imbalance, so the
+            // loop terminates.
             while true {
                 let spread = goals.filled.isEmpty && spreadOverRacks()
                 let bytes = even(.bytes)
@@ -112,9 +113,9 @@ package struct RebalancePlanner {
 
     // MARK: Bytes and replicas
 
-    /// Moves replicas until all participants are within the band or no move helps. Returns whether
-    /// any moved. A later move may unblock a broker that was stuck, so the caller repeats this
-    /// until it returns false.
+    /// Moves replicas until every participating broker's bytes or replica count is in the balanced
+    /// range, or no move helps. Returns whether any moved. A later move may unblock a broker that
+    /// was stuck, so the caller repeats this until it returns false.
     private mutating func even(_ kind: LoadDimension.Kind) -> Bool {
         let measure = LoadDimension(kind, of: state, goals)
         let bytes = kind == .bytes ? nil : LoadDimension(.bytes, of: state, goals)
@@ -142,8 +143,8 @@ package struct RebalancePlanner {
 
     private typealias Move = (partition: Int, source: Int, target: Int)
 
-    /// Returns a move that helps a broker outside the band: from it to the least loaded brokers, or
-    /// to it from the most loaded.
+    /// Returns a replica move that helps a broker outside the balanced range: from it to one of the
+    /// least loaded brokers, or to it from one of the most loaded.
     private func move(
         for broker: Int, _ measure: LoadDimension, keeping bytes: LoadDimension?
     ) -> Move? {
@@ -163,8 +164,9 @@ package struct RebalancePlanner {
         return nil
     }
 
-    /// Selects the replica to move: the smallest that brings the brokers into the band; otherwise
-    /// the largest that takes neither broker past the mean; otherwise the smallest that helps.
+    /// Selects the replica to move between two brokers: the smallest that brings both into the
+    /// balanced range; otherwise the largest that takes neither past the mean; otherwise the
+    /// smallest that helps. When balancing replica counts, it is always the smallest that helps.
     private func replica(
         from source: Int, to target: Int, _ measure: LoadDimension, keeping bytes: LoadDimension?
     ) -> Int? {
@@ -180,8 +182,8 @@ package struct RebalancePlanner {
         let surplus = measure.load(of: source, state) - measure.mean
         let shortage = measure.lower - measure.load(of: target, state)
         let room = measure.mean - measure.load(of: target, state)
-        // Replicas are sorted largest first. Find the prefix that is too large and the prefix that
-        // is large enough.
+        // Replicas are sorted largest first. Count the leading ones that would take a broker past
+        // the mean, and those that are large enough to bring both brokers into the balanced range.
         let fitting = Self.count(hosted) { partition in
             measure.load(of: partition, on: source, state) > surplus
                 || measure.load(of: partition, on: target, state) > room

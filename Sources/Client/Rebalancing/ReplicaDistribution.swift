@@ -6,7 +6,8 @@ import KafkaWire
 /// Partitions are sorted by descending size, then by name, so iterating by index is deterministic
 /// for a given layout.
 struct ReplicaDistribution {
-    /// Sorted by ID. Brokers known only from replica assignments receive no new replicas.
+    /// All brokers, sorted by ID. Those known only from replica assignments receive no new
+    /// replicas.
     let brokers: [LayoutBroker]
     /// The partitions with their original assignments.
     let partitions: [LayoutPartition]
@@ -23,7 +24,8 @@ struct ReplicaDistribution {
 
     /// Whether each broker is being drained.
     let isDrained: [Bool]
-    /// Brokers that count for the mean: neither drained nor excluded, and in service.
+    /// The brokers whose load is balanced and counts for the mean: those that can accept replicas
+    /// and are neither drained nor excluded.
     let participants: [Int]
     /// The brokers that may receive replicas: all participants, or only those to be filled.
     let receivers: [Int]
@@ -69,7 +71,7 @@ struct ReplicaDistribution {
         guard brokers.allSatisfy({ $0.rack != nil || !$0.takesReplicas }) else {
             return (brokers.map { _ in 0 }, 1)
         }
-        // Racks are identified by their bytes.
+        // Compare rack names by their UTF-8 bytes, not by Unicode canonical equivalence.
         let names = Set(brokers.compactMap { $0.rack.map { Array($0.utf8) } }).sorted {
             $0.lexicographicallyPrecedes($1)
         }
@@ -102,7 +104,8 @@ struct ReplicaDistribution {
         return counts.values.reduce(0) { $0 + $1 * $1 }
     }
 
-    /// Returns the lowest possible crowding for `count` replicas.
+    /// Returns the lowest `rackImbalance` score that `count` replicas can have, which is that of an
+    /// even spread over the racks.
     func minRackImbalance(_ count: Int) -> Int {
         guard rackCount > 1 else { return 0 }
         let (each, rest) = count.quotientAndRemainder(dividingBy: rackCount)

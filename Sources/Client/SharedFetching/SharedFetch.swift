@@ -6,7 +6,7 @@ import Synchronization
 /// Fetches new records once for all of a user's readers that are at the end of a partition, and
 /// caches the latest batches for them. Its consumer exists only while it has readers.
 package final class SharedFetch: Sendable {
-    /// The result of a read.
+    /// The result of reading a partition's next batch from the cache that consumers share.
     enum Found {
         case batch(ConsumerBatch, isLast: Bool)
         case nothingYet
@@ -15,27 +15,28 @@ package final class SharedFetch: Sendable {
         case gone
     }
 
-    /// The cached tail of a partition.
+    /// The most recently fetched batches of a partition, and the consumers that read them.
     private struct Tail {
         /// The offset after the last fetched record.
         var end: Offset
         var batches: [ConsumerBatch] = []
         var readers: [ObjectIdentifier: (reader: SharingConsumer, position: Offset)] = [:]
-        /// Whether a reader has tried to join since the last sweep.
+        /// Whether a reader has tried to share this partition since partitions without readers were
+        /// last dropped.
         var isWanted = true
     }
 
     private struct State {
         var consumer: Consumer?
         var tails: [TopicPartition: Tail] = [:]
-        /// The batches of all tails, oldest first.
+        /// The partition and size of each cached batch, oldest first, for eviction.
         var kept: [(id: TopicPartition, bytes: Int)] = []
         var keptBytes = 0
     }
 
     /// The interval at which partitions without readers are dropped.
     private static let sweepInterval = Duration.seconds(5)
-    /// The limits for all tails combined.
+    /// The maximum size in bytes and number of the cached batches of all partitions combined.
     static let (mostBytes, mostBatches) = (2 << 20, 1000)
 
     private let settings: @Sendable () throws(ClientError) -> ConsumerSettings
@@ -120,7 +121,8 @@ package final class SharedFetch: Sendable {
                 }
             } while try dropUnused(consumer)
         } catch {
-            // Each reader finds out on its own whether the error affects it.
+            // Wake all readers so that they fetch separately. Each then finds out whether the error
+            // affects it.
             log.debug("shared fetch failed; its readers now fetch separately: \(error)")
             let tails = state.withLock { state in
                 defer { state = State() }
@@ -132,7 +134,8 @@ package final class SharedFetch: Sendable {
         }
     }
 
-    /// Appends a batch to its tail and evicts old batches. Returns the readers to wake.
+    /// Appends a fetched batch to its partition's cache and evicts the oldest batches over the
+    /// limits. Returns the readers to wake.
     private func keep(_ batch: ConsumerBatch) -> [SharingConsumer] {
         let bytes = batch.records.reduce(0) { $0 + ($1.keySize ?? 0) + ($1.valueSize ?? 0) + 64 }
         return state.withLock { state in
@@ -148,8 +151,8 @@ package final class SharedFetch: Sendable {
                 state.keptBytes -= oldest.bytes
                 guard var tail = state.tails.removeValue(forKey: oldest.id) else { continue }
                 let start = tail.batches.removeFirst().nextOffset
-                // These readers were already woken for the batch, and get `gone` on their next
-                // read.
+                // Unregister the readers that have not read the evicted batch. They were already
+                // woken for it, and their next read makes them fetch on their own.
                 for (name, one) in tail.readers where one.position < start {
                     tail.readers[name] = nil
                 }

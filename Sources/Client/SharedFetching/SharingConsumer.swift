@@ -8,7 +8,8 @@ import Synchronization
 /// A shared partition is paused, so the underlying consumer's position does not advance.
 package final class SharingConsumer: Sendable {
     private struct State {
-        /// The next offset of each shared partition, and whether it is in `ready`.
+        /// The next offset of each partition that is read through the shared fetch, and whether the
+        /// partition is queued as possibly having records.
         var shared: [TopicPartition: (position: Offset, isReady: Bool)] = [:]
         /// The shared partitions that may have records, in round-robin order.
         var ready: [TopicPartition] = []
@@ -64,7 +65,8 @@ package final class SharingConsumer: Sendable {
     /// Polls like `Consumer.poll`.
     package func poll(timeout: Duration) async throws(ClientError) -> ConsumerBatch? {
         let end = ContinuousClock.now + timeout
-        // Alternate, so that neither kind of partition starves the other.
+        // Alternate between trying the shared fetch and this consumer's own fetches first, so that
+        // neither starves the other.
         let isSharedFirst = state.withLock { state in
             state.isSharedFirst.toggle()
             return state.isSharedFirst
@@ -88,7 +90,8 @@ package final class SharingConsumer: Sendable {
             while !state.ready.isEmpty {
                 let id = state.ready.removeFirst()
                 state.shared[id]?.isReady = false
-                // The group may have revoked the partition.
+                // Stop sharing the partition if its lag is unknown, because the group may have
+                // revoked it.
                 switch consumer.lag(of: id) == nil ? .gone : fetch.next(for: self, id) {
                 case .nothingYet: break
                 case .gone: try leave(id, &state)
@@ -102,7 +105,8 @@ package final class SharingConsumer: Sendable {
         }
     }
 
-    /// Signals that a shared partition has changed.
+    /// Marks a partition of the shared fetch as possibly having new records, and interrupts a
+    /// waiting poll.
     func wake(_ id: TopicPartition) {
         state.withLock { state in
             guard state.shared[id]?.isReady == false else { return }

@@ -19,7 +19,8 @@ final class AuditLog: @unchecked Sendable {
     private let path: String
     private let pool: IOThreads
     private let log: EventLog
-    /// The maximum number of queued entries; further ones are dropped and counted.
+    /// The maximum number of audit events that wait to be written. Further events are dropped, and
+    /// their count is written to the audit log.
     private static let maxQueuedEntries = 100_000
 
     /// - Throws: `NodeError` if the file is not writable.
@@ -35,7 +36,7 @@ final class AuditLog: @unchecked Sendable {
         }
     }
 
-    /// Queues a decision for writing. May be called from any thread.
+    /// Queues an authorization decision for the audit log. May be called from any thread.
     func note(_ event: AuditEvent) {
         let isFirst = lock.withLock {
             if waiting.count >= Self.maxQueuedEntries {

@@ -2,7 +2,7 @@ public import Hummingbird
 
 /// The settings of a node's admin HTTP listener (`martlet.admin.listener`).
 public struct HTTPSettings: Sendable {
-    /// Adds the routes of one of the node's components.
+    /// A function that adds the HTTP routes of one of the node's components to the router.
     public typealias Routes = @Sendable (Router<BasicRequestContext>) -> Void
 
     /// The address to bind.

@@ -10,12 +10,12 @@ final class MetricsAggregator: @unchecked Sendable {
     // Sendable: `lags` is guarded by `lagLock`, and all other state by `lock`.
     private let lock = NIOLock()
     private var loops: [Int32: (report: LoopReport, idle: IdleTime)] = [:]
-    /// The most recent reports, for computing rates.
+    /// The most recent metrics reports of the controller's thread, from which rates are computed.
     private var controllers: [ControllerReport] = []
     private static let controllerLimit = 30
     private var quorumTraffic = QuorumTraffic()
     private var cleaners: [Int: CleanerReport] = [:]
-    /// The totals of the cleaners that have been replaced.
+    /// The accumulated metrics of the log cleaners that were replaced when their number changed.
     private var retiredCleanerTotals = CleanerReport()
     private var clients = ClientMetricsStore()
     /// When metrics were last requested (monotonic ns). Consumer lag is tracked for `watchNs`
@@ -59,7 +59,8 @@ final class MetricsAggregator: @unchecked Sendable {
         lock.withLock { cleaners[cleaner] = report }
     }
 
-    /// Folds the current cleaners' reports into the totals when the cleaners are replaced.
+    /// Adds the current log cleaners' metrics to the totals and clears them, because the cleaners
+    /// are being replaced after a change of `log.cleaner.threads`.
     func cleanersChanged() {
         lock.withLock {
             retiredCleanerTotals = retiredCleanerTotals.past(cleaners.values)
@@ -90,13 +91,14 @@ final class MetricsAggregator: @unchecked Sendable {
         lock.withLock { lastRequested.map { clock.now.monotonicNs - $0 < Self.watchNs } ?? false }
     }
 
-    /// Records the end offsets of the partitions that groups consume. Returns the queries to send
-    /// to other brokers.
+    /// Samples the end offsets of the partitions that groups consume, for the consumer lag metrics.
+    /// Returns the queries to send to other brokers for the partitions that they lead.
     func sampleGroupLag(_ view: BrokerView) -> [GroupLags.Question] {
         lagLock.withLock { lags.look(view, now: clock.now) }
     }
 
-    /// Records the end offsets returned by another broker.
+    /// Records the partition end offsets that another broker returned, for the consumer lag
+    /// metrics.
     func take(_ ends: [TopicPartition: Int64], now: ClockReading) {
         lagLock.withLock {
             for (partition, end) in ends { lags.note(partition, end: end, now: now) }

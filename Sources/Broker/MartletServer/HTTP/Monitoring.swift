@@ -31,7 +31,7 @@ public struct OTLPSettings: Sendable {
 
 /// Exposes a running node's metrics and health over HTTP, and exports the metrics to a collector.
 struct Monitoring: Sendable {
-    /// `nil` if no listener is configured or its port could not be bound.
+    /// The admin HTTP listener; `nil` if none is configured or its port could not be bound.
     let listener: HTTPListener?
     private let exporter: OTLPExporter?
 
@@ -92,7 +92,8 @@ struct Monitoring: Sendable {
 }
 
 extension OTLPMetrics.Origin {
-    /// Describes this node and the period since it started.
+    /// Builds the OTLP resource attributes that identify this node, with the period that the
+    /// metrics cover: from the node's start until now.
     fileprivate init(_ node: BrokerSettings, startMs: Int64, nowMs: Int64) {
         self.init(
             attributes: [

@@ -14,7 +14,8 @@ final class OTLPExporter: Sendable {
         to endpoint: HTTPEndpoint, every interval: TimeAmount, on eventLoop: any EventLoop,
         pool: IOThreads, log: EventLog, bodies: @escaping @Sendable () -> OTLPMetrics
     ) {
-        // Accessed only on `eventLoop`.
+        // Whether the last export failed, so that an outage is logged once. Accessed only on
+        // `eventLoop`.
         let isFailing = NIOLoopBoundBox.makeBoxSendingValue(false, eventLoop: eventLoop)
         task = eventLoop.scheduleRepeatedAsyncTask(initialDelay: interval, delay: interval) { _ in
             pool.runIfActive(eventLoop: eventLoop) { Array(bodies()) }.flatMap { bodies in

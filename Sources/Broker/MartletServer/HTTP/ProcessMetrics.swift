@@ -95,11 +95,13 @@ private struct Usage {
         guard let text = try? String(contentsOfFile: "/proc/self/stat", encoding: .utf8),
             let name = text.lastIndex(of: ")")
         else { return }
-        // The third field follows the command name, which may contain any character.
+        // Split `/proc/self/stat` only after the closing parenthesis of the command name (field 2),
+        // because that name may contain spaces or any other character.
         fields = text[text.index(after: name)...].split(separator: " ")
     }
 
-    /// Returns a field by its number in the man page, starting at 3.
+    /// Returns a field of `/proc/self/stat` by its number in the man page, which must be at least
+    /// 3; `nil` if it is missing.
     private func field(_ number: Int) -> Double? {
         fields.indices.contains(number - 3) ? Double(fields[number - 3]) : nil
     }

@@ -4,8 +4,8 @@ import KafkaSecurity
 import NIOPosix
 import Synchronization
 
-/// Verifies the credentials that `BrokerLoop` cannot verify itself: bearer tokens and Kerberos
-/// tickets.
+/// Verifies the SASL credentials that cannot be checked on an event loop: OAuth bearer tokens and
+/// Kerberos tickets.
 final class CredentialVerifiers: Sendable {
     private struct State {
         /// The token verifier of each listener, with the task that refreshes its keys.
@@ -26,7 +26,8 @@ final class CredentialVerifiers: Sendable {
 
     deinit { stop() }
 
-    /// Switches to `options`. A listener whose token rules are unchanged keeps its signing keys.
+    /// Switches to new SASL settings. A listener whose OAuth token validation settings are
+    /// unchanged keeps its cached signing keys.
     ///
     /// - Throws: `NodeError` if the system lacks a library; nothing has changed then.
     func update(_ options: SaslOptions) throws(NodeError) {
@@ -48,7 +49,8 @@ final class CredentialVerifiers: Sendable {
     }
 
     private func makeVerifier(_ rules: TokenRules) -> TokenVerifier {
-        // A request to the provider may outlive the node's own event loops.
+        // Fetch the signing keys on NIO's process-wide event loops, because a request to the OAuth
+        // provider may outlive the node's own event loops.
         TokenVerifier(rules, on: MultiThreadedEventLoopGroup.singleton.next()) { [log] in
             log.report(.connection(.signingKeysNotLoaded(source: "\(rules.keys)", reason: $0)))
         }
@@ -61,7 +63,8 @@ final class CredentialVerifiers: Sendable {
         }
     }
 
-    /// Verifies `evidence`, and calls `then` with the verdict on any thread.
+    /// Verifies a client's bearer token or Kerberos message, and calls `then` with the result on
+    /// any thread.
     func check(
         _ evidence: UnverifiedCredentials, of connection: ConnectionID, listener: String,
         then: @escaping @Sendable (VerificationResult) -> Void
@@ -77,12 +80,13 @@ final class CredentialVerifiers: Sendable {
             guard let server = state.kerberosServer, let settings = state.kerberos[listener] else {
                 return then(.refused(reason: "GSSAPI is not enabled on this listener"))
             }
-            // This may block, because the replay cache of used tickets is a file.
+            // Verify the ticket on an I/O thread: it may block, because Kerberos keeps its replay
+            // cache of used tickets in a file.
             pool.submit { _ in then(server.check(message, of: connection, settings)) }
         }
     }
 
-    /// Releases the state of a closed connection.
+    /// Releases the unfinished Kerberos exchange of a closed connection, if it has one.
     func forget(_ connection: ConnectionID) {
         state.withLock { $0.kerberosServer }?.forget(connection)
     }

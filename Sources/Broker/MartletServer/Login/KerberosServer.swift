@@ -20,19 +20,22 @@ final class KerberosServer: @unchecked Sendable {
         var client = ""
     }
 
-    /// Offers no security layer and a maximum message size of zero.
+    /// The GSSAPI message in which the server offers no SASL security layer and a maximum message
+    /// size of zero (RFC 4752).
     private static let offer: [UInt8] = [1, 0, 0, 0]
     private static let continues: KerberosLibrary.Status = 1
 
     /// - Throws: `NodeError` if the Kerberos library is not installed.
     init() throws(NodeError) { library = try KerberosLibrary() }
 
-    /// Processes a client's message with the keytab and the rules of its listener.
+    /// Processes a client's GSSAPI message, with its listener's keytab and principal mapping rules.
+    /// Returns the next challenge, the authenticated user or the reason for rejection.
     func check(
         _ message: [UInt8], of connection: ConnectionID, _ settings: KerberosSettings
     ) -> VerificationResult {
         lock.withLock {
-            // The library has one keytab for the whole process.
+            // Select this listener's keytab before each message, because the Kerberos library has
+            // only one keytab setting for the whole process.
             _ = library.register(settings.keytab)
             var exchange = exchanges.removeValue(forKey: connection) ?? Exchange()
             let verdict = take(message, &exchange, settings.names)
@@ -45,7 +48,7 @@ final class KerberosServer: @unchecked Sendable {
         }
     }
 
-    /// Releases the exchange of a closed connection.
+    /// Releases the GSS-API context of a connection that closed before it finished authenticating.
     func forget(_ connection: ConnectionID) {
         lock.withLock {
             if var exchange = exchanges.removeValue(forKey: connection) { end(&exchange) }

@@ -6,7 +6,7 @@ import KafkaText
 /// The SASL settings for authenticating clients to this node, and this node to other nodes:
 /// `sasl.*`, or `listener.name.NAME.sasl.*` for one listener.
 public struct SaslOptions: Sendable {
-    /// The rules of the listeners that require authentication, by listener name.
+    /// The SASL mechanisms, users and session limits of each SASL listener, by listener name.
     var listeners: [String: SaslRules] = [:]
     /// The token validation rules of the OAUTHBEARER listeners, by listener name.
     var tokens: [String: TokenRules] = [:]

@@ -39,12 +39,14 @@ actor SigningKeys {
     func keepFresh() async {
         while !Task.isCancelled {
             await loadIfDue()
-            // A load on demand may fail meanwhile; the keys are then no older than scheduled.
+            // Sleep until the next scheduled load of the keys. If a load triggered by a client
+            // fails in the meantime, its earlier retry time does not shorten this sleep.
             do { try await Task.sleep(until: nextLoad ?? .now) } catch { return }
         }
     }
 
-    /// Returns the known keys. It waits for the provider only if there are none yet.
+    /// Returns the cached signing keys, or `nil` if none could be loaded. It waits for a load from
+    /// the OAuth provider only if no keys have been loaded yet.
     func current() async -> JWTKeyCollection? {
         if keys == nil { await loadIfDue() }
         return keys
@@ -75,7 +77,8 @@ actor SigningKeys {
         defer { loading = nil }
         do {
             let (found, count) = try await Self.parse(fetch())
-            // A valid document without keys revokes the previous ones.
+            // Replace the keys before checking their count, because a valid key set without keys
+            // revokes the previous ones.
             keys = found
             guard count > 0 else {
                 throw InvalidDocument(description: "the JSON Web Key Set contains no signing key")
@@ -105,7 +108,8 @@ actor SigningKeys {
         for (index, key) in entries.enumerated() {
             var key = key
             key["kid"] = key["kid"] ?? "\(index)"
-            // Providers also publish keys for other purposes and of other types (RFC 7517, 5).
+            // Skip encryption keys and keys of unsupported types, which providers publish in the
+            // same key set (RFC 7517, section 5).
             guard key["use"] as? String != "enc",
                 let text = try? JSONSerialization.data(withJSONObject: key),
                 let usable = try? JSONDecoder().decode(JWK.self, from: text),

@@ -25,7 +25,8 @@ struct TokenRules: Sendable, Equatable {
         let backoff: Duration
         let maxBackoff: Duration
 
-        /// The range, in milliseconds, to which each of these is limited: 100 ms to one year.
+        /// The range, in milliseconds, to which the refresh interval and both backoffs are clamped:
+        /// 100 ms to one year.
         static let limits: ClosedRange<Int64> = 100...31_536_000_000
     }
 

@@ -1,4 +1,5 @@
-/// The `L` or `U` at the end of a mapping rule.
+/// The case conversion of a principal mapping rule: a trailing `L` for lowercase, `U` for
+/// uppercase, or none.
 enum CaseConversion: String, Sendable {
     case none = ""
     case lower = "L"
@@ -13,7 +14,8 @@ enum CaseConversion: String, Sendable {
         }
     }
 
-    /// Swift lowercases each scalar alone, so a capital sigma that ends a word is converted first.
+    /// Replaces each capital sigma that ends a word with the final form ς, as Java's `toLowerCase`
+    /// does. Swift lowercases each scalar alone, and would produce σ.
     private static func withFinalSigmas(_ name: String) -> String {
         var scalars = Array(name.unicodeScalars)
         func isCased(_ side: some Sequence<Unicode.Scalar>) -> Bool {
@@ -27,7 +29,8 @@ enum CaseConversion: String, Sendable {
         return String(String.UnicodeScalarView(scalars))
     }
 
-    /// Approximates Java's word boundaries, which a hyphen, an underscore or a dot does not cause.
+    /// Returns whether the scalar is part of a word, approximating Java's word boundaries: a
+    /// hyphen, an underscore or a dot does not end a word.
     private static func continuesWord(_ scalar: Unicode.Scalar) -> Bool {
         let properties = scalar.properties
         return properties.isAlphabetic || properties.isCaseIgnorable

@@ -18,7 +18,7 @@ struct KerberosNames: Sendable {
     }
 
     private let realm: String
-    /// `nil` for `DEFAULT`.
+    /// The Kerberos principal mapping rules in order, with `nil` for `DEFAULT`.
     private var rules: [Rule?] = []
 
     /// - Parameter realm: the service's own realm.

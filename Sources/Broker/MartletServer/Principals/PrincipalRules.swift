@@ -14,7 +14,7 @@ struct PrincipalRules: Sendable {
 
     private var rules: [Rule] = []
 
-    /// Uses the subject as the user name.
+    /// The default mapping rules, which use the certificate's subject as the user name.
     static let unchanged = PrincipalRules()
     private init() { rules = [.unchanged] }
 
@@ -81,7 +81,8 @@ private struct Replacement: Sendable {
         text = conversion == .none ? rest : rest.dropFirst()
     }
 
-    /// Consumes the text up to and including the next unescaped slash, and returns it without that.
+    /// Consumes `text` up to and including the next unescaped slash. Returns the text before the
+    /// slash, or `nil` if there is no such slash.
     private static func part(_ text: inout ArraySlice<Unicode.Scalar>) -> String? {
         var part = String.UnicodeScalarView()
         var isEscaped = false

@@ -37,7 +37,8 @@ enum CertificateSubject {
 
     /// Escapes special characters, and leading and trailing spaces, with a backslash.
     private static func escaped(_ value: String) -> String {
-        // Scalars, because a comma can be part of a `Character` and must be escaped all the same.
+        // Iterate over Unicode scalars, because a comma followed by a combining mark forms one
+        // `Character`, and must still be escaped.
         let scalars = Array(value.unicodeScalars)
         let first = scalars.firstIndex { $0 != " " } ?? scalars.count
         let last = scalars.lastIndex { $0 != " " } ?? -1

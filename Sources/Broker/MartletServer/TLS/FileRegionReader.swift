@@ -14,7 +14,8 @@ final class FileRegionReader: ChannelDuplexHandler {
         let promise: EventLoopPromise<Void>?
     }
     private var waiting = CircularBuffer<Write>()
-    /// The number of `waiting` writes that have been flushed.
+    /// The number of queued writes, from the front of the queue, for which `flush` has been called,
+    /// so that they may be sent.
     private var flushed = 0
 
     /// The maximum number of bytes per file read.
@@ -69,7 +70,7 @@ final class FileRegionReader: ChannelDuplexHandler {
         }
     }
 
-    /// Writes the last part of the first queued write, with its promise.
+    /// Removes the first queued write, and writes its last chunk with the write's promise.
     private func leave(_ bytes: ByteBuffer, _ context: ChannelHandlerContext) {
         let write = waiting.removeFirst()
         flushed -= 1

@@ -9,15 +9,16 @@ import Synchronization
 struct LoadedStores: Sendable {
     let options: TLSOptions
     let contents: TLSOptions.Contents
-    /// `nil` for a listener that this node only connects to.
+    /// The TLS context for incoming connections; `nil` for a listener that this node only connects
+    /// to on other nodes.
     let server: NIOSSLContext?
     let client: NIOSSLContext
-    /// The files' stamps from before they were read.
+    /// The state of the store files just before they were read, for detecting later changes.
     fileprivate var stamps: [FileStamp?]
 
-    /// Reads the files.
+    /// Reads the listener's key store and trust store, and creates its TLS contexts.
     ///
-    /// - Throws: `NodeError` that names key and file.
+    /// - Throws: `NodeError` that names the config key and the file.
     init(_ options: TLSOptions, isServed: Bool) throws(NodeError) {
         self.options = options
         stamps = options.files.map(FileStamp.init)
@@ -34,9 +35,9 @@ final class ListenerCertificates: Sendable {
     let isServed: Bool
     private let stores: Mutex<LoadedStores>
 
-    /// Reads the files.
+    /// Reads the listener's key store and trust store.
     ///
-    /// - Throws: `NodeError` that names key and file.
+    /// - Throws: `NodeError` that names the config key and the file.
     init(_ options: TLSOptions, isServed: Bool) throws(NodeError) {
         self.isServed = isServed
         stores = Mutex(try LoadedStores(options, isServed: isServed))
@@ -45,15 +46,16 @@ final class ListenerCertificates: Sendable {
     /// The stores that new connections use.
     var current: LoadedStores { stores.withLock { $0 } }
 
-    /// Switches new connections to `next`.
+    /// Replaces the listener's key store and trust store for new connections.
     func install(_ next: LoadedStores) { stores.withLock { $0 = next } }
 
-    /// Returns the first handler of a client's connection.
+    /// Returns the TLS handler for an incoming connection, or `nil` if this node does not serve the
+    /// listener. It must be first in the pipeline.
     func serverHandler() -> NIOSSLServerHandler? {
         current.server.map { NIOSSLServerHandler(context: $0) }
     }
 
-    /// Returns the first handler of a connection to another node.
+    /// Returns the TLS handler for a connection to another node. It must be first in the pipeline.
     func clientHandler(for host: String) throws -> NIOSSLClientHandler {
         try NIOSSLClientHandler(
             context: current.client, host: host)
@@ -75,7 +77,8 @@ final class ListenerCertificates: Sendable {
                 .connection(
                     .certificateNotRenewed(listener: options.listener, reason: error.description)))
         }
-        // A dynamic config may have replaced the stores while the files were read.
+        // Install the reloaded stores only if the TLS options are unchanged, because a dynamic
+        // config may have replaced the stores while the files were read.
         stores.withLock { [seen] in if $0.options == options { $0 = seen } }
     }
 }

@@ -9,7 +9,7 @@ struct NodeCertificates: Sendable {
     private let brokerListener: String
     private let controllerListener: String
 
-    /// Reads all stores.
+    /// Reads the key stores and trust stores of all TLS listeners.
     ///
     /// - Throws: `NodeError` for the first store that cannot be used.
     init(_ configuration: ServerConfiguration) throws(NodeError) {
@@ -59,7 +59,8 @@ struct NodeCertificates: Sendable {
         for stores in loaded { listeners[stores.options.listener]?.install(stores) }
     }
 
-    /// Checks a request to switch to `all`, and changes nothing.
+    /// Validates a dynamic config change that would replace the listeners' TLS options with `all`,
+    /// without applying it.
     ///
     /// - Throws: `NodeError` with the reason for rejecting the request.
     func validateRotation(to all: [TLSOptions]) throws(NodeError) {
@@ -73,7 +74,7 @@ struct NodeCertificates: Sendable {
     /// Whether no listener uses TLS.
     var isEmpty: Bool { listeners.isEmpty }
 
-    /// Reloads the files that have changed.
+    /// Reloads the key store and trust store files that have changed on disk.
     func refresh(_ log: EventLog) {
         for certificates in listeners.values { certificates.refresh(log) }
     }

@@ -12,7 +12,8 @@ struct StoreRotation {
     let old: LoadedStores
     let new: LoadedStores
 
-    /// Blocks until the checks are done.
+    /// Checks that the new key store and trust store may replace the listener's current ones. It
+    /// blocks while it runs test handshakes.
     ///
     /// - Parameter connectsNodes: whether nodes connect to each other through the listener. Nodes
     ///   with the old stores must then still be able to, in both directions.

@@ -9,7 +9,7 @@ final class TLSFailureReport: ChannelInboundHandler {
 
     private let listener: String
     private let log: EventLog
-    /// Saved in advance, because a closed channel no longer has its remote address.
+    /// The client's IP address, saved for the log because a closed channel no longer has it.
     private var address = "unknown"
 
     init(_ listener: String, _ log: EventLog) {

@@ -23,11 +23,11 @@ public struct TLSOptions: Sendable {
     /// The values of all `ssl.*` keys, general and the listener's own, for comparing options.
     private let values: [ConfigValue?]
 
-    /// The keys that give a store as a file and as PEM text.
+    /// The two config keys that can supply a store: as a file location, and as inline PEM text.
     static let keyStoreKeys = ("ssl.keystore.location", "ssl.keystore.certificate.chain")
     static let trustStoreKeys = ("ssl.truststore.location", "ssl.truststore.certificates")
 
-    /// Whether both were read from the same values.
+    /// Returns whether both options were read from the same `ssl.*` values.
     static func == (left: TLSOptions, right: TLSOptions) -> Bool { left.values == right.values }
 
     /// Returns the options of all TLS listeners: this node's own and the controller listener.
@@ -52,7 +52,8 @@ public struct TLSOptions: Sendable {
             let text = values.text(key)
             return text?.isEmpty == true ? nil : text
         }
-        // PEM text takes precedence over a file, except over the listener's own file.
+        // Inline PEM text takes precedence over a store file, unless the file is set with the
+        // listener's prefix and the PEM text is not.
         func store(_ keys: (location: String, inline: String)) -> StoreSource? {
             let hasOwnFile = values.ownValue(keys.location)?.text?.isEmpty == false
             if let pem = text(keys.inline), !hasOwnFile || values.ownValue(keys.inline) != nil {
@@ -65,7 +66,8 @@ public struct TLSOptions: Sendable {
             [values.ownValue($0.name), config.value($0.name)]
         }
         keyStore = store(Self.keyStoreKeys)
-        // The general key belongs to the general chain, so it is overridden together with it.
+        // Ignore the unprefixed `ssl.keystore.key` if the listener's own key store file overrides
+        // the inline certificate chain, because that key belongs to the chain.
         let chain = text("ssl.keystore.certificate.chain").map { StoreSource.text($0) }
         let isOverridden =
             chain != nil && chain != keyStore && values.ownValue("ssl.keystore.key") == nil
@@ -106,7 +108,7 @@ public struct TLSOptions: Sendable {
     /// The contents of the stores, read once for all contexts.
     struct Contents: Sendable {
         let identity: KeyStore?
-        /// `nil` uses the system's trust roots.
+        /// The trusted CA certificates; `nil` uses the system's trust roots.
         let trusted: TrustStore?
     }
 

@@ -115,7 +115,8 @@ public struct AdminCore: ClientMachine {
         var failures = 0
         var isInFlight = false
         var lastError: ClientError?
-        /// The metadata version in which the target broker was first missing.
+        /// The version of the cached metadata in which the target broker was first missing. The
+        /// call fails if the broker is still missing after a refresh.
         var missedIn: Int?
     }
 
@@ -225,7 +226,8 @@ public struct AdminCore: ClientMachine {
     private mutating func node(_ id: UInt64, _ now: ClientInstant) -> NodeKey? {
         switch pending[id]?.target {
         case nil: return nil
-        // Inactive controllers reject most requests.
+        // When bootstrapped from controllers, send to the active one, because the inactive
+        // controllers reject most requests.
         case .any where settings.network.asksControllers: return controller(now)
         case .any: return network.anyReady(now: now)
         case .controller: return controller(now)
@@ -279,7 +281,7 @@ public struct AdminCore: ClientMachine {
             pending[id]?.missedIn = version
             network.refresh.request()
         }
-        // A connection is needed to refresh the metadata.
+        // Start connecting to any broker, because refreshing the metadata needs a connection.
         _ = network.anyReady(now: now)
         return nil
     }
@@ -312,7 +314,8 @@ public struct AdminCore: ClientMachine {
         }
         if error.losesCoordinator { call.coordinator?.forget() }
         switch error.kafkaError {
-        // An inactive controller responds that it is not the quorum's leader.
+        // Refresh the metadata to find the active controller. An inactive controller responds with
+        // either error.
         case .notController, .notLeaderOrFollower: network.refresh.request()
         default: break
         }

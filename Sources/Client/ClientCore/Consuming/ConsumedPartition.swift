@@ -8,7 +8,8 @@ import KafkaWire
 /// seek.
 final class ConsumedPartition {
     enum State {
-        /// The position must be looked up with this search.
+        /// The partition has no position. It must be looked up with ListOffsets, as the search
+        /// specifies.
         case unknown(OffsetSearch)
         /// The group's committed offset is being fetched.
         case awaitingCommitted
@@ -20,11 +21,13 @@ final class ConsumedPartition {
 
     let id: TopicPartition
     var state: State
-    /// Increases with each seek, which invalidates data fetched earlier.
+    /// A number that increases whenever the position is moved or reset. Data that was fetched under
+    /// an earlier number is discarded.
     var generation: UInt64
     /// The next offset to fetch.
     var fetchOffset = Offset.zero
-    /// The epoch of the batch before `fetchOffset`; `.none` when unknown.
+    /// The leader epoch of the last batch before the fetch offset, for detecting log truncation;
+    /// `.none` if unknown.
     var fetchEpoch = LeaderEpoch.none
     /// The next offset to return to the application.
     var position: Offset?
@@ -69,7 +72,7 @@ final class ConsumedPartition {
         state = .fetching
     }
 
-    /// Clears the position, so that it is looked up with `search`.
+    /// Clears the partition's position, so that a new one is looked up with ListOffsets.
     func lookUp(_ search: OffsetSearch, generation: UInt64) {
         self.generation = generation
         position = nil
@@ -79,7 +82,7 @@ final class ConsumedPartition {
     }
 }
 
-/// How a position is looked up.
+/// Which offset a consumer looks up with ListOffsets for a partition that has no position.
 enum OffsetSearch {
     case earliest
     case latest

@@ -8,21 +8,22 @@ public import KafkaWire
 /// Fetched but unconsumed data is limited to `bufferBytes`, so a stalled reader stops fetching. A
 /// position is the offset of the next record to deliver to the reader.
 public struct ConsumerCore: ClientMachine {
-    /// The events that the core emits to its shell.
+    /// The events and call results that the consumer's state machine emits to its I/O layer.
     public enum Output: Sendable {
-        /// A chunk or an error is ready to be taken.
+        /// Fetched data or an error is ready for the reading task to take.
         case readable
-        /// The result of a `lookUp`.
+        /// The result of an offset lookup by timestamp (`lookUp`), with the caller's waiter id.
         case offsets(UInt64, Result<[TopicPartition: FoundOffset], ClientError>)
-        /// The result of a `findPartitions`.
+        /// The partitions of a topic (`findPartitions`), with the caller's waiter id.
         case partitions(UInt64, Result<[Int32], ClientError>)
-        /// The assignment changes. If there is a ticket, the consumer waits for `finishRebalance`.
+        /// The assignment changes. A revocation carries a ticket number, and the consumer keeps the
+        /// partitions until `finishRebalance` is called with it.
         case rebalance(RebalanceEvent, ticket: UInt64?)
-        /// The result of a `commit`.
+        /// The result of an offset commit (`commit`), with the caller's waiter id.
         case committed(UInt64, ClientError?)
         /// These offsets were committed, manually or automatically.
         case hasCommitted([TopicPartition: CommittedOffset])
-        /// The result of a `fetchCommitted`.
+        /// The group's committed offsets (`fetchCommitted`), with the caller's waiter id.
         case fetched(UInt64, Result<[TopicPartition: CommittedOffset], ClientError>)
         /// `leave` has completed: the consumer has left its group and closed its fetch sessions.
         case left
@@ -49,7 +50,8 @@ public struct ConsumerCore: ClientMachine {
         var waiter: UInt64
         var topic: String
         var deadline: ClientInstant
-        /// The value of `Network.securityFailures` when the wait started.
+        /// The client's count of security failures when the wait started. The wait fails early only
+        /// after a further one.
         var securityFailures: Int
     }
 
@@ -70,7 +72,7 @@ public struct ConsumerCore: ClientMachine {
     private var chunks: [FetchedChunk] = []
     var idleness = ReaderIdleness()
     private var errors: [ClientError] = []
-    /// The size in bytes of the chunks that have not been fully consumed.
+    /// The size in bytes of the fetched data that the application has not fully consumed.
     public private(set) var bufferedBytes = 0
     var offsetQueries: [UInt64: OffsetQuery] = [:]
     var topicWaits: [TopicWait] = []
@@ -186,7 +188,8 @@ public struct ConsumerCore: ClientMachine {
 
     // MARK: Record delivery
 
-    /// Removes and returns the next chunk of a partition that is neither paused nor being revoked.
+    /// Removes and returns the oldest fetched data (chunk) of a partition that is neither paused
+    /// nor being revoked.
     public mutating func takeChunk() -> FetchedChunk? {
         let place = chunks.firstIndex { chunk in
             partitions[chunk.partition].map { !$0.isPaused && !$0.isRevoked } ?? false
@@ -199,7 +202,7 @@ public struct ConsumerCore: ClientMachine {
         errors.isEmpty ? nil : errors.removeFirst()
     }
 
-    /// Releases the buffer space of a chunk that was fully consumed or dropped.
+    /// Releases the buffer space of fetched data that was fully consumed or dropped.
     public mutating func release(_ chunk: FetchedChunk) {
         bufferedBytes -= chunk.size
         network.statistics.consumedBytes += chunk.size
@@ -214,7 +217,8 @@ public struct ConsumerCore: ClientMachine {
     /// Records that the reader has stopped waiting.
     public mutating func readerStoppedWaiting(_ now: ClientInstant) { idleness.endWait(now) }
 
-    /// Returns whether a batch or chunk of this generation is still valid for the partition.
+    /// Returns whether data that was fetched under this generation of the partition's position is
+    /// still valid: the partition is still assigned, and its position has not been moved since.
     public func isCurrent(_ id: TopicPartition, generation: UInt64) -> Bool {
         partitions[id]?.generation == generation
     }
@@ -231,7 +235,8 @@ public struct ConsumerCore: ClientMachine {
         partition.positionEpoch = epoch
     }
 
-    /// Emits `left` once, after `leave` has left the group and closed the fetch sessions.
+    /// Emits the `left` output once, when a closing consumer has left its group and closed its
+    /// fetch sessions.
     mutating func reportIfLeft() {
         guard sessionsEnd != nil, sessions.isEmpty, hasLeft, !hasReportedLeft else { return }
         hasReportedLeft = true
@@ -246,7 +251,7 @@ public struct ConsumerCore: ClientMachine {
     }
 
     mutating func emit(_ error: ClientError) {
-        // A recurring error is queued again only after the reader has taken it.
+        // Do not queue an error again while an equal one is still waiting for the application.
         guard !errors.contains(error) else { return }
         errors.append(error)
         outputs.append(.readable)

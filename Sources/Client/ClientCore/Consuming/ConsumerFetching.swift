@@ -65,7 +65,8 @@ extension ConsumerCore {
         guard case .fetching = partition.state, !partition.isPaused, !partition.isRevoked,
             partition.retryAt.map({ $0 <= now }) ?? true
         else { return false }
-        // Prefetch the next chunk while one is being read.
+        // Keep fetching while at most `max.partition.fetch.bytes` of the partition are buffered, so
+        // that the next data arrives while the application reads the current data.
         return partition.bufferedBytes <= settings.partitionMaxBytes
     }
 
@@ -83,8 +84,8 @@ extension ConsumerCore {
     private mutating func send(_ ids: [TopicPartition], to broker: BrokerID, _ now: ClientInstant) {
         let asked = fetches.values.reduce(0) { $0 + $1.bytes }
         let room = settings.bufferBytes - bufferedBytes - asked
-        // The broker returns the first batch even if it exceeds the limit, so this much room
-        // guarantees progress.
+        // Fetch only if the buffer has room for one partition's maximum. That much guarantees
+        // progress, because the broker returns the first batch even if it exceeds the limit.
         guard room >= min(settings.partitionMaxBytes, settings.bufferBytes) else { return }
         let ids = ids.sorted { $0.topic < $1.topic }
         let usesNames = ids.contains { network.metadata.topics[$0.topic]?.id ?? .zero == .zero }

@@ -163,7 +163,8 @@ extension ConsumerCore {
         }
     }
 
-    /// Reports each new security failure to the reader, once no usable broker is left.
+    /// Reports a new TLS or authentication failure to the application, but only if all brokers have
+    /// been found unusable.
     mutating func reportSecurityFailure() {
         guard network.securityFailures > reportedSecurityFailures, let rejection = network.rejection
         else { return }
@@ -254,7 +255,8 @@ extension ConsumerCore {
         for partition in partitions {
             generations[partition.id] = partition.generation
             let epoch = network.metadata.partition(partition.id)?.leaderEpoch ?? .none
-            // Do not send another request until this one completes or times out.
+            // Send no other OffsetForLeaderEpoch request for this partition until this one
+            // completes or times out.
             partition.retryAt = now + settings.network.requestTimeout
             let part = OffsetForLeaderEpochRequest.OffsetForLeaderPartition(
                 partition: partition.id.partition, currentLeaderEpoch: epoch.rawValue,

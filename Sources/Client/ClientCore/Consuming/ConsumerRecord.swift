@@ -80,7 +80,7 @@ extension ConsumerRecord: Hashable {
     }
 }
 
-/// The fields that the records of a batch share, and the buffer that contains them.
+/// The fields that the records of a batch share, and the buffer that contains their bytes.
 @usableFromInline final class RecordSource: Sendable {
     @usableFromInline let partition: TopicPartition
     @usableFromInline let leaderEpoch: Int32?
@@ -105,16 +105,16 @@ extension ConsumerRecord: Hashable {
     }
 }
 
-/// The positions of a record's fields in its source. They fit in 32 bits, because a batch is
-/// smaller than 2 GiB.
+/// The positions of a record's key, value and headers in its batch's buffer. They fit in 32 bits,
+/// because a batch is smaller than 2 GiB.
 @usableFromInline struct RecordLayout: Sendable {
     @usableFromInline var offset: Offset
     @usableFromInline var timestamp: Int64
     @usableFromInline var keyStart: Int32 = 0
-    /// -1 for null.
+    /// The key's size in bytes; -1 for a null key.
     @usableFromInline var keySize: Int32 = -1
     @usableFromInline var valueStart: Int32 = 0
-    /// -1 for null.
+    /// The value's size in bytes; -1 for a null value.
     @usableFromInline var valueSize: Int32 = -1
     var headersStart: Int32 = 0
     var headersEnd: Int32 = 0
@@ -125,7 +125,7 @@ extension ConsumerRecord: Hashable {
         self.timestamp = timestamp
     }
 
-    /// - Parameter base: the position in the source where the batch's records start.
+    /// - Parameter base: the position in the buffer at which the batch's records start.
     init(_ fields: RecordFields, _ header: RecordBatchHeader, at base: Int) {
         self.init(offset: fields.offset(in: header), timestamp: fields.timestamp(in: header))
         if let key = fields.key {

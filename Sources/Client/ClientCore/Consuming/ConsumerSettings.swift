@@ -116,7 +116,8 @@ public struct ConsumerSettings: Sendable {
         }
     }
 
-    /// How to look up a missing position; `nil` reports an error instead.
+    /// The offset to look up when a partition has no valid position, according to
+    /// `auto.offset.reset`; `nil` for `none`, which reports an error instead.
     var positionSearch: OffsetSearch? {
         if let offsetResetAge { return .age(offsetResetAge) }
         switch offsetReset {

@@ -11,7 +11,7 @@ struct ClientFetchSession {
     }
 
     private(set) var id: Int32 = 0
-    /// 0 requests a new session.
+    /// The fetch session's epoch for the next request; 0 requests a new session.
     private(set) var epoch: Int32 = 0
     private var known: [TopicPartition: Entry] = [:]
 

@@ -4,7 +4,8 @@ public import KafkaWire
 /// The undecoded data of one partition in a Fetch response.
 public struct FetchedChunk: Sendable {
     public var partition: TopicPartition
-    /// The generation of the partition's position that it was fetched for.
+    /// The partition's seek counter when the data was fetched. The data is stale if the counter has
+    /// changed since.
     public var generation: UInt64
     var frame: [UInt8]
     var range: Range<Int>
@@ -12,7 +13,7 @@ public struct FetchedChunk: Sendable {
     var fetchOffset: Offset
     /// The aborted transactions, sorted by first offset.
     var aborted: [(producerID: ProducerID, firstOffset: Offset)]
-    /// The bytes that the chunk counts against the consumer's buffer.
+    /// The size of the fetched data in bytes, which counts against the consumer's buffer limit.
     var size: Int { range.count }
 }
 
@@ -91,7 +92,8 @@ public struct ChunkReader: Sendable {
     private func records(
         _ bytes: RawSpan, _ header: RecordBatchHeader
     ) throws(BatchError) -> ConsumerBatch.Records {
-        // Positions within a batch are 32-bit integers.
+        // Cap the decoded size of a batch at `Int32.max`, because positions within it are stored as
+        // 32-bit integers.
         let limit = min(settings.maxBatchBytes, Int(Int32.max))
         guard header.magic == 2 else { return try legacyRecords(bytes, header, limit) }
         // Uncompressed records are read in place.
@@ -103,7 +105,8 @@ public struct ChunkReader: Sendable {
         try BatchReader.withPayload(bytes, header: header, limit: limit) {
             payload throws(BatchError) in
             var cursor = try RecordCursor(payload, header: header)
-            // A `RecordLayout` is larger than the smallest record, so it counts against the limit.
+            // Count the per-record index (`RecordLayout`) against the batch size limit, because an
+            // entry is larger than the smallest record.
             let room = limit - (isPlain ? 0 : payload.byteCount)
             guard cursor.remainingCount <= room / MemoryLayout<RecordLayout>.stride else {
                 throw .invalid(

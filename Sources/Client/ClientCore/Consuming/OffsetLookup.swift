@@ -21,7 +21,8 @@ public struct FoundOffset: Sendable, Hashable {
 /// An application's offset lookup, which completes when every partition has a result.
 struct OffsetQuery {
     var deadline: ClientInstant
-    /// The value of `Network.securityFailures` when the lookup started.
+    /// The client's count of security failures when the lookup started. The lookup fails early only
+    /// after a further one.
     let securityFailures: Int
     /// The partitions without a result, with their requested timestamps.
     var open: [TopicPartition: Int64]

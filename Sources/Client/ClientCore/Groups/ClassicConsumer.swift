@@ -19,7 +19,8 @@ struct ClassicGenerationState {
 }
 
 extension GroupSettings {
-    /// Whether the member keeps its retained partitions during a rebalance (KIP-429).
+    /// Whether all configured assignors are cooperative, so that a rebalance revokes only the
+    /// partitions that move (KIP-429).
     var isCooperative: Bool { assignors.allSatisfy(\.isCooperative) }
 }
 
@@ -90,7 +91,8 @@ extension ConsumerCore {
         }
     }
 
-    /// Starts a new generation, and decodes the subscriptions of the members to assign to.
+    /// Starts a new group generation after JoinGroup. If this member is the leader, it decodes all
+    /// members' subscriptions in order to compute the assignment.
     mutating func begin(_ generation: Member.Generation) {
         guard let assignor = Assignor(rawValue: generation.protocolName) else { return }
         group?.shares.assignor = assignor

@@ -36,9 +36,9 @@ struct ConsumerGroup {
     var member: ConsumerCore.Member
     var subscription: Subscription?
     var revocation: Revocation?
-    /// The state for the `classic` protocol.
+    /// The consumer's state in its current generation, with `group.protocol=classic`.
     var shares = ClassicGenerationState()
-    /// The state for the `consumer` protocol.
+    /// The consumer's target and reported assignment, with `group.protocol=consumer`.
     var target = ConsumerTarget()
     var nextCommit: ClientInstant?
     /// When the rebalance in progress started for this member.
@@ -99,7 +99,9 @@ extension ConsumerCore {
         }
     }
 
-    /// Completes the revocation with this ticket, after the application has handled it.
+    /// Completes the partition revocation with this ticket number, after the application has
+    /// handled it: commits if auto-commit is enabled, and removes the partitions from the
+    /// assignment.
     public mutating func finishRebalance(_ ticket: UInt64, now: ClientInstant) {
         guard let group, let revocation = group.revocation, revocation.ticket == ticket else {
             return
@@ -110,7 +112,7 @@ extension ConsumerCore {
     }
 
     /// Stops fetching, commits if auto-commit is enabled, revokes all partitions and leaves the
-    /// group. The shell closes the connections after the `left` output.
+    /// group. The I/O layer closes the connections after the `left` output.
     public mutating func leave(now: ClientInstant) {
         if sessionsEnd == nil { endFetching(now) }
         guard var group, !group.isLeaving else { return }
@@ -162,8 +164,9 @@ extension ConsumerCore {
         network.refresh.replace(topics)
     }
 
-    /// Returns the next time at which the group has work. Work that is already due is waiting for
-    /// the coordinator, which has its own deadlines.
+    /// Returns the next time at which the group has a heartbeat, commit, retry or timeout. Times in
+    /// the past are ignored: that work is waiting for the coordinator, whose connection has its own
+    /// deadlines.
     func groupWake(_ now: ClientInstant) -> ClientInstant? {
         guard let group else { return nil }
         return earlier(
@@ -241,7 +244,8 @@ extension ConsumerCore {
     private mutating func handleEviction(_ now: ClientInstant) {
         lose(order)
         group?.revocation = nil
-        // Other members may own the partitions by now and have committed later offsets.
+        // Fail the queued commits, because other members may own the partitions by now and have
+        // committed later offsets.
         dropCommits(.broker(.unknownMemberID, message: "the consumer was removed from the group"))
         group?.step()
     }

@@ -26,8 +26,8 @@ extension ConsumerCore {
         } catch { failGroup(error) }
     }
 
-    /// Returns whether an ownership change must be reported promptly, because other members may be
-    /// waiting for it.
+    /// Returns whether a heartbeat is needed immediately to report changed partition ownership,
+    /// because other members may be waiting for the released partitions.
     private func hasOwnershipChange(_ group: ConsumerGroup) -> Bool {
         group.revocation == nil && reportsOwnedPartitions(group)
     }

@@ -24,9 +24,9 @@ extension ConsumerGroupHeartbeatResponse: GroupHeartbeatResponse {}
 
 /// The group protocols with server-side assignment, which use only heartbeats.
 extension GroupMember {
-    /// Whether the next heartbeat must include all fields: when joining, and after a heartbeat that
-    /// may have been lost. Fields that only a joining member may send, such as a Streams topology,
-    /// must be set only while `isMember` is false.
+    /// Whether the next heartbeat must include all fields: when joining, after a subscription
+    /// change, and after a heartbeat that may have been lost. Fields that only a joining member may
+    /// send, such as a Streams topology, must be set only while `isMember` is false.
     package var sendsEverything: Bool { epoch < 0 || mustRejoin }
 
     /// Returns whether to send a heartbeat now.
@@ -66,7 +66,8 @@ extension GroupMember {
         return request
     }
 
-    /// Handles a heartbeat response, and returns it so that the owner can apply the assignment.
+    /// Handles a heartbeat response, and returns it so that the consumer or Streams client can
+    /// apply the assignment in it.
     package mutating func takeHeartbeat<Request: GroupHeartbeat>(
         of _: Request.Type, _ completion: Completion<Tag>, _ network: inout Network<Tag>,
         _ now: ClientInstant

@@ -16,11 +16,12 @@ package import KafkaWire
 /// Requests go through the owner's `Network`, which any number of members may share. Each member
 /// tags its requests, and the owner passes their completions to `take`.
 package struct GroupMember<Tag> {
-    /// Where the assignment is computed.
+    /// Which node computes the group's assignment.
     package enum Kind: Sendable, Equatable {
-        /// By the group's leader. `type` is the protocol type, such as `consumer` or `connect`.
+        /// The group's leader computes the assignment. `type` is the protocol type, such as
+        /// `consumer` or `connect`.
         case classic(type: String)
-        /// By the coordinator.
+        /// The group coordinator computes the assignment (KIP-848, KIP-1071).
         case coordinated
     }
 
@@ -63,27 +64,28 @@ package struct GroupMember<Tag> {
         case failed
     }
 
-    /// An event that the owner must handle after a response.
+    /// An event from a coordinator response, which the client that owns this group member must
+    /// handle.
     package enum Event {
         /// All members have joined, and the leader must compute the assignment for `assign`.
         case began(Generation)
         /// This member's assignment from the leader.
         case assigned([UInt8])
-        /// The result of a `commit`.
+        /// The result of an offset commit: the error, or `nil` if it succeeded.
         case committed(Commit, ClientError?)
-        /// The result of a `fetchOffsets`.
+        /// The result of fetching the group's committed offsets.
         case fetched(OffsetFetch, Result<[TopicPartition: CommittedOffset], ClientError>)
     }
 
-    /// The outcome of a failed request.
+    /// How a failed coordinator request affects the group member.
     package enum Failure: Error {
         /// The request will be retried. The error, if any, should still be reported to the
         /// application.
         case retrying(ClientError?)
-        /// The member was evicted, and others may own its partitions or tasks by now. The owner
-        /// must call `step(out:)` and rejoin.
+        /// The member was evicted from the group, and others may own its partitions or tasks by
+        /// now. The client must reset the membership with `step(out:)` and rejoin.
         case evicted
-        /// The error is not retriable.
+        /// The error is not retriable, and ends the membership.
         case fatal(ClientError)
     }
 
@@ -145,7 +147,8 @@ package struct GroupMember<Tag> {
         return moments.compactMap { $0 }.filter { $0 > now }.min()
     }
 
-    /// Leaves the generation, and keeps the member's id.
+    /// Resets the membership to `state`, clearing the generation or member epoch and the heartbeat
+    /// timer. The member id is kept.
     package mutating func step(out state: State = .out) {
         self.state = state
         epoch = -1
@@ -213,7 +216,8 @@ package struct GroupMember<Tag> {
     }
 }
 
-/// A kind of coordinator request. The request's tag carries it to the completion.
+/// The kind of a group member's request to its coordinator. It is stored with the request, so that
+/// the response reaches the right handler.
 package enum GroupCall: Sendable, Equatable {
     case findCoordinator
     case join

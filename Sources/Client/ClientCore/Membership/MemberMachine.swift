@@ -1,5 +1,6 @@
-/// A state machine that only takes part in one group, such as a Connect worker's or a Streams
-/// application's membership. It gets the parts of `ClientMachine` that concern its connections.
+/// A client state machine that only takes part in one group, such as a Connect worker's or a
+/// Streams application's membership. An extension implements the connection handling that
+/// `ClientMachine` requires.
 package protocol MemberMachine: ClientMachine {
     var network: Network<GroupCall> { get set }
     /// The outputs that the owner has not taken yet.

@@ -13,8 +13,8 @@ extension GroupMember {
         var notBefore: ClientInstant?
         /// Whether the commit was sent with a member id.
         var namesMember = false
-        /// Whether the member has been evicted since, so that another one may have committed later
-        /// offsets.
+        /// Whether the member has been evicted since this commit was sent. The commit is then not
+        /// retried, because another member may have committed later offsets.
         var isOrphan = false
         package internal(set) var isInFlight = false
     }
@@ -27,7 +27,7 @@ extension GroupMember {
         var deadline: ClientInstant
         var notBefore: ClientInstant?
         var isInFlight = false
-        /// Matches the response to this fetch.
+        /// A serial number that matches the OffsetFetch response to this fetch.
         var number: UInt64 = 0
     }
 

@@ -3,10 +3,11 @@ import KafkaProtocol
 import KafkaSASL
 import KafkaWire
 
-/// Connection setup: version negotiation and, if configured, SASL authentication. The shell fetches
-/// the credentials. No other request is sent during re-authentication (KIP-368).
+/// Connection setup: version negotiation and, if configured, SASL authentication. The I/O layer
+/// fetches the credentials. No other request is sent during re-authentication (KIP-368).
 extension Network {
-    /// Handles the response to a setup request.
+    /// Handles the response to a connection setup request: ApiVersions, SaslHandshake or
+    /// SaslAuthenticate.
     mutating func takeSetupResponse(
         _ frame: [UInt8], to question: NetworkNode<Tag>.ConnectionState.InFlight,
         from key: NodeKey, _ now: ClientInstant
@@ -43,7 +44,8 @@ extension Network {
                 try ask(
                     question, of: key, timeout: isOpening ? setup : settings.requestTimeout, now)
             } catch {
-                // `client.id` is the only field of the ApiVersions request that can be too long.
+                // If ApiVersions cannot be encoded, blame `client.id`, its only field that can be
+                // too long. For a SASL request, blame the credentials.
                 let rejection: ClientError =
                     isOpening
                     ? .invalidSetting(
@@ -64,7 +66,7 @@ extension Network {
         }
     }
 
-    /// Starts authentication by requesting credentials from the shell.
+    /// Starts SASL authentication by requesting the credentials from the I/O layer.
     private mutating func authenticate(_ key: NodeKey, _ now: ClientInstant) {
         guard let sasl = settings.sasl, let id = nodes[key]?.connection else { return }
         let deadline = now + (nodes[key]?.setupTimeout ?? settings.connectTimeout)
@@ -120,22 +122,23 @@ extension Network {
         statistics.securityFailures += 1
     }
 
-    /// Like `reject`, for a node that the client cannot use at all. It does not count as a failed
-    /// authentication.
+    /// Closes the connection to a node that the client cannot use, and records the error so that
+    /// waiting callers can fail immediately. Unlike `reject`, it does not count in the failed
+    /// authentication metric.
     mutating func markUnusable(_ key: NodeKey, _ error: ClientError, now: ClientInstant) {
         fail(key, reason: "\(error)", now: now)
         nodes[key]?.rejection = error
         securityFailures += 1
     }
 
-    /// Returns why the node is unusable, or `nil` if it is usable or no attempt on any node was
-    /// rejected after the first `count` rejections.
+    /// Returns the security failure or other error that makes the node unusable. Returns `nil` if
+    /// it is usable, or if the client's total number of such failures has not risen above `count`.
     func rejection(of key: NodeKey, after count: Int) -> ClientError? {
         securityFailures > count ? nodes[key]?.rejection : nil
     }
 
-    /// Like `rejection(of:after:)`, but only if all brokers are unusable, so that callers can stop
-    /// waiting for any of them.
+    /// Returns the first broker's error if all brokers are unusable and the client's total number
+    /// of security failures has risen above `count`, so that callers can stop waiting.
     func rejection(after count: Int) -> ClientError? { securityFailures > count ? rejection : nil }
 
     /// The first broker's error, if the last attempt to every broker found it unusable.

@@ -2,7 +2,7 @@ import KafkaProtocol
 
 /// The cluster's finalized feature levels, by feature name (KIP-584).
 struct ClusterFeatures: Sendable, Equatable {
-    /// Increases with each change; -1 if unknown.
+    /// The epoch of the finalized features, which increases with each change; -1 if unknown.
     var epoch: Int64 = -1
     var levels: [String: Int16] = [:]
 

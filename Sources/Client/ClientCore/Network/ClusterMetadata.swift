@@ -14,9 +14,9 @@ public struct ClusterMetadata: Sendable {
     }
     public struct Topic: Sendable, Equatable {
         public var name: String
-        /// Zero for brokers before 2.8.
+        /// The topic id; zero for brokers before 2.8.
         public var id: KafkaUUID
-        /// By partition number.
+        /// The topic's partitions, indexed by partition number.
         public var partitions: [Partition]
         public var isInternal: Bool
         /// The topic's error from the Metadata response, if any.
@@ -35,7 +35,7 @@ public struct ClusterMetadata: Sendable {
     public private(set) var clusterID: String?
     /// A broker that accepts controller requests; `.none` if unknown.
     public private(set) var controller = BrokerID.none
-    /// Increases with each change.
+    /// A counter that increases with each change to the cached metadata.
     public private(set) var version = 0
 
     /// Returns the name of the topic with this id.

@@ -3,7 +3,7 @@ package import KafkaWire
 
 /// The outcome of one request: the response frame or an error.
 package struct Completion<Tag> {
-    /// The tag that the sender attached to the request.
+    /// The value that the sender attached to the request, to recognize its outcome.
     package var tag: Tag
     /// The node that the request was sent to.
     var node: NodeKey

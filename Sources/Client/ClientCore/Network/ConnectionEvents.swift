@@ -8,24 +8,25 @@ public struct ConnectionID: Hashable, Comparable, Sendable {
     public static func < (a: ConnectionID, b: ConnectionID) -> Bool { a.rawValue < b.rawValue }
 }
 
-/// A connection event that the shell passes to a client's core.
+/// A connection event that the I/O layer passes to a client's state machine.
 public enum ConnectionEvent: Sendable {
     /// The connection is established, including the TLS handshake if TLS is configured.
     case connected(ConnectionID)
     /// The connection failed or closed. It is reported once, even after a `close` effect.
     case closed(ConnectionID, reason: String)
-    /// Like `closed`, for a security failure that a retry is unlikely to fix.
+    /// The connection was closed because of a security failure that a retry is unlikely to fix.
     case securityFailed(ConnectionID, SecurityFailure)
-    /// The result of `fetchCredentials`.
+    /// The SASL credentials that a `fetchCredentials` effect requested, or the error.
     case credentials(ConnectionID, Result<SaslCredentials, ClientError>)
     /// A frame has arrived, without its length prefix.
     case received(ConnectionID, [UInt8])
 }
 
-/// An action that the shell performs for a client's core, in order.
+/// An action that the I/O layer performs for a client's state machine, in order.
 public enum ConnectionEffect: Sendable {
     case connect(ConnectionID, BrokerAddress)
-    /// The shell must respond with a `credentials` event.
+    /// Obtains the SASL credentials for a connection. The I/O layer must respond with a
+    /// `credentials` event.
     case fetchCredentials(ConnectionID, SaslSettings)
     case send(ConnectionID, OutgoingFrame)
     case close(ConnectionID)
@@ -33,7 +34,7 @@ public enum ConnectionEffect: Sendable {
 
 /// An encoded request, including its length prefix.
 public struct OutgoingFrame: Sendable, Equatable {
-    /// The encoded request without the payloads.
+    /// The encoded request without its record batches, which are in `payloads`.
     public var fields: [UInt8]
     /// Where in `fields` each payload belongs; its `token` is the payload's index.
     public var splices: [Splice]
@@ -56,21 +57,22 @@ public struct OutgoingFrame: Sendable, Equatable {
     }
 }
 
-/// Work that the shell runs once, outside the machine but on the thread that advances it.
+/// Expensive work, such as compressing a batch, that the I/O layer runs once without holding the
+/// state machine's lock, on the thread that advances the state machine.
 public protocol ClientWork: AnyObject {
     func run()
 }
 
-/// A client's protocol state machine. The shell passes in events and the time, and takes out
+/// A client's protocol state machine. The I/O layer passes in events and the time, and takes out
 /// effects and outputs. It calls `advance` after events and at `nextWake`.
 public protocol ClientMachine: SendableMetatype {
     /// The results and events that the machine delivers to the application.
     associatedtype Output: Sendable
     /// Handles a connection event.
     mutating func handle(_ event: ConnectionEvent, now: ClientInstant)
-    /// Returns expensive work that needs no access to the machine. The shell runs it before the
-    /// next `advance`, while other threads may use the machine. `advance` does any work that was
-    /// not run.
+    /// Returns expensive work, such as compression, that needs no access to the state machine. The
+    /// I/O layer runs it before the next `advance`, while other threads may use the state machine.
+    /// `advance` does any work that was not run.
     mutating func takeWork(now: ClientInstant) -> [any ClientWork]
     /// Processes everything that is due: timeouts, requests and outputs.
     mutating func advance(now: ClientInstant)
@@ -78,7 +80,7 @@ public protocol ClientMachine: SendableMetatype {
     mutating func takeEffects() -> [ConnectionEffect]
     /// Returns the outputs since the last call, in order.
     mutating func takeOutputs() -> [Output]
-    /// Returns the measures since the last call.
+    /// Returns the client's statistics since the last call.
     ///
     /// - Parameter timestamp: the wall-clock time, in ms since the epoch.
     mutating func takeStatistics(now: ClientInstant, timestamp: Int64) -> ClientStatistics

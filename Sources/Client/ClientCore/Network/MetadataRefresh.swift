@@ -17,7 +17,7 @@ struct MetadataRefresh {
     /// When the cached metadata expires.
     private(set) var staleAt: ClientInstant?
     private var failures = 0
-    /// Since when a refresh has been due without succeeding.
+    /// Since when a metadata refresh has been due without succeeding, for triggering a rebootstrap.
     private(set) var refreshDueSince: ClientInstant?
 
     /// Requests a refresh, subject to the backoff.
@@ -58,7 +58,8 @@ struct MetadataRefresh {
                 settings.retryBackoff, settings.retryBackoffMax, failures: failures, using: &random)
     }
 
-    /// Returns whether a due refresh has not succeeded for `limit`, and if so restarts the count.
+    /// Returns whether a due metadata refresh has not succeeded for `limit`, and if so restarts
+    /// that period.
     mutating func isStuck(_ limit: Duration, _ now: ClientInstant) -> Bool {
         guard let since = refreshDueSince else {
             refreshDueSince = now

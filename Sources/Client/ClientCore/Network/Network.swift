@@ -5,9 +5,9 @@ import KafkaWire
 /// The connection state of one client, without sockets: connected nodes, their API versions,
 /// in-flight requests, and the metadata for routing.
 ///
-/// A role (producer, consumer) tags each request and reads its outcome from `completions`. Every
-/// request completes exactly once: with the response frame, or with `disconnected` if its
-/// connection closes or it times out. A timeout also closes the connection.
+/// The producer, consumer or admin client tags each request and reads its outcome from
+/// `completions`. Every request completes exactly once: with the response frame, or with
+/// `disconnected` if its connection closes or it times out. A timeout also closes the connection.
 package struct Network<Tag> {
     let settings: NetworkSettings
     /// `connections.max.idle.ms`; `nil` for no limit.
@@ -22,13 +22,13 @@ package struct Network<Tag> {
     private var owners: [ConnectionID: NodeKey] = [:]
     private var nextConnection: UInt64 = 1
     var effects: [ConnectionEffect] = []
-    /// The measures accumulated for `takeStatistics`.
+    /// The statistics accumulated since the last `takeStatistics`.
     var statistics = ClientStatistics()
     /// The number of connections that failed, or closed before their setup completed.
     private(set) var failedConnections = 0
     /// The number of connections closed because of a security failure or an unusable node.
     var securityFailures = 0
-    /// The completed requests that the role has not taken yet.
+    /// The completed requests that the producer, consumer or admin client has not handled yet.
     package private(set) var completions: [Completion<Tag>] = []
 
     package init(_ kind: ClientKind, _ settings: NetworkSettings, seed: UInt64) {
@@ -162,7 +162,8 @@ package struct Network<Tag> {
         return lastProblem
     }
 
-    /// Like `unreachable(after:)`, for one node.
+    /// Returns the reason why this node is unreachable, if its last connection attempt failed and
+    /// the client's total number of failed connections has risen above `count`.
     func unreachable(_ key: NodeKey, after count: Int) -> String? {
         guard failedConnections > count, isFailing(key) else { return nil }
         return nodes[key]?.lastProblem
@@ -209,7 +210,7 @@ package struct Network<Tag> {
         nodes[key]?.throttledUntil = now + pause
     }
 
-    /// Decodes the response to a role's request, and honors its throttle time.
+    /// Decodes the response of a completed request, and honors the throttle time in it.
     package mutating func answer<R: KafkaRequest>(
         _ completion: Completion<Tag>, _: R.Type, _ now: ClientInstant
     ) throws(ClientError) -> R.Response {
@@ -267,7 +268,7 @@ package struct Network<Tag> {
             deadline: purpose == nil ? nil : deadline, now)
     }
 
-    /// Sends one of the connection's setup requests.
+    /// Sends a connection setup request: ApiVersions, SaslHandshake or SaslAuthenticate.
     mutating func ask(
         _ question: NetworkNode<Tag>.ConnectionState.Question, of key: NodeKey,
         timeout: Duration, _ now: ClientInstant
@@ -432,7 +433,8 @@ package struct Network<Tag> {
 
     /// Returns the next time at which `advance` has work or a node may be retried.
     package func nextWake(now: ClientInstant) -> ClientInstant? {
-        // An overdue refresh is waiting for a node, whose own deadlines cause the wakeup.
+        // Set no timer for an overdue metadata refresh. It is waiting for a connection, whose own
+        // deadlines cause the wakeup.
         var wake = refresh.nextWake.flatMap { $0 > now ? $0 : nil }
         wake = earlier(wake, telemetry.nextWake(after: now))
         for node in nodes.values {

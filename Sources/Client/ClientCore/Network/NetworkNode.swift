@@ -12,12 +12,14 @@ struct NetworkNode<Tag> {
         case idle
         case connecting(ConnectionID, deadline: ClientInstant)
         case negotiating(ConnectionID)
-        /// `deadline` applies only until the credentials have been fetched.
+        /// SASL authentication is in progress. `deadline` applies only until the credentials have
+        /// been fetched.
         case authenticating(ConnectionID, deadline: ClientInstant?)
         case ready(ConnectionID)
     }
 
-    /// The purpose of a request other than a setup request.
+    /// What a request is for, which determines the handler of its response. Connection setup
+    /// requests have no purpose.
     enum Purpose {
         case metadata(asked: UTF8Set?)
         case telemetry
@@ -81,7 +83,8 @@ struct NetworkNode<Tag> {
         }
     }
 
-    /// Records a response to a request other than a setup request.
+    /// Records that the broker responded to a request after connection setup, which marks the
+    /// connection as used and healthy.
     mutating func answered(_ now: ClientInstant) {
         lastUsed = now
         lastProblem = nil

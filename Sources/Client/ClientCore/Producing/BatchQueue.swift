@@ -9,7 +9,8 @@ struct BatchQueue: Sequence {
     var isEmpty: Bool { count == 0 }
     var first: ProducerBatch? { isEmpty ? nil : layouts[head] }
 
-    /// The trailing batches that are not sealed yet, oldest first. Batches are sealed in order.
+    /// The batches at the end of the queue that have not been encoded (sealed) yet, oldest first.
+    /// Batches are sealed in order.
     var unsealed: some Sequence<ProducerBatch> {
         let sealed = layouts[head...].lastIndex { $0?.isSealed ?? true }
         return layouts[(sealed.map { $0 + 1 } ?? head)...].lazy.compactMap(\.self)

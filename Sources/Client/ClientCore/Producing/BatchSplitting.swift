@@ -40,8 +40,8 @@ extension ProducerCore {
 }
 
 extension ProducerBatch {
-    /// Splits a sealed batch into two sealed halves, which together reserve as much memory as it
-    /// did.
+    /// Splits an encoded batch into two encoded halves, which together count as many bytes against
+    /// `buffer.memory` as it did.
     fileprivate func halves(_ settings: ProducerSettings) throws -> [ProducerBatch] {
         let bytes = bytes
         // Safe because `UInt8` has no padding.

@@ -11,7 +11,8 @@ struct BlockedCallers {
         var waiter: UInt64
         var topic: String
         var deadline: ClientInstant
-        /// The value of `Network.securityFailures` when the wait started.
+        /// The client's count of security failures when the wait started. The wait fails early only
+        /// after a further one.
         var securityFailures: Int
     }
     /// A flush, which waits for the batches numbered below `before`; `remaining` of them have not
@@ -26,7 +27,8 @@ struct BlockedCallers {
     var topics: [Topic] = []
     var flushes: [Flush] = []
 
-    /// Whether open batches must not linger.
+    /// Whether batches must be sent without waiting for `linger.ms`, because a caller is waiting
+    /// for a flush or for buffer space.
     var skipsLinger: Bool { !flushes.isEmpty || !room.isEmpty }
 
     mutating func batchEnded(_ number: UInt64) {
@@ -35,7 +37,8 @@ struct BlockedCallers {
         }
     }
 
-    /// Records that a split has added another batch with this number.
+    /// Records that splitting an oversized batch has added another batch with the same number,
+    /// which pending flushes must also wait for.
     mutating func batchSplit(_ number: UInt64) {
         for index in flushes.indices where number < flushes[index].before {
             flushes[index].remaining += 1
@@ -93,7 +96,8 @@ struct BlockedCallers {
         return (.timedOut("waiting for the metadata of topic \(wait.topic)\(why)"), ())
     }
 
-    /// Ends all waits.
+    /// Ends all waits: callers waiting for buffer space or metadata get `error`, and flushes
+    /// complete.
     mutating func endAll(_ error: ClientError) -> [ProducerCore.Output] {
         let outputs: [ProducerCore.Output] =
             (room.map(\.waiter) + topics.map(\.waiter)).map { .resumed($0, error) }

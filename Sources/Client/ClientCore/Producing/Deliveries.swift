@@ -1,7 +1,7 @@
 import KafkaWire
 
-/// The completion callback of one record. The core never calls it, but stores it with the record
-/// and hands it back, so that the shell needs no table of waiters.
+/// The completion callback of one record. The producer's state machine never calls it, but stores
+/// it with the record and hands it back, so that the I/O layer needs no table of waiters.
 public struct RecordHandler: Sendable {
     public let end: @Sendable (Result<RecordMetadata, ClientError>) -> Void
 
@@ -19,8 +19,8 @@ public struct Deliveries: Sendable {
     let appendTime: Int64?
     let waiters: [RecordWaiter]
 
-    /// Calls each callback with its record's metadata, in order. The shell must call it outside its
-    /// lock.
+    /// Calls each callback with its record's metadata, in order. It must not be called while the
+    /// producer's lock is held.
     public func emit() {
         for waiter in waiters {
             let metadata = RecordMetadata(

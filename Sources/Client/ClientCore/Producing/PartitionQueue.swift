@@ -17,7 +17,8 @@ final class PartitionQueue {
     var open: ProducerBatch?
     /// The initial capacity of the next batch: the size of the previous one.
     private(set) var expectedBytes = 512
-    /// The initial capacity for the next batch's callbacks: the previous one's count.
+    /// The initial capacity of the next batch's array of callbacks: the number that the previous
+    /// batch had.
     private(set) var expectedWaiters = 0
     /// Full batches that have not been sent.
     var waiting = BatchQueue()
@@ -25,13 +26,14 @@ final class PartitionQueue {
     var unacknowledged: [ProducerBatch] = []
     /// The number of batches that have been sent.
     private var sentCount = 0
-    /// Whether the queue is in `ProducerCore.listed`.
+    /// Whether this partition's queue is in the producer's list of queues with pending batches.
     var isListed = false
     /// The producer's id and epoch that the sequences belong to.
     var producerID = ProducerID.none
     var producerEpoch: Int16 = -1
     var nextSequence: Int32 = 0
-    /// The producer id of the last acknowledged batch, for which the broker therefore has state.
+    /// The producer id of the last acknowledged batch. The partition's leader therefore has
+    /// sequence state for that id.
     private var knownProducer = ProducerID.none
     /// Whether the broker has lost track of the sequence, which must restart in a new epoch once
     /// nothing is in flight.
@@ -65,7 +67,7 @@ final class PartitionQueue {
     var queued: Int { waiting.count + (open == nil ? 0 : 1) }
     var hasInFlight: Bool { unacknowledged.contains(where: \.isInFlight) }
 
-    /// The result of `next`.
+    /// Which batch of a partition the producer may send next, or when one becomes due.
     enum Next {
         case nothing
         /// Nothing can be sent before this instant.
@@ -119,7 +121,8 @@ final class PartitionQueue {
         unacknowledged.append(batch)
     }
 
-    /// Records that a batch, already removed from the queue, was abandoned.
+    /// Records that a batch, already removed from the queue, will not be retried. If it had a
+    /// sequence number, the partition's sequence may now have a gap.
     func abandonBatch(_ batch: ProducerBatch) {
         if batch.sequence != nil { gap = max(gap ?? 0, batch.number) }
     }
@@ -128,10 +131,12 @@ final class PartitionQueue {
         knownProducer = producerID
         if let gap, batch.number > gap { self.gap = nil }
     }
-    /// Whether the sequence can continue only in a new epoch. Batches already sent when a gap
-    /// arises are first retried unchanged, because they may have been written.
+    /// Whether the partition's sequence can continue only in a new producer epoch. Batches that
+    /// were already sent when an abandoned batch left a gap are first retried unchanged, because
+    /// they may have been written.
     var isBroken: Bool { needsNewEpoch || (gap != nil && unacknowledged.isEmpty) }
-    /// Clears the gap state, because the sequence has restarted or will with the next batch.
+    /// Clears the record of a sequence gap or lost producer state, because the partition's sequence
+    /// has restarted or will with the next batch.
     func forgetGap() {
         gap = nil
         needsNewEpoch = false

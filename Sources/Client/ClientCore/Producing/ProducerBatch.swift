@@ -7,8 +7,8 @@ import KafkaWire
 /// records have succeeded or failed, which happens exactly once. Its sequence never changes after
 /// it has been sent, unless the whole partition restarts in a new epoch.
 ///
-/// Once it is closed, it may be sealed while other threads use the producer's core, because they
-/// touch neither the builder nor the bytes.
+/// Once it accepts no more records, it may be encoded without the producer's lock, because other
+/// threads touch neither the builder nor the bytes.
 final class ProducerBatch: ClientWork {
     /// A number that increases across all of the producer's batches.
     let number: UInt64
@@ -22,7 +22,8 @@ final class ProducerBatch: ClientWork {
     private(set) var bytes: [UInt8] = []
     /// The error that occurred while encoding the batch.
     private var sealError: ClientError?
-    /// Whether `assign` will be called, which computes the CRC.
+    /// Whether the batch will get a producer id and sequence number. Its CRC is then computed at
+    /// that point instead of when it is encoded.
     private let isNumbered: Bool
     /// The first record's sequence; `nil` before the first attempt and without idempotence.
     private(set) var sequence: Int32?
@@ -32,7 +33,8 @@ final class ProducerBatch: ClientWork {
     /// When to retry; set only while the batch is waiting for a retry.
     var retryAt: ClientInstant?
     var isInFlight = false
-    /// Whether its records have completed. A response may still arrive afterwards.
+    /// Whether the batch's records have already succeeded or failed. A Produce response may still
+    /// arrive afterwards, for example after a delivery timeout.
     var isDone = false
     /// Whether an attempt ended without a definite rejection, so that the broker may have written
     /// the batch.

@@ -11,7 +11,7 @@ public import KafkaWire
 /// (KIP-360). Each record succeeds or fails exactly once, at most `deliveryTimeout` after its batch
 /// was created.
 public struct ProducerCore: ClientMachine {
-    /// The events that the core emits to its shell.
+    /// The events and call results that the producer's state machine emits to its I/O layer.
     public enum Output: Sendable {
         /// Records that have callbacks were acknowledged.
         case delivered(Deliveries)
@@ -27,9 +27,10 @@ public struct ProducerCore: ClientMachine {
         case transaction(UInt64, ClientError?)
     }
 
-    /// The result of an `append`.
+    /// The result of appending a record to the producer's buffer.
     public enum AppendOutcome: Sendable {
-        /// The record is buffered. If `wakes` is true, the shell must call `advance` soon.
+        /// The record is buffered. If `wakes` is true, a batch was created or filled, and the I/O
+        /// layer must call `advance` soon.
         case appended(wakes: Bool)
         /// The buffer is full. Call `waitForRoom`, then retry.
         case full
@@ -63,8 +64,8 @@ public struct ProducerCore: ClientMachine {
     var topics: UTF8Dictionary<TopicQueues> = [:]
     /// The topic of the last record, cached because most records go to the same topic.
     var recent: TopicQueues?
-    /// The queues with pending batches, in the order in which they were listed. `drain` starts at a
-    /// different one each time.
+    /// The partition queues that have pending batches, in the order in which they got them. Each
+    /// round of sending starts at a different one, for fairness.
     var listed: [PartitionQueue] = []
     var firstListed = 0
     var identity = Identity.needed(notBefore: nil)
@@ -73,7 +74,7 @@ public struct ProducerCore: ClientMachine {
     var nextRequest: UInt64 = 0
     private var nextBatch: UInt64 = 0
     var waits = BlockedCallers()
-    /// `nil` unless the producer has a transactional id.
+    /// The transaction state; `nil` unless the producer has a transactional id.
     let transaction: TransactionState?
     var outputs: [Output] = []
     /// The size in bytes of the records that have not completed.
@@ -249,7 +250,8 @@ public struct ProducerCore: ClientMachine {
 }
 
 extension ProducerSettings {
-    /// The maximum accepted `estimatedSize` of a record.
+    /// The maximum estimated size of a record in bytes: the smaller of `max.request.size` and
+    /// `buffer.memory`, minus a batch header.
     package var largestRecord: Int {
         min(maxRequestSize, bufferMemory) - RecordBatchHeader.byteCount
     }

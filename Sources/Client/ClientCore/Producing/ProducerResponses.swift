@@ -82,7 +82,8 @@ extension ProducerCore {
     ) {
         if error.mayHaveWritten { batch.mayBeWritten = true }
         guard !batch.isDone else {
-            // The batch's records have already failed, and it is unknown whether it was written.
+            // The batch's records have already failed, so drop it without a retry. It is unknown
+            // whether it was written.
             queue.remove(batch)
             abandonBatch(batch, of: queue)
             return
@@ -120,7 +121,8 @@ extension ProducerCore {
             if transaction != nil { return !isOldest }
             if isOldest {
                 queue.needsNewEpoch = true
-                // After a gap, an out-of-order error means only that the abandoned batch is
+                // Assume that the broker has lost the producer's state, unless a batch was
+                // abandoned earlier: an out-of-order error then means only that this batch is
                 // missing.
                 if error.kafkaError == .unknownProducerID || queue.gap == nil {
                     queue.isForgotten = true

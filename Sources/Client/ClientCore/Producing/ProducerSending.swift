@@ -32,7 +32,8 @@ extension ProducerCore {
         scheduleWake(now)
     }
 
-    /// Returns the batches to seal, because compressing and copying them is expensive.
+    /// Returns the batches that are ready to be encoded. Compressing and copying them is expensive,
+    /// so it is done without the producer's lock.
     public mutating func takeWork(now: ClientInstant) -> [any ClientWork] {
         guard fatal == nil else { return [] }
         var work: [ProducerBatch] = []
@@ -80,7 +81,8 @@ extension ProducerCore {
             }
         }
         for load in loads {
-            // A request that cannot be sent is fatal, and closes the connections too.
+            // Stop if an earlier request could not be sent, which has failed the producer and
+            // closed its connections.
             guard fatal == nil else { return false }
             send(load.batches, to: load.leader, now)
         }
@@ -101,8 +103,8 @@ extension ProducerCore {
         return queue.next(
             now, linger: settings.linger,
             hurries: waits.skipsLinger || transaction?.isCommitting ?? false,
-            // The broker must be able to deduplicate every batch with an unknown outcome, even
-            // while the oldest is being retried.
+            // With idempotence, limit the outstanding batches to the five that a broker remembers,
+            // so that it can deduplicate each of them even while the oldest is being retried.
             most: settings.isIdempotent ? min(inFlight, Self.deduplicatedBatches) : inFlight)
     }
 
@@ -128,7 +130,8 @@ extension ProducerCore {
     ) {
         let usesNames = batches.contains { $0.queue.topicID == .zero }
         var limit: Int16 = usesNames ? 12 : .max
-        // From version 12 on, the broker adds partitions to transactions implicitly.
+        // Without KIP-890 transactions, use at most Produce version 11: from version 12 on, the
+        // broker adds partitions to transactions implicitly.
         if let transaction, !transaction.raisesEpochs { limit = 11 }
         guard let version = network.version(of: .produce, .broker(leader), atMost: limit) else {
             return fail(.unsupportedRequest(.produce, broker: "broker \(leader)"), now: now)

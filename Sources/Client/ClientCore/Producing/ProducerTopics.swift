@@ -47,7 +47,8 @@ extension ProducerCore {
             topic.lastUsed = lastUsed
             let known = network.metadata.topics[name]
             let exists = known != nil && known?.error == nil
-            // A missing topic is requested repeatedly, so it expires sooner.
+            // A topic that does not exist is requested repeatedly, so drop it after
+            // `retry.backoff.max.ms` of disuse instead of `metadata.max.idle.ms`.
             let limit = exists ? settings.metadataMaxIdle : settings.network.retryBackoffMax
             if lastUsed + min(limit, settings.metadataMaxIdle) < now {
                 idle.insert(name)

@@ -7,7 +7,7 @@ final class TopicQueues {
         case forgotten
         /// The topic's metadata is requested but not known yet.
         case awaited
-        /// Records can be added.
+        /// The topic's partitions are known, so records can be appended.
         case open
     }
 

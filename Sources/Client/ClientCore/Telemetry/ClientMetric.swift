@@ -10,7 +10,8 @@ public struct ClientMetric: Sendable, Equatable {
 }
 
 extension ClientMetric {
-    /// The metric groups, by the prefix of their names in pushes.
+    /// The metric name prefixes that select a metric group of their own, such as
+    /// `consumer-fetch-manager-metrics`.
     private static let subgroups = ["node", "fetch.manager", "coordinator"]
 
     /// - Parameter prefix: the leading part of the series' name, which identifies the kind of

@@ -45,7 +45,7 @@ public struct ClientTelemetry: Sendable {
     private(set) var state: State
     private(set) var subscription: Subscription?
     private(set) var instanceID: KafkaUUID?
-    /// The metrics accumulated so far.
+    /// The client's metrics accumulated so far, from which telemetry pushes are built.
     var ledger: MetricAccumulator
     /// The resource labels, such as `group_id`.
     var labels: [String: String] = [:]
@@ -54,7 +54,7 @@ public struct ClientTelemetry: Sendable {
     private var refused: Set<CompressionType> = []
     private var waits: [Wait] = []
     private var results: [(id: UInt64, result: Result<KafkaUUID, ClientError>)] = []
-    /// The permanent error for which no instance id can be obtained.
+    /// The permanent error that prevents the client from obtaining a client instance id.
     private var failure: ClientError?
 
     init(_ kind: ClientKind, isEnabled: Bool) {
@@ -63,7 +63,7 @@ public struct ClientTelemetry: Sendable {
         if !isEnabled { failure = .invalidState("enable.metrics.push is false") }
     }
 
-    // MARK: Shell interface
+    // MARK: Interface for the I/O layer
 
     /// Registers a wait for the client instance id. `takeFinishedWaits` returns the result.
     public mutating func waitForInstanceID(_ id: UInt64, until deadline: ClientInstant) {

@@ -19,7 +19,8 @@ struct MetricAccumulator: Sendable {
         }
     }
 
-    /// Identifies a sampled metric and, for a per-broker metric, the broker.
+    /// Identifies a metric whose average and maximum are tracked and, for a per-broker metric, the
+    /// broker.
     struct SampleKey: Hashable, Comparable, Sendable {
         var name: String
         var node: String?
@@ -39,21 +40,22 @@ struct MetricAccumulator: Sendable {
     private static let withoutMaximum: Set = ["poll.idle.ratio"]
     private var gauges: [String: Int] = [:]
     private var samples: [SampleKey: Samples] = [:]
-    /// The totals and time of the last accepted push; `nil` before the first.
+    /// The counter totals and the time of the last telemetry push that the broker accepted; `nil`
+    /// before the first.
     private var before: (totals: [String: Int], time: ClientInstant)?
-    /// The totals and time of the push in flight.
+    /// The counter totals and the time of the telemetry push in flight.
     private var inPush: (totals: [String: Int], time: ClientInstant)?
     /// When counting began; `epochOffset` converts a monotonic instant to wall-clock time.
     private var began = ClientInstant(nanoseconds: 0)
     private var epochOffset: Int64 = 0
     private var hasStarted = false
 
-    /// The series for the next push.
+    /// The metric data points for the next telemetry push.
     private(set) var series: [MetricSeries] = []
 
     init(_ kind: ClientKind) { self.kind = kind }
 
-    /// Records measures: counters are added, and gauges are replaced.
+    /// Records a client's statistics: counters are added, and gauges are replaced.
     ///
     /// - Parameter timestamp: the wall-clock time, in ms since the epoch.
     mutating func track(_ statistics: ClientStatistics, timestamp: Int64, _ now: ClientInstant) {
@@ -65,14 +67,16 @@ struct MetricAccumulator: Sendable {
         if keepsSamples { sample(statistics) }
     }
 
-    /// Marks all totals as pushed, and resets the averages.
+    /// Starts a new telemetry interval: deltas and rates are measured from the current totals, and
+    /// averages and maxima are reset.
     mutating func startInterval(_ now: ClientInstant) {
         before = (totals, now)
         inPush = nil
         samples = [:]
     }
 
-    /// Computes `series` for a push, including `statistics`, which have not been recorded yet.
+    /// Computes the data points for a telemetry push. They include `statistics`, the client's
+    /// latest activity, which has not been added to the totals yet.
     mutating func preparePush(of statistics: ClientStatistics, _ now: ClientInstant) {
         var all = self
         all.count(statistics)

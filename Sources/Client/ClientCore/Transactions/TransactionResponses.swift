@@ -90,7 +90,8 @@ extension ProducerCore {
             guard error.losesCoordinator || error.isRetriable else {
                 return offsetsFailed(waiter, error, transaction, now)
             }
-            // The error concerns the group coordinator, not the transaction coordinator.
+            // Rediscover the group's coordinator, which this error concerns, and keep the
+            // transaction coordinator.
             if error.losesCoordinator,
                 let index = transaction.offsets.firstIndex(where: { $0.waiter == waiter })
             {
@@ -141,7 +142,8 @@ extension ProducerCore {
 
     // MARK: Errors
 
-    /// Decodes the response to a coordinator request, and marks the step as finished.
+    /// Decodes the response to a transaction's coordinator request, allows the next request, and
+    /// resets the retry backoff if decoding succeeds.
     private mutating func answer<R: KafkaRequest>(
         _ completion: Completion<Tag>, _ type: R.Type, _ now: ClientInstant
     ) throws(ClientError) -> R.Response {

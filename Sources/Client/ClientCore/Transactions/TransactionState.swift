@@ -24,7 +24,8 @@ final class TransactionState {
         var deadline: ClientInstant
         /// Whether to begin a transaction once the producer is ready.
         var opens = false
-        /// The value of `Network.securityFailures` when the wait started.
+        /// The client's count of security failures when the wait started. The wait fails early only
+        /// after a further one.
         var securityFailures = 0
     }
 
@@ -40,8 +41,8 @@ final class TransactionState {
     let id: String
     var phase = Phase.unprepared
     var coordinator: CoordinatorLookup
-    /// Whether this transaction uses the KIP-890 protocol to add partitions and to end
-    /// (`ClusterFeatures`).
+    /// Whether this transaction uses the KIP-890 protocol (`transaction.version` 2), in which
+    /// brokers add partitions implicitly and bump the producer epoch when it ends.
     var raisesEpochs = false
     var participants: [PartitionQueue] = []
     var offsets: [Offsets] = []
@@ -57,7 +58,7 @@ final class TransactionState {
     var isBusy = false
     private(set) var notBefore: ClientInstant?
     private var failures = 0
-    /// The callers that are waiting for `ready`, in order.
+    /// The callers that are waiting to initialize transactions or to begin one, in order.
     var beginnings: [Wait] = []
     /// The caller that is waiting for the commit or abort; `nil` if it is no longer waiting.
     var ending: Wait?
@@ -75,7 +76,8 @@ final class TransactionState {
         }
     }
     var isCommitting: Bool { if case .ending(commits: true) = phase { true } else { false } }
-    /// Whether unsent records must be dropped.
+    /// Whether the transaction has failed or is being aborted, so that its unsent records must be
+    /// dropped.
     var isLost: Bool {
         switch phase {
         case .abortable, .ending(commits: false): true
@@ -113,7 +115,8 @@ final class TransactionState {
     func isDue(_ now: ClientInstant) -> Bool {
         !isBusy && (notBefore.map { $0 <= now } ?? true)
     }
-    /// Delays the retry of a step by `pause`, which receives the number of consecutive failures.
+    /// Delays the retry of a failed coordinator request by `pause`, which receives the number of
+    /// consecutive failures.
     func delay(_ now: ClientInstant, _ pause: (Int) -> Duration) {
         failures += 1
         notBefore = now + pause(failures)

@@ -136,7 +136,8 @@ extension ProducerCore {
     ) {
         guard let node = ready(transaction, now) else { return }
         transaction.hasStarted = true
-        // Versions 4 and later are for brokers, which batch many transactions.
+        // Use at most AddPartitionsToTxn version 3. Later versions are for brokers, which batch
+        // many transactions.
         request(.addPartitionsToTxn, node, atMost: 3, .addPartitions(queues), now) { _ in
             AddPartitionsToTxnRequest(
                 v3AndBelowTransactionalID: transaction.id, v3AndBelowProducerID: id.rawValue,

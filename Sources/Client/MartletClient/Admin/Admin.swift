@@ -117,7 +117,7 @@ public final class Admin: Sendable {
         return value
     }
 
-    /// Like `exchange`, but passes only the response and its version to `read`.
+    /// Sends a request with retries, and passes only the response and its version to `read`.
     func call<R: KafkaRequest, Value: Sendable>(
         _ target: AdminTarget, atLeast least: Int16 = 0, atMost limit: Int16 = .max,
         _ build: @escaping @Sendable (Int16) -> R,
@@ -128,7 +128,8 @@ public final class Admin: Sendable {
         }
     }
 
-    /// Like `exchange`, for a request and response that do not depend on the version.
+    /// Sends a request that is the same for all API versions, with retries, and passes the response
+    /// to `read`.
     func call<R: KafkaRequest, Value: Sendable>(
         _ target: AdminTarget, _ request: R,
         read: @escaping @Sendable (R.Response) throws(ClientError) -> Value

@@ -28,7 +28,8 @@ public struct ConfigResource: Sendable, Hashable, Comparable {
         (a.kind.rawValue, UTF8Key(a.name)) < (b.kind.rawValue, UTF8Key(b.name))
     }
 
-    /// The node to send requests to. Only a broker itself knows its own configs.
+    /// The node that handles requests for this resource: the broker itself for broker and broker
+    /// logger configs, which only it knows, and otherwise any broker.
     fileprivate var target: AdminTarget {
         guard kind == .broker || kind == .brokerLogger, let id = Int32(name) else { return .any }
         return .broker(BrokerID(id))
@@ -142,7 +143,8 @@ extension Admin {
         let asksControllers = settings.network.asksControllers
         return try await atTargets(
             changes.keys.sorted(),
-            // The active controller can also alter the configs of offline brokers.
+            // When bootstrapped from controllers, send all but logger changes to the active
+            // controller, which can also alter the configs of offline brokers.
             by: { asksControllers && $0.kind != .brokerLogger ? .controller : $0.target }
         ) { target, resources throws(ClientError) in
             let request = Self.request(changes, resources, validateOnly)

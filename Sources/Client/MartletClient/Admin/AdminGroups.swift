@@ -22,7 +22,7 @@ public struct GroupDescription: Sendable, Hashable {
         @ComparedByBytes public var instanceID: String?
         @ComparedByBytes public var clientID: String
         public var host: String
-        /// `nil` in a classic group.
+        /// The member epoch; `nil` in a classic group.
         public var epoch: Int32?
         public var subscribedTopics: [String]
         /// The subscribed RE2J pattern (KIP-848).
@@ -109,7 +109,8 @@ extension Admin {
                 }
             }
             do throws(ClientError) { return try await self.describeClassicGroup(id) } catch {
-                // If neither request finds the group, the first error is more informative.
+                // If neither ConsumerGroupDescribe nor DescribeGroups finds the group, throw the
+                // first request's error, which is more informative.
                 if reason.kafkaError == nil || error.kafkaError != .groupIDNotFound {
                     reason = error
                 }

@@ -48,7 +48,8 @@ public struct ActiveProducer: Sendable, Hashable {
     public var lastSequence: Int32
     /// Milliseconds since the epoch.
     public var lastTimestamp: Int64
-    /// -1 if no transaction has completed.
+    /// The transaction coordinator's epoch in the producer's last marker; -1 if no transaction has
+    /// completed.
     public var coordinatorEpoch: Int32
     /// The first offset of the open transaction; `nil` if there is none.
     public var transactionStart: Offset?

@@ -68,9 +68,9 @@ public struct AccessRule: Sendable, Hashable {
     public var resource: Resource?
     @ComparedByBytes public var name: String?
     public var pattern: Pattern?
-    /// `User:alice`
+    /// The principal, such as `User:alice`.
     @ComparedByBytes public var principal: String?
-    /// An address, or `*`.
+    /// The client's IP address, or `*` for any.
     @ComparedByBytes public var host: String?
     public var operation: Operation?
     public var permission: Permission?

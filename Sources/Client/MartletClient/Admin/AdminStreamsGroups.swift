@@ -53,7 +53,7 @@ public struct StreamsGroupDescription: Sendable, Hashable {
     public var state: String
     public var epoch: Int32
     public var assignmentEpoch: Int32
-    /// `nil` until the first member has sent the topology.
+    /// The epoch of the group's topology; `nil` until the first member has sent the topology.
     public var topologyEpoch: Int32?
     public var subtopologies: [Subtopology]
     public var members: [Member]

@@ -5,7 +5,8 @@ public import KafkaWire
 /// A topic to create.
 public struct NewTopic: Sendable {
     public var name: String
-    /// `nil` uses the broker's default, as it does for `replicationFactor`.
+    /// The number of partitions; `nil` uses the broker's default, as it does for
+    /// `replicationFactor`.
     public var partitions: Int32?
     public var replicationFactor: Int16?
     /// The replicas of each partition, leader first. If not empty, it overrides `partitions` and
@@ -27,7 +28,8 @@ public struct NewTopic: Sendable {
 
 /// The metadata of a newly created topic.
 public struct CreatedTopic: Sendable, Hashable {
-    /// Zero for brokers before 2.8. Brokers before 2.4 also report both counts as -1.
+    /// The topic id; zero for brokers before 2.8. Brokers before 2.4 also report the partition
+    /// count and the replication factor as -1.
     public var id: KafkaUUID
     public var partitions: Int32
     public var replicationFactor: Int16
@@ -212,7 +214,8 @@ extension Admin {
             }.sorted { $0.partition < $1.partition })
     }
 
-    /// - Parameter topics: `nil` for all.
+    /// Requests the metadata of `topics`, or of all topics if it is `nil`, without auto-creating
+    /// any.
     func metadata(_ topics: [String]?) async throws(ClientError) -> MetadataResponse {
         try await call(
             .any,

@@ -23,7 +23,9 @@ extension Dictionary where Key == String {
         }
     }
 
-    /// Converts byte-exact results, merged as by `init(results:)` in the order of their bytes.
+    /// Converts results keyed by exact UTF-8 bytes to a `String`-keyed dictionary. Canonically
+    /// equivalent names share one entry: a failure if there is one, otherwise the first in byte
+    /// order.
     init<Success>(merging results: UTF8Dictionary<Value>)
     where Value == Result<Success, ClientError> {
         self.init(results: results.sortedByKey().map { ($0.key, $0.value) })

@@ -12,10 +12,10 @@ struct ClientTracing: Sendable {
     private let clientID: String
     private let groupID: String?
 
-    /// The maximum number of records whose producer spans one span links to.
+    /// The maximum number of a batch's records whose send spans a poll span links to.
     private static let linkLimit = 128
 
-    /// `nil` when there is no tracer.
+    /// Returns `nil` if tracing is disabled, that is, if `tracer` is the no-op tracer.
     init?(_ tracer: any Tracer, clientID: String, groupID: String? = nil) {
         if tracer is NoOpTracer { return nil }
         self.tracer = tracer
