@@ -80,7 +80,6 @@ public struct ConsumerCore: ClientMachine {
     private var hasReportedLeft = false
     var nextGeneration: UInt64 = 1
     var outputs: [Output] = []
-    var checkedMetadata = 0
     /// The number of security failures that were already reported to the reader or need no report.
     var reportedSecurityFailures = 0
     var isClosed = false

@@ -34,7 +34,7 @@ extension ConsumerCore {
             case .out: if !hasCommitsOfRevoked { try join(now) }
             case .assigning: try assignMembers(now)
             case .stable:
-                if group.member.mustRejoin || hasSubscriptionChanged(group) { rejoin(now) }
+                if group.member.mustRejoin || hasSubscriptionChanged(group) { rejoin() }
             case .joining, .syncing, .leaving, .left, .failed: break
             }
         } catch { failGroup(error) }
@@ -56,9 +56,9 @@ extension ConsumerCore {
     }
 
     /// Rejoins the group. Unless the member is cooperative, it revokes all partitions first.
-    private mutating func rejoin(_ now: ClientInstant) {
+    private mutating func rejoin() {
         group?.member.rejoin()
-        if group?.settings.isCooperative == false, !order.isEmpty { revoke(order, now) }
+        if group?.settings.isCooperative == false, !order.isEmpty { revoke(order) }
     }
 
     private mutating func join(_ now: ClientInstant) throws(ClientError) {
@@ -162,7 +162,7 @@ extension ConsumerCore {
         if !gone.isEmpty {
             // Rejoin, so that the group can assign the revoked partitions to the members waiting
             // for them.
-            revoke(gone.sorted(), now)
+            revoke(gone.sorted())
             group?.member.mustRejoin = true
         }
     }

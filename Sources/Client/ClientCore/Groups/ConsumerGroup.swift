@@ -176,7 +176,7 @@ extension ConsumerCore {
     /// Leaves the group once all partitions are revoked and all commits have completed.
     private mutating func leaveGroup(_ now: ClientInstant) {
         guard let group, group.revocation == nil else { return }
-        guard order.isEmpty else { return revoke(order, now) }
+        guard order.isEmpty else { return revoke(order) }
         guard group.member.commits.isEmpty else { return }
         switch group.settings.groupProtocol {
         case .classic: self.group?.member.leave(&network, now)
@@ -197,7 +197,7 @@ extension ConsumerCore {
         } catch {
             switch error {
             case .retrying(let error): if let error { emit(error) }
-            case .evicted: handleEviction(now)
+            case .evicted: handleEviction()
             case .fatal(let error): failGroup(error)
             }
         }
@@ -224,7 +224,7 @@ extension ConsumerCore {
 
     /// Starts revoking partitions: stops fetching them and notifies the application.
     /// `finishRebalance` removes them, and commits their positions if auto-commit is enabled.
-    mutating func revoke(_ ids: [TopicPartition], _ now: ClientInstant) {
+    mutating func revoke(_ ids: [TopicPartition]) {
         guard !ids.isEmpty else { return }
         let ticket = takeGeneration()
         group?.revocation = .init(ticket: ticket, partitions: Set(ids))
@@ -241,7 +241,7 @@ extension ConsumerCore {
     }
 
     /// Resets the membership after the group has evicted this member, so that it rejoins.
-    private mutating func handleEviction(_ now: ClientInstant) {
+    private mutating func handleEviction() {
         lose(order)
         group?.revocation = nil
         // Fail the queued commits, because other members may own the partitions by now and have

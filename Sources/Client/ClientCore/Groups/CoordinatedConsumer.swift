@@ -100,7 +100,7 @@ extension ConsumerCore {
         }
         let owned = Set(order)
         let gone = owned.subtracting(target)
-        guard gone.isEmpty else { return revoke(gone.sorted(), now) }
+        guard gone.isEmpty else { return revoke(gone.sorted()) }
         add(target.subtracting(owned).sorted(), now)
         guard knowsAll, let began = group.rebalancing else { return }
         network.statistics.recordRebalance(now - began)

@@ -9,10 +9,9 @@ import KafkaWire
 final class PartitionQueue {
     let topic: String
     let partition: Int32
-    /// The partition's leader according to the metadata of `metadataVersion`.
+    /// The partition's leader according to the cached metadata; `nil` if it is unknown.
     var leader: BrokerID?
     var topicID = KafkaUUID.zero
-    var metadataVersion = -1
     /// The batch that new records are appended to.
     var open: ProducerBatch?
     /// The initial capacity of the next batch: the size of the previous one.

@@ -18,7 +18,7 @@ extension JAASEntry {
     }
 
     func userAndPassword(
-        _ given: ClientProperties, for mechanism: SaslMechanism
+        for mechanism: SaslMechanism
     ) throws(ClientError) -> (String, Secret) {
         guard isFor(mechanism) else {
             throw Self.reject(

@@ -119,7 +119,7 @@ extension SaslSettings {
             self = known
             return
         }
-        let (username, password) = try login.userAndPassword(given, for: mechanism)
+        let (username, password) = try login.userAndPassword(for: mechanism)
         switch mechanism {
         case .plain: self = .plain(username: username, password: password)
         case .scramSHA256: self = .scram(.sha256, username: username, password: password)
