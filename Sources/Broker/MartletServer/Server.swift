@@ -24,7 +24,6 @@ public final class Server: Sendable {
     private let clients: ClientListeners
     private let maintenance: Maintenance
     private let monitoring: Monitoring
-    private let logger: Logger
 
     /// The advertised client listeners, with the ports that were actually bound.
     public let listeners: [NodeOptions.Listener]
@@ -39,7 +38,7 @@ public final class Server: Sendable {
         group: MultiThreadedEventLoopGroup, acceptGroup: MultiThreadedEventLoopGroup,
         pool: IOThreads,
         shell: NodeShell, channels: [any Channel], clients: ClientListeners,
-        maintenance: Maintenance, monitoring: Monitoring, logger: Logger,
+        maintenance: Maintenance, monitoring: Monitoring,
         listeners: [NodeOptions.Listener], clusterID: String
     ) {
         self.group = group
@@ -50,7 +49,6 @@ public final class Server: Sendable {
         self.clients = clients
         self.maintenance = maintenance
         self.monitoring = monitoring
-        self.logger = logger
         self.listeners = listeners
         self.clusterID = clusterID
     }
@@ -148,7 +146,7 @@ public final class Server: Sendable {
         let server = Server(
             group: group, acceptGroup: acceptGroup, pool: pool, shell: shell, channels: channels,
             clients: clients,
-            maintenance: maintenance, monitoring: monitoring, logger: logger,
+            maintenance: maintenance, monitoring: monitoring,
             listeners: options.listeners,
             clusterID: view.settings.clusterID)
         if options.isAlone { try server.awaitService() }

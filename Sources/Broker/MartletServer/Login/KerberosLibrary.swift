@@ -13,11 +13,6 @@ struct KerberosLibrary: @unchecked Sendable {
         var length = 0
         var value: UnsafeMutableRawPointer?
     }
-    /// `gss_OID_desc`
-    struct Identifier {
-        var length: UInt32
-        var elements: UnsafeMutableRawPointer?
-    }
 
     typealias Register = @convention(c) (UnsafePointer<CChar>) -> Status
     typealias Accept =
