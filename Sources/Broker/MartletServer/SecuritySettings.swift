@@ -14,20 +14,18 @@ struct SecuritySettings {
     init(
         _ file: BrokerConfig, overriddenBy dynamic: DynamicSecurityConfigs, isAlone: Bool
     ) throws(NodeError) {
-        let config: BrokerConfig
-        do throws(ConfigError) { config = try file.overridden(by: dynamic) } catch {
-            throw NodeError(error.description)
+        func overridden(by configs: DynamicSecurityConfigs) throws(NodeError) -> BrokerConfig {
+            do throws(ConfigError) { return try file.overridden(by: configs) } catch {
+                throw NodeError(error.description)
+            }
         }
+        let config = try overridden(by: dynamic)
         try Self.checkListeners(of: file, remainIn: config)
         try Self.checkStoreSources(dynamic, config)
         try SecurityPlugIns.check(config)
         // Ignore dynamic changes to the listeners when reading the TLS and SASL settings: a
         // listener that only the dynamic configs add is not bound, so its keys do not matter.
-        let served: BrokerConfig
-        do throws(ConfigError) { served = try file.overridden(by: dynamic.withoutListeners) } catch
-        {
-            throw NodeError(error.description)
-        }
+        let served = try overridden(by: dynamic.withoutListeners)
         tls = try TLSOptions.all(served)
         logins = try SaslOptions(served, isAlone: isAlone)
     }
