@@ -184,28 +184,16 @@ package struct RebalancePlanner {
         let room = measure.mean - measure.load(of: target, state)
         // Replicas are sorted largest first. Count the leading ones that would take a broker past
         // the mean, and those that are large enough to bring both brokers into the balanced range.
-        let fitting = Self.count(hosted) { partition in
+        let fitting = hosted.prefixLength { partition in
             measure.load(of: partition, on: source, state) > surplus
                 || measure.load(of: partition, on: target, state) > room
         }
-        let enough = Self.count(hosted) { partition in
+        let enough = hosted.prefixLength { partition in
             measure.load(of: partition, on: source, state) >= excess
                 && measure.load(of: partition, on: target, state) >= shortage
         }
         return hosted[min(fitting, enough)..<enough].last(where: helps)
             ?? hosted[max(fitting, enough)...].first(where: helps)
             ?? hosted[..<fitting].last(where: helps)
-    }
-
-    /// Returns the length of the prefix that satisfies `isLarge`. All matching elements must
-    /// precede the others.
-    private static func count(_ list: [Int], _ isLarge: (Int) -> Bool) -> Int {
-        var low = 0
-        var high = list.count
-        while low < high {
-            let middle = (low + high) / 2
-            if isLarge(list[middle]) { low = middle + 1 } else { high = middle }
-        }
-        return low
     }
 }

@@ -136,9 +136,10 @@ struct ReplicaDistribution {
         replicas[partition][place] = target
         bytes[source] -= partitions[partition].size
         bytes[target] += partitions[partition].size
-        let old = Self.place(of: partition, in: hosted[source])
+        let old = hosted[source].prefixLength { $0 < partition }
+        let new = hosted[target].prefixLength { $0 < partition }
         hosted[source].remove(at: old)
-        hosted[target].insert(partition, at: Self.place(of: partition, in: hosted[target]))
+        hosted[target].insert(partition, at: new)
         guard place == 0 else { return }
         leaders[source] -= 1
         leaders[target] += 1
@@ -152,17 +153,6 @@ struct ReplicaDistribution {
         replicas[partition].swapAt(0, place)
     }
 
-    /// Returns the index or insertion point of `partition` in a sorted list.
-    private static func place(of partition: Int, in list: [Int]) -> Int {
-        var low = 0
-        var high = list.count
-        while low < high {
-            let middle = (low + high) / 2
-            if list[middle] < partition { low = middle + 1 } else { high = middle }
-        }
-        return low
-    }
-
     /// The changes from the original layout, sorted by partition.
     var changes: [RebalancePlan.Change] {
         partitions.indices.compactMap { index in
@@ -172,5 +162,19 @@ struct ReplicaDistribution {
                 partition: partitions[index].id, from: partitions[index].replicas, to: target,
                 size: partitions[index].size)
         }.sorted { $0.partition < $1.partition }
+    }
+}
+
+extension [Int] {
+    /// Returns the number of leading elements that satisfy `predicate`, by binary search. All
+    /// matching elements must precede the others.
+    func prefixLength(where predicate: (Int) -> Bool) -> Int {
+        var low = 0
+        var high = count
+        while low < high {
+            let middle = (low + high) / 2
+            if predicate(self[middle]) { low = middle + 1 } else { high = middle }
+        }
+        return low
     }
 }
