@@ -61,8 +61,7 @@ extension ConsumerWaiters {
     func left() {
         let waiter = state.withLock { state in
             state.hasLeft = true
-            defer { state.leaving = nil }
-            return state.leaving
+            return state.leaving.take()
         }
         waiter?.resume()
     }

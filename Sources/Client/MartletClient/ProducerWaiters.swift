@@ -29,12 +29,7 @@ final class ProducerWaiters: Sendable {
     }
 
     /// Returns and clears the first failure of a record that had no callback.
-    func takeFailure() -> ClientError? {
-        state.withLock { state in
-            defer { state.failure = nil }
-            return state.failure
-        }
-    }
+    func takeFailure() -> ClientError? { state.withLock { $0.failure.take() } }
 
     /// Makes the next `flush` throw `error`, unless an earlier error is pending.
     func recordFailure(_ error: ClientError) {

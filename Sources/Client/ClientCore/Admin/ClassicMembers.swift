@@ -5,16 +5,13 @@ public import KafkaWire
 public enum ClassicMembers {
     /// Returns the topics of a subscription; empty if it cannot be decoded.
     public static func topics(_ metadata: [UInt8]) -> [String] {
-        do throws(WireError) {
-            return try MemberSubscription(memberID: "", instanceID: nil, metadata, for: .range)
-                .topics.sorted()
-        } catch { return [] }
+        let subscription = try? MemberSubscription(
+            memberID: "", instanceID: nil, metadata, for: .range)
+        return subscription?.topics.sorted() ?? []
     }
 
     /// Returns the partitions of an assignment; empty if it cannot be decoded.
     public static func assignment(_ bytes: [UInt8]) -> [TopicPartition] {
-        do throws(WireError) { return try MemberAssignment.decoded(bytes).sorted() } catch {
-            return []
-        }
+        (try? MemberAssignment.decoded(bytes).sorted()) ?? []
     }
 }

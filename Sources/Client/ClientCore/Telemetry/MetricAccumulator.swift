@@ -107,25 +107,23 @@ struct MetricAccumulator: Sendable {
     // MARK: Recording
 
     private mutating func count(_ statistics: ClientStatistics) {
-        func add(_ name: String, _ amount: Int, _ totals: inout [String: Int]) {
-            totals[name, default: 0] += amount
-        }
-        add("connection.creation", statistics.connectionsCreated, &totals)
-        add("connection.close", statistics.connectionsLost, &totals)
-        add("request", statistics.requests, &totals)
-        add("outgoing.byte", statistics.sentBytes, &totals)
-        add("incoming.byte", statistics.receivedBytes, &totals)
-        add("failed.authentication", statistics.securityFailures, &totals)
+        func add(_ name: String, _ amount: Int) { totals[name, default: 0] += amount }
+        add("connection.creation", statistics.connectionsCreated)
+        add("connection.close", statistics.connectionsLost)
+        add("request", statistics.requests)
+        add("outgoing.byte", statistics.sentBytes)
+        add("incoming.byte", statistics.receivedBytes)
+        add("failed.authentication", statistics.securityFailures)
         switch kind {
         case .producer:
-            add("record.send", statistics.recordsSent, &totals)
-            add("record.error", statistics.recordsFailed, &totals)
-            add("record.retry", statistics.recordsRetried, &totals)
+            add("record.send", statistics.recordsSent)
+            add("record.error", statistics.recordsFailed)
+            add("record.retry", statistics.recordsRetried)
         case .consumer:
-            add("fetch.manager.records.consumed", statistics.recordsConsumed, &totals)
-            add("fetch.manager.bytes.consumed", statistics.consumedBytes, &totals)
+            add("fetch.manager.records.consumed", statistics.recordsConsumed)
+            add("fetch.manager.bytes.consumed", statistics.consumedBytes)
             let rebalancing = statistics.rebalances.reduce(Duration.zero, +)
-            add("coordinator.rebalance.latency", Int(rebalancing.inMilliseconds), &totals)
+            add("coordinator.rebalance.latency", Int(rebalancing.inMilliseconds))
         case .admin: break
         }
     }
