@@ -57,7 +57,6 @@ public struct LogConfig: Sendable, Equatable {
     /// The maximum size of one batch's records when the broker decompresses them.
     public var maxDecompressedBatchBytes = 64 << 20
 
-    /// Kafka's defaults.
     public init() {}
 }
 

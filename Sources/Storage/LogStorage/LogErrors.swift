@@ -8,7 +8,7 @@ public enum LogError: Error, Sendable, Equatable {
     case io(FileError)
     /// The data on disk is corrupt and cannot be recovered.
     case corrupt(String)
-    /// An earlier write or sync failed. The log rejects writes until it is reopened.
+    /// An earlier write or sync failed. The log rejects reads and writes until it is reopened.
     case failed(FileError)
 }
 

@@ -16,7 +16,8 @@ public final class FlushTicket: Sendable {
     let epochs: (path: String, text: String)?
     let directories: [String]
     let fileSystem: any FileSystem
-    /// Set if the files to sync could not be collected.
+    /// The error that occurred before the flush could run: the log had failed, or its files could
+    /// not be opened.
     let failure: FileError?
 
     init(
@@ -37,7 +38,6 @@ public final class FlushTicket: Sendable {
         self.fileSystem = fileSystem
     }
 
-    /// Returns whether this ticket belongs to `log`.
     func isFlush(of log: LogIdentity) -> Bool { self.log === log }
 
     /// Starts writeback of the data that `run` will wait for. This is a hint; any failure surfaces
@@ -130,7 +130,8 @@ extension PartitionLog {
         return files
     }
 
-    /// Syncs and releases `files` under the lock if a ticket could not hold many more of them open.
+    /// Syncs and releases `files` now, under the log's lock, if they have reached the limit of open
+    /// files for one operation.
     private func syncIfAtLimit(_ files: inout [any StorageFile]) throws(FileError) {
         guard files.count >= fileSystem.maxOpenFilesPerOperation else { return }
         for file in files { try file.sync() }
@@ -158,8 +159,8 @@ extension PartitionLog {
             throw error
         }
         let ticket = result.ticket
-        // A truncation since the flush started may have replaced records below the ticket's end
-        // offset.
+        // Ignore a flush that started before a truncation: records below its end offset may have
+        // been replaced.
         guard ticket.generation == unsynced.generation else {
             return
         }

@@ -80,7 +80,8 @@ extension PartitionLog {
         }
     }
 
-    /// Lowers the gap limit to `end`, because the records written from there have no gaps.
+    /// Lowers the offset below which recovery accepts gaps between segments to `end`, because the
+    /// records written from there have none.
     private func lowerGapLimit(to end: Offset) throws(FileError) {
         if let gapLimit, gapLimit > end { try setGapLimit(end) }
     }

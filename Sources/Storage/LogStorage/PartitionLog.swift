@@ -55,7 +55,7 @@ public final class PartitionLog {
         /// The segments rolled since the last flush, oldest first.
         var segments: [LogSegment] = []
         var snapshots: [Offset] = []
-        /// The epoch history is newer than its file.
+        /// Whether the leader epoch cache has changed since `leader-epoch-checkpoint` was written.
         var epochs = false
         /// The number of changes to the partition directory's entries, and how many of them are
         /// durable.
@@ -134,7 +134,6 @@ public final class PartitionLog {
 
     /// Returns the state of the log's idempotent and transactional producers, sorted by ID.
     public func activeProducers() -> [ProducerState] { producers.sorted }
-    /// Returns the state of one producer.
     public func producer(_ id: ProducerID) -> ProducerState? { producers[id] }
 
     /// Removes the producers that have been idle for `producer.id.expiration.ms`.

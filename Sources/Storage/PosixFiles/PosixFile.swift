@@ -10,7 +10,7 @@ typealias CachedRead = @Sendable (Int32, Int64, UnsafeMutableRawPointer, Int) ->
 final class PosixFile: StorageFile {
     private let path: String
     private let cachedRead: CachedRead
-    /// -1 once closed.
+    /// The file descriptor; -1 once closed.
     private let number: Atomic<Int32>
 
     init(descriptor: Int32, path: String, cachedRead: @escaping CachedRead) {
@@ -63,7 +63,8 @@ final class PosixFile: StorageFile {
 
     func isCached(at position: Int, count: Int) throws(FileError) -> Bool {
         let status = mf_is_cached(number.load(ordering: .relaxed), Int64(position), count)
-        // Either the file system does not support the check, or the disk has failed.
+        // The page cache check failed. Read one byte, which throws if the disk has failed and
+        // succeeds if the check is merely unsupported.
         if status < 0 { _ = try readBytes(at: position, count: 1) }
         return status != 0
     }
@@ -136,7 +137,7 @@ final class PosixFile: StorageFile {
 final class PosixFileLock: FileLock {
     private let number: Atomic<Int32>
 
-    /// `nil` when another process holds the lock.
+    /// Acquires the lock. Returns `nil` if another process holds it.
     init?(descriptor: Int32, path: String) throws(FileError) {
         number = Atomic(descriptor)
         var range = Glibc.flock()

@@ -1,7 +1,8 @@
 import Foundation
 import StreamsCore
 
-/// Locks a directory for one process and determines whether its files can be trusted.
+/// Locks a task's state directory for one process, and deletes its LMDB files if they are too old
+/// or may be corrupt.
 ///
 /// Individual writes are not synced, so a power failure may persist them out of order. While the
 /// directory is in use, the file `in-use` holds the boot ID. A process that finds the ID of another
@@ -56,7 +57,7 @@ final class DirectoryLock {
         }
     }
 
-    /// Syncs the marker file to disk before anything else is written.
+    /// Writes the boot ID to the `in-use` marker file and syncs it, before the store is written.
     private func markUse() throws {
         try Self.boot.write(toFile: markPath, atomically: true, encoding: .utf8)
         for path in [markPath, directory] {
@@ -68,7 +69,8 @@ final class DirectoryLock {
         }
     }
 
-    /// - Parameter isSynced: whether all files have been synced to disk.
+    /// Releases the directory lock. If `isSynced` (all files are synced to disk), also deletes the
+    /// `in-use` marker, so that the store is reused after a reboot.
     func end(isSynced: Bool) {
         if isSynced { unlink(markPath) }
         close(lock)

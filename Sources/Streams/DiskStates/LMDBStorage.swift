@@ -7,7 +7,7 @@ import StreamsCore
 /// Nothing is synced before `close`. After `kill -9`, the page cache still holds all writes in
 /// order, and `DirectoryLock` handles power failures.
 final class LMDBStorage: StateStorage {
-    /// LMDB's limit of 511 bytes.
+    /// LMDB's limit on the size of a key.
     static let maxKeyBytes = 511
     /// The initial file size and the minimum growth, in bytes.
     private static let firstSize = 4 << 20
@@ -37,8 +37,8 @@ final class LMDBStorage: StateStorage {
 
     deinit { close() }
 
-    /// Grows the map. Disk space is reserved first, because writing a mapped page on a full disk
-    /// raises SIGBUS.
+    /// Grows LMDB's memory map. Disk space is reserved first, because writing a mapped page on a
+    /// full disk raises SIGBUS.
     private func resize(to bytes: Int) throws {
         let file = open("\(directory)/data.mdb", O_CREAT | O_RDWR | O_CLOEXEC, 0o644)
         try check(file < 0 ? errno : 0, "opened")
@@ -113,7 +113,8 @@ final class LMDBStorage: StateStorage {
     // MARK: Writes
 
     func write(_ changes: StateChanges) throws {
-        // In sorted order, keys are found on the cursor's current page, which is copied only once.
+        // Write in key order, so that consecutive keys share an LMDB page and each page is copied
+        // only once.
         try withWritingCursor { cursor in
             try changes.forEachInOrder { key, value in try put(key, value, cursor) }
         }
@@ -156,7 +157,7 @@ final class LMDBStorage: StateStorage {
         }
     }
 
-    /// Runs `body` atomically. If the file is full, grows it and retries.
+    /// Runs `body` in an LMDB write transaction. If the file is full, grows it and retries.
     private func transaction(_ body: (OpaquePointer?) throws -> Void) throws {
         endReading()
         while true {
@@ -186,7 +187,7 @@ final class LMDBStorage: StateStorage {
 }
 
 extension MDB_val {
-    /// Valid until the transaction ends or writes.
+    /// The bytes of an LMDB key or value. They are valid until the transaction ends or writes.
     fileprivate var bytes: UnsafeBufferPointer<UInt8> {
         UnsafeBufferPointer(start: mv_data?.assumingMemoryBound(to: UInt8.self), count: mv_size)
     }

@@ -2,8 +2,8 @@ import Logging
 import StreamsCore
 import Synchronization
 
-/// Copies a task's storage from another instance while other tasks keep running. If that fails, the
-/// task is restored from its changelogs.
+/// Copies a task's on-disk state stores from another instance while other tasks keep running. If
+/// that fails, the task is restored from its changelogs.
 final class CheckpointFetch: @unchecked Sendable {
     // The class is safely `Sendable` because only `work` accesses `storage` and `copy` until
     // `isDone`.

@@ -7,7 +7,8 @@ import NIOPosix
 import StreamsCore
 import Synchronization
 
-/// Runs a `StreamsMember` and buffers its outputs until the worker takes them.
+/// Runs a worker's streams group member (`StreamsMember`) on an event loop, and buffers assignments
+/// and other membership changes until the worker takes them.
 final class MemberLink: Sendable {
     /// Membership changes that the worker must handle.
     struct MembershipChanges {
@@ -72,7 +73,7 @@ final class MemberLink: Sendable {
         loop.enter { _, _ in ((), true) }
     }
 
-    /// Returns the changes since the last call.
+    /// Returns and clears the membership changes since the last call.
     func takeChanges() -> MembershipChanges {
         box.state.withLock { state in
             defer { state.membershipChanges = MembershipChanges() }

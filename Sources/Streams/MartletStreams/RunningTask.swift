@@ -14,7 +14,8 @@ final class RunningTask: @unchecked Sendable {
     }
 
     let id: TaskID
-    /// Distinguishes this use of the task's storage from earlier and later ones.
+    /// A random ID for this opening of the task, by which an instance that copies its state detects
+    /// that the task was reopened.
     let incarnation = (0..<8).map { _ in UInt8.random(in: 0...255) }
     let partitions: [TopicPartition]
     /// The task's changelog partitions.
@@ -36,7 +37,7 @@ final class RunningTask: @unchecked Sendable {
         try lock.withLock { _ in try body(task) }
     }
 
-    /// Like `use`, but for queries: throws if a store read failed.
+    /// Calls `body` with the task under its lock, for a query. Throws if a store read failed.
     func ask<Result: Sendable>(_ body: (StreamTask) throws -> Result) throws -> Result {
         try use { core in
             let result = try body(core)
@@ -94,7 +95,7 @@ final class TaskRegistry: Sendable {
     func add(_ task: RunningTask) { tasks.withLock { $0[task.id] = task } }
 
     func remove(_ task: RunningTask) {
-        // Another worker may own the task by now.
+        // Remove only this object: another worker may have registered the same task ID since.
         tasks.withLock { if $0[task.id] === task { $0[task.id] = nil } }
     }
 

@@ -8,7 +8,8 @@ import Synchronization
 /// Applies changelog records to the stores of standby and restoring tasks. Active tasks keep
 /// running in the meantime.
 final class StateFollower {
-    /// The offsets that a task needs before it starts.
+    /// The committed input offsets and the changelog end offsets, which a task needs before it
+    /// starts.
     private struct Start {
         let committed: [TopicPartition: CommittedOffset]
         let ends: [TopicPartition: Offset]
@@ -68,8 +69,8 @@ final class StateFollower {
         Task {
             let start: Result<Start, any Error>
             do {
-                // The coordinator responds only after the previous owner's last transaction has
-                // ended.
+                // Fetch the committed offsets first: the coordinator responds only after the
+                // previous owner's last transaction has ended, so the changelogs are then complete.
                 var committed = try await member.committed(task.partitions)
                 let upstream = task.use { $0.upstreamPartitions }
                 if committed.count < task.partitions.count, !task.changelogs.isEmpty,
@@ -116,7 +117,8 @@ final class StateFollower {
     /// - Parameter retryInterval: how long to wait for records, and the maximum time to read.
     func read(_ retryInterval: Duration) async throws {
         guard !owners.isEmpty else {
-            // Stateless tasks only wait for their offsets, which arrive quickly.
+            // No changelogs to read. Sleep only briefly: stateless tasks just wait for their
+            // committed offsets.
             if retryInterval > .zero {
                 try await Task.sleep(for: min(retryInterval, .milliseconds(2)))
             }

@@ -41,7 +41,8 @@ struct StateReader {
     /// Returns whether all partitions have been read up to these end offsets.
     func hasReached(_ ends: [TopicPartition: Offset]) throws -> Bool {
         for (partition, end) in ends where end > Offset(0) {
-            // The last offset may be a transaction marker, which appears in no batch.
+            // Compare the consumer's position, because the last offset may be a transaction marker,
+            // which a poll never returns.
             guard let position = try consumer.position(of: partition), position >= end else {
                 return false
             }
@@ -49,8 +50,8 @@ struct StateReader {
         return true
     }
 
-    /// Returns the end offsets including uncommitted records. A transaction that a killed instance
-    /// left open may be followed by records that its successor committed.
+    /// Returns the end offsets including uncommitted records. The last stable offset could be too
+    /// low: a killed instance's open transaction may precede records that its successor committed.
     func ends(of partitions: [TopicPartition]) async throws -> [TopicPartition: Offset] {
         partitions.isEmpty ? [:] : try await offsetConsumer.endOffsets(partitions)
     }

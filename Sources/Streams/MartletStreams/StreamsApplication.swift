@@ -132,7 +132,8 @@ public final class StreamsApplication: Sendable {
                 log.warning("restarting worker \(number) after an error: \(error)")
                 if !mustStop { try await Task.sleep(for: settings.network.reconnectBackoffMax) }
             } catch let error as FormatPending {
-                // The error arose inside a step or a store, where the record cannot wait.
+                // A format had to wait for a schema inside a processor or a store, where the record
+                // cannot be retried. Restart from the committed offsets.
                 log.notice("restarting worker \(number) after an error: \(error)")
                 if !mustStop { try await Task.sleep(for: settings.network.reconnectBackoffMax) }
             }
@@ -141,7 +142,7 @@ public final class StreamsApplication: Sendable {
 }
 
 extension ClientError {
-    /// Whether a new producer and member may recover from the error.
+    /// Whether restarting the worker, with a new producer and group member, may clear the error.
     fileprivate var isTransient: Bool {
         switch self {
         case .fenced, .transactionAborted, .logTruncated: return true

@@ -29,7 +29,7 @@ struct StreamsMetrics: Sendable {
         ).increment(by: count)
     }
 
-    /// Sets the gauges.
+    /// Sets the gauges for task counts, restoration progress and state store memory.
     func report(_ tasks: [TaskStatus]) {
         var (restoring, remaining) = (0, 0)
         for case .restoring(let count) in tasks.map(\.role) {

@@ -34,7 +34,7 @@ final class StreamsWorker {
     /// Tasks whose storages are being copied from other instances.
     var fetches: [TaskID: CheckpointFetch] = [:]
     let writing: ProducerSettings
-    /// Determined when the first task is assigned.
+    /// The maximum sizes of output records; `nil` until the first task is assigned.
     var limits: ResultLimits?
     private let producer: Producer
     let admin: Admin
@@ -48,8 +48,8 @@ final class StreamsWorker {
     private var nextPurge = ContinuousClock.now + purgeInterval
     private var nextSettling = ContinuousClock.now + purgeInterval
 
-    /// `repartition.purge.interval.ms`; also the interval at which storages record their changelog
-    /// positions.
+    /// `repartition.purge.interval.ms`; also the interval at which on-disk stores checkpoint their
+    /// changelog offsets.
     private static let purgeInterval = Duration.seconds(30)
     /// The number of records that a partition may queue while waiting for another before it is
     /// paused.
@@ -99,14 +99,14 @@ final class StreamsWorker {
                     try await commit(isPeriodic: true)
                 }
                 if nextReport <= .now { report() }
-                // The calls above may never suspend, and other tasks may have no other thread to
-                // run on.
+                // Yield, because the calls above may never suspend, which would starve other Swift
+                // tasks of this thread.
                 await Task.yield()
             }
             try await commit()
             try await settle(tasks.values)
         } catch {
-            // Uncommitted records are reprocessed, here or on another instance.
+            // Abort without committing. The records are reprocessed, here or on another instance.
             await end(isAborting: true)
             throw error
         }
@@ -136,7 +136,7 @@ final class StreamsWorker {
         if !isBackingOff { try await commit() }
         isBackingOff = true
         for task in tasks.values { task.become(.paused) }
-        // A pause does not count as idle time.
+        // Reset the idle timers, so that the paused time does not advance event time.
         lastActive = [:]
         try await Task.sleep(for: retryInterval)
     }
@@ -169,7 +169,7 @@ final class StreamsWorker {
         let process = { @Sendable [consumer] (task: RunningTask) in
             try task.process(at: now) { consumer.lag(of: $0) == 0 }
         }
-        // One of the tasks runs on the current thread.
+        // Run all but one of the busy tasks in child tasks, and the rest on this thread.
         let others = tasks.values.filter { $0.use(\.hasRecords) }.dropFirst()
         return try await withThrowingTaskGroup(of: (TaskID, Int).self) { group in
             for task in others { group.addTask { (task.id, try process(task)) } }
@@ -242,8 +242,8 @@ final class StreamsWorker {
             try await send(outputs)
         }
         reportSkipped()
-        // Idle time closes windows at an unchanged offset. Only the metadata records that their
-        // final results were emitted.
+        // Also commit an unchanged offset whose metadata changed: windows can close while a task is
+        // idle, and only the metadata records that their results were emitted.
         let includesMetadata = hasSent || !isPeriodic
         offsets = offsets.filter { partition, new in
             let old = committed[partition]
@@ -254,8 +254,9 @@ final class StreamsWorker {
         for task in tasks.values { try task.use { try $0.committed() } }
         if hasChanged, nextPurge <= .now { await purge() }
         guard nextSettling <= .now else { return }
-        // Only a commit proves that this worker wrote the ends of the changelogs. Still, stores
-        // must not lag for as long as the changelogs retain tombstones.
+        // Checkpoint the changelog end offsets only after a commit, which proves that this worker
+        // wrote them. Otherwise just write the committed changes to disk, so that stores do not lag
+        // for longer than the changelogs retain tombstones.
         guard hasChanged else {
             return try tasks.values.forEach { try $0.use { try $0.writeCommitted() } }
         }

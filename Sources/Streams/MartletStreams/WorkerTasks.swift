@@ -10,7 +10,8 @@ extension StreamsWorker {
     func follow(_ membershipChanges: MemberLink.MembershipChanges) async throws {
         if let failure = membershipChanges.failure { throw failure }
         if membershipChanges.isEvicted {
-            // Other members own the tasks now and will reprocess the uncommitted records.
+            // Abort and close all tasks: other members own them now and will reprocess the
+            // uncommitted records.
             try await abort()
             await closeAll()
             try consumer.assign([])
@@ -68,8 +69,8 @@ extension StreamsWorker {
                 case .success(let entries):
                     topics[sink.name] = entries.first?.value.flatMap { Int($0) }
                 case .failure(let error):
-                    // The topic may be auto-created by its first record, or the user may not
-                    // describe its configs.
+                    // Continue without this topic's limit: the topic may not have been auto-created
+                    // yet, or the user may lack permission to describe its configs.
                     log.info(
                         """
                         cannot read max.message.bytes of \(sink.name), so an oversized result \
@@ -86,8 +87,8 @@ extension StreamsWorker {
         }
     }
 
-    /// Determines each part's task count, which routes queries. All topics exist once any member
-    /// has a task.
+    /// Determines each subtopology's partition count, which is needed to route queries by key. All
+    /// topics exist once any member has a task.
     private func countPartitions() async throws {
         var counts: [Int: Int] = [:]
         for part in topology.parts {
@@ -99,7 +100,8 @@ extension StreamsWorker {
         peers.learn(partitions: counts)
     }
 
-    /// Starts the fully restored tasks and keeps the others up to date.
+    /// Applies changelog records to standby and restoring tasks, and starts the fully restored
+    /// ones.
     func begin() async throws {
         let isWaiting = !follower.beginning.isEmpty
         try await follower.read(isWaiting ? .milliseconds(tasks.isEmpty ? 50 : 5) : .zero)
@@ -196,7 +198,8 @@ extension StreamsWorker {
         (target, fetches) = (MemberTasks(), [:])
     }
 
-    /// Records the changelog positions in the storages, so that a restart reads only later records.
+    /// Checkpoints the changelog end offsets in the tasks' on-disk stores, so that a restart reads
+    /// only later records.
     func settle(_ tasks: some Collection<RunningTask>) async throws {
         guard settings.states != nil, !tasks.isEmpty else { return }
         try await follower.settle(tasks)

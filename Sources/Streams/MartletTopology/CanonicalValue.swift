@@ -66,7 +66,7 @@ extension Collection {
         guard count > 1 else { return Array(self) }
         let encoder = JSONEncoder()
         encoder.outputFormatting = .sortedKeys
-        // Avro can encode these numbers.
+        // Accept NaN and infinities, because this order is also used for Avro, which allows them.
         encoder.nonConformingFloatEncodingStrategy = .convertToString(
             positiveInfinity: "Infinity", negativeInfinity: "-Infinity", nan: "NaN")
         return try map { (element: $0, json: try encoder.encode(CanonicalValue(key($0)))) }

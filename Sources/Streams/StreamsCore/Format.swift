@@ -53,15 +53,14 @@ public struct Format<Value>: Sendable {
     @inlinable public func bytes(_ value: Value) throws -> [UInt8] {
         if let make { return try make(value) }
         var bytes: [UInt8] = []
-        // This fits most keys, so a value written in several parts needs only one allocation.
+        // 32 bytes fit most keys, so a value written in several parts needs only one allocation.
         bytes.reserveCapacity(32)
         try write(value, &bytes)
         return bytes
     }
 
-    /// Serializes an optional value.
     @inlinable func bytes(of value: Value?) throws -> [UInt8]? {
-        // `map` is not specialized across modules.
+        // Avoid `Optional.map`, which is not specialized across modules.
         guard let value else { return nil }
         return try bytes(value)
     }
@@ -118,7 +117,8 @@ extension Format where Value == String {
             read: { bytes in
                 let isASCII = bytes.isASCII
                 let text = unsafe bytes.withUnsafeBufferPointer { bytes -> String? in
-                    // The validating initializer is three times slower.
+                    // Skip UTF-8 validation for ASCII: the validating initializer is three times
+                    // slower.
                     isASCII
                         ? unsafe String(decoding: bytes, as: UTF8.self)
                         : unsafe String(validating: bytes, as: UTF8.self)
@@ -191,7 +191,7 @@ extension Span<UInt8> {
             for index in 0..<count { all |= UInt64(self[index]) }
             return all < 0x80
         }
-        // The last word may overlap the previous one.
+        // Read the final eight bytes separately; they may overlap the previous word.
         let last = count - 8
         for position in stride(from: 0, to: last, by: 8) {
             all |= unsafe bytes.unsafeLoadUnaligned(fromByteOffset: position, as: UInt64.self)

@@ -97,7 +97,8 @@ extension Format {
 }
 
 extension Format where Value: Sendable {
-    /// `hasSameBytes` for these keys within windows.
+    /// Returns whether two windowed keys serialize to the same bytes; `nil` if the key format
+    /// cannot determine that without serializing.
     @inlinable var windowedHasSameBytes: (@Sendable (Windowed<Value>, Windowed<Value>) -> Bool)? {
         guard let hasSameBytes else { return nil }
         return { $0.window == $1.window && hasSameBytes($0.key, $1.key) }

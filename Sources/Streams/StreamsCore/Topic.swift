@@ -7,7 +7,7 @@ public struct Topic<Key: Sendable, Value: Sendable>: Sendable {
     @usableFromInline let time: (@Sendable (Record<Key, Value>) throws -> Int64)?
 
     /// - Parameter time: extracts the event time in milliseconds since the epoch, instead of using
-    ///   the record's timestamp. Records with a negative time are skipped.
+    ///   the record's timestamp. Records with a negative time are handled by the `faults` setting.
     @inlinable public init(
         _ name: String, key: Format<Key>, value: Format<Value>,
         time: (@Sendable (Record<Key, Value>) throws -> Int64)? = nil

@@ -4,10 +4,10 @@ public import KafkaWire
 
 /// The source of an append, which determines how much is validated.
 public enum AppendOrigin: Sendable, Equatable {
-    /// A producer: all checks.
+    /// A produce request, to which all validation applies.
     case client
-    /// A coordinator of this node: producer epochs, but no sequences, and control batches may be
-    /// written.
+    /// A coordinator of this node. Producer epochs are validated but sequence numbers are not, and
+    /// control batches are allowed.
     case coordinator
 }
 
@@ -16,7 +16,8 @@ public struct AppendInfo: Sendable, Equatable {
     /// The offset of the first record; for a duplicate, that of the original.
     public var baseOffset: Offset
     public var lastOffset: Offset
-    /// Milliseconds since the epoch; -1 when the topic uses the producers' timestamps.
+    /// The broker's timestamp for the records, in milliseconds since the epoch; -1 if the topic
+    /// uses `CreateTime`.
     public var logAppendTime: Int64
     /// Whether the batch duplicates an earlier one, in which case nothing was written.
     public var isDuplicate: Bool

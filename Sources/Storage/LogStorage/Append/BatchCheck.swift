@@ -29,7 +29,8 @@ enum BatchCheck {
                 .invalidRecord,
                 "message format v\(header.magic) is not supported; the producer must use format v2")
         }
-        // A coordinator writes each decision as one batch, so the size limit does not apply to it.
+        // Apply `max.message.bytes` only to clients: a coordinator must write the records of each
+        // operation as one batch.
         guard origin != .client || header.sizeInBytes <= config.maxMessageBytes else {
             throw .kafka(
                 .messageTooLarge,

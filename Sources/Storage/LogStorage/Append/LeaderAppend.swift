@@ -18,7 +18,8 @@ private struct AppendRules {
     var check: TransactionCheck
     var transactionVersion: Int16
     var mayDeferWrite: Bool
-    /// `nil` if the records are already validated or were written by a coordinator.
+    /// Validates the individual records; `nil` if they are already validated or were written by a
+    /// coordinator.
     var records: RecordCheck?
 }
 
@@ -83,8 +84,8 @@ extension PartitionLog {
                         ? duplicate.timestamp : -1, isDuplicate: true)
             }
         } while position < batches.byteCount
-        // Oversized writes from a coordinator or a leader must be accepted; they get their own
-        // segment.
+        // Apply `segment.bytes` only to clients. A larger write from a coordinator must be
+        // accepted, and gets its own segment.
         guard rules.origin != .client || batches.byteCount <= config.segmentBytes else {
             throw .kafka(
                 .recordListTooLarge,

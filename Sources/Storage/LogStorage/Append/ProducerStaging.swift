@@ -4,7 +4,8 @@ import KafkaWire
 
 /// The producer state changes of an append, staged until the batches are written.
 struct ProducerStaging {
-    /// Stored inline because nearly every append has one producer; others go into `rest`.
+    /// The first staged producer state. It is stored inline because nearly every append has one
+    /// producer; others go into `rest`.
     private var first: ProducerState?
     private var rest: [ProducerState] = []
     private var completed: [CompletedTransaction] = []
@@ -172,7 +173,8 @@ struct ProducerStaging {
         _ header: RecordBatchHeader, _ state: ProducerState, _ verification: VerificationEntry?
     ) throws(AppendError) {
         if let verification {
-            // With one epoch per transaction, a missing sequence cannot be explained by expiration.
+            // A producer whose epoch is bumped for every transaction (KIP-890) must start at
+            // sequence 0: expiration cannot explain its missing state.
             let mustStartAtZero =
                 verification.raisesEpochs && state.isEmpty && header.baseSequence != 0
             guard !mustStartAtZero, header.baseSequence <= verification.lowestSequence else {

@@ -17,8 +17,8 @@ struct RecordCheck {
     /// The maximum distance from the leader's clock at which the header's largest timestamp is
     /// trusted without reading the records.
     static let trustedSkewMs: Int64 = 60_000
-    /// Batches with several records are always decompressed up to this size, regardless of the
-    /// header.
+    /// The size in bytes up to which a compressed batch with several records is always decompressed
+    /// to find its largest timestamp.
     static let smallBytes = 1024
 
     private static let defaultAfterMaxMs = LogConfig().timestampAfterMaxMs

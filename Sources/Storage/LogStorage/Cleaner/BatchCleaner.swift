@@ -6,7 +6,8 @@ import KafkaWire
 /// Offsets never change. A batch that loses records keeps its first and last offset, and therefore
 /// its producer's sequence numbers.
 struct BatchCleaner {
-    /// The producer state that must survive compaction.
+    /// The last record of an active producer, whose batch compaction must retain to preserve the
+    /// producer's epoch and sequence number.
     struct LastRecord: Sendable, Equatable {
         /// The offset of the producer's last data record; `nil` if it is known only from a marker.
         var lastDataOffset: Offset?
@@ -40,7 +41,8 @@ struct BatchCleaner {
     /// Batches in message formats 0 and 1 cannot store a delete horizon, so tombstone retention is
     /// decided per segment, by its age.
     var keepsLegacyTombstones = true
-    /// Aborted transactions to add to the cleaned segment's index. The owner drains this array.
+    /// Aborted transactions to add to the cleaned segment's transaction index. The caller drains
+    /// this array.
     var listed: [AbortedTransaction] = []
     /// The number of records dropped for having no key, which is invalid in a compacted log.
     private(set) var keylessRecords = 0
@@ -72,7 +74,8 @@ struct BatchCleaner {
     private struct Class {
         /// Whether all records are dropped: aborted data, or a marker past its delete horizon.
         var dropsAllRecords: Bool
-        /// Whether this is a marker with no remaining data, which starts its delete horizon.
+        /// Whether this is a transaction marker whose transaction has no records left, so that its
+        /// delete horizon can be set.
         var isEmptyMarker = false
     }
 

@@ -28,7 +28,7 @@ final class CleanedSegmentWriter {
 
     /// Appends one batch.
     func append(_ batch: RawSpan) throws(FileError) {
-        // The buffer is the span's own; its bytes are copied.
+        // Safe: the bytes are copied before the closure returns.
         unsafe batch.withUnsafeBytes { unsafe pending.append(contentsOf: $0) }
         if pending.count >= Self.pendingLimit { try writePending() }
     }

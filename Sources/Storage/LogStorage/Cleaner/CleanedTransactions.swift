@@ -15,7 +15,8 @@ struct CleanedTransactions {
     /// Aborted transactions that start later in the log, in reverse order.
     private var upcoming: [AbortedTransaction] = []
     private var aborted: [ProducerID: Aborted] = [:]
-    /// Producers with an open transaction that is not in the index and will therefore commit.
+    /// Producers with a transaction in progress at the scan position that is not in the aborted
+    /// transaction index, and is therefore committed.
     private var committed: Set<ProducerID> = []
 
     /// Adds the transaction index entries for the part of the log that is scanned next. Duplicate
@@ -43,7 +44,8 @@ struct CleanedTransactions {
     struct Marker: Equatable {
         /// Whether its transaction has no data left, so it can be removed after its delete horizon.
         var isEmpty: Bool
-        /// The transaction to be listed in the index of the cleaned segment.
+        /// The aborted transaction to add to the cleaned segment's transaction index, if it still
+        /// has records.
         var listed: AbortedTransaction?
     }
 

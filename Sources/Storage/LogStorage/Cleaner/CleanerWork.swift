@@ -53,12 +53,13 @@ public final class CleanerWork {
     private var map: OffsetMap
     private var mapTransactions = CleanedTransactions()
     private var cleaner: BatchCleaner
-    /// Ranges of `input.segments`.
+    /// The groups of segments that each become one cleaned segment, as index ranges of
+    /// `input.segments`.
     private(set) var groups: [Range<Int>] = []
     private(set) var writer: CleanedSegmentWriter?
     /// The log may have gaps between segments below this offset (`GapLimit`).
     private(set) var gapLimit: Offset?
-    /// Whether cleaning has changed the current group.
+    /// Whether cleaning has dropped or rewritten a batch in the current group of segments.
     private var isChanged = false
     private var result: CleaningResult
 
@@ -129,7 +130,7 @@ public final class CleanerWork {
         state = .swapping(group: group)
     }
 
-    /// Records that the log has adopted the group's segment.
+    /// Records that the cleaned segment has replaced its source segments in the log.
     func didSwap() {
         guard case .swapping(let group) = state else {
             preconditionFailure("no segment swap is in progress")
@@ -150,7 +151,8 @@ public final class CleanerWork {
         do throws(FileError) {
             return try body()
         } catch {
-            // Retention has removed the segment, or the partition's directory is gone.
+            // A missing file is not a disk failure: retention has removed the segment, or the
+            // partition's directory is gone.
             throw error.isNotFound ? .superseded : .io(error)
         }
     }
@@ -178,7 +180,8 @@ public final class CleanerWork {
             return .again(bytes: bytes)
         }
         walk.close()
-        // Any offsets missing at the end of a segment were removed by an earlier pass.
+        // Advance the offset map to the segment's end: any offsets missing there were removed by an
+        // earlier pass.
         map.advance(to: end(of: index) + -1)
         state = .mapping(index: index + 1, walk: nil)
         return .again(bytes: bytes)
@@ -371,8 +374,8 @@ public final class CleanerWork {
         return .needsLock
     }
 
-    /// Raises the gap limit before a swap, so that recovery can distinguish compaction gaps from
-    /// data loss. The writer syncs the directory next.
+    /// Records on disk the offset below which compaction may leave gaps between segments, so that
+    /// recovery does not mistake them for data loss. The segment writer syncs the directory next.
     private func raiseGapLimit() throws(FileError) {
         let limit = max(input.range.firstUncleanableOffset, gapLimit ?? input.flushedOffset)
         guard limit != gapLimit else { return }

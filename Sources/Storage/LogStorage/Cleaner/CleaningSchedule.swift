@@ -8,7 +8,8 @@ import KafkaWire
 public struct CleaningSchedule: Sendable {
     private enum State: Sendable, Equatable {
         case cleaning
-        /// A stop was requested. The log is then paused with a count of `pauses`.
+        /// A stop was requested during cleaning. Once the cleaner finishes, the log stays paused
+        /// until `pauses` calls of `resume`.
         case stopping(pauses: Int)
         case paused(Int)
     }

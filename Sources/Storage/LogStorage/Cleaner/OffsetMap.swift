@@ -7,10 +7,11 @@ import KafkaWire
 /// `log.cleaner.dedupe.buffer.size`. The map is full at the load factor, and the cleaning pass ends
 /// at that offset.
 struct OffsetMap {
-    /// The size of one entry.
+    /// The size of one entry in bytes: a 16-byte key hash and an 8-byte offset.
     static let bytesPerEntry = 24
 
-    /// The offset up to which the dirty part has been read; -1 when nothing has been.
+    /// The offset up to which the cleaner has read the log's dirty section; -1 before the first
+    /// record.
     private(set) var latestOffset = Offset(-1)
     /// The number of keys in the map.
     private(set) var count = 0

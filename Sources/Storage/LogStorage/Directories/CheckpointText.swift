@@ -5,7 +5,6 @@ import KafkaText
 ///
 /// Kafka on Windows ends lines with CR LF. Trailing whitespace and empty lines are ignored.
 enum CheckpointText {
-    /// The format version that is written and read.
     static let version = 0
 
     /// Returns the entries in file order. An empty file, as left by a power failure, has none.

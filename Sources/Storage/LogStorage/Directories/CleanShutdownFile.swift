@@ -5,7 +5,6 @@ import KafkaText
 /// If it exists, the logs need no recovery, and the node can prove to the controller that it lost
 /// no data since that broker epoch (KIP-966).
 public struct CleanShutdownFile: Sendable {
-    /// The marker's name in the log directory.
     public static let fileName = ".kafka_cleanshutdown"
 
     /// The contents of the marker.

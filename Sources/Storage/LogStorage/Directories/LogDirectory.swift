@@ -13,7 +13,6 @@ public struct LogDirectory: Sendable {
     /// The name of the lock file that prevents a second node from using the directory.
     public static let lockFileName = ".lock"
 
-    /// The configured path.
     public let path: String
     /// The `directory.id` from `meta.properties`; `nil` until the directory is formatted.
     public internal(set) var id: KafkaUUID?
@@ -24,7 +23,6 @@ public struct LogDirectory: Sendable {
     public internal(set) var partitionCount = 0
     var lock: (any FileLock)?
 
-    /// Whether the directory is in service.
     public var isOnline: Bool { state == .online }
 
     /// Returns the directory's clean shutdown marker.

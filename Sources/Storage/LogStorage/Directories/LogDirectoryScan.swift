@@ -23,7 +23,8 @@ public struct LogDirectoryPlan: Sendable {
         /// Whether the shutdown was clean, so that no recovery is needed.
         public let cleanShutdown: Bool
 
-        /// Returns the same load under another directory name, treated as an unclean shutdown.
+        /// Returns the same parameters for the renamed partition directory, with recovery forced as
+        /// after an unclean shutdown.
         public func renamed(to name: PartitionDirectoryName, in directory: String) -> Load {
             Load(
                 path: SmallFile.path(directory, name.name), name: name,
@@ -32,7 +33,6 @@ public struct LogDirectoryPlan: Sendable {
         }
     }
 
-    /// The log directory.
     public let directory: String
     /// Whether the last shutdown was clean.
     public let wasClean: Bool

@@ -13,7 +13,6 @@ public struct MetaProperties: Equatable, Sendable {
         case v1 = 1
     }
 
-    /// The file's name in the log directory.
     public static let fileName = "meta.properties"
 
     public var version: Version

@@ -17,7 +17,6 @@ public struct OffsetCheckpoint: Sendable {
         case cleaner = "cleaner-offset-checkpoint"
     }
 
-    /// The path of the checkpoint file.
     public let path: String
     private let fileSystem: any FileSystem
 

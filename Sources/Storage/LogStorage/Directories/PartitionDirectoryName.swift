@@ -21,7 +21,6 @@ public struct PartitionDirectoryName: Hashable, Sendable {
     /// The partition. A long topic name may be truncated for a deleted or stray directory.
     public let topicPartition: TopicPartition
     public let role: Role
-    /// The file name.
     public let name: String
 
     /// The directory of the partition's current replica.

@@ -9,7 +9,7 @@ public struct TieredStorageTraces: Sendable {
     public struct Replica: Sendable {
         /// The partition that the directory is named after.
         public let partition: TopicPartition
-        /// The directory.
+        /// The path of the replica's directory.
         public let path: String
     }
 
@@ -21,7 +21,6 @@ public struct TieredStorageTraces: Sendable {
     /// The topics that Kafka checkpointed as tiered at its last clean shutdown.
     public private(set) var checkpointedTopics: Set<String> = []
 
-    /// No traces.
     public init() {}
 
     /// Adds the traces in one log directory, which need not exist.
@@ -41,14 +40,16 @@ public struct TieredStorageTraces: Sendable {
             replicas.append(
                 Replica(partition: name.topicPartition, path: SmallFile.path(directory, name.name)))
         }
-        // After a crash, the checkpoint of any log can be older than its first segment.
+        // Use the log start offset checkpoint only after a clean shutdown. After a crash, an
+        // untiered log's entry can also precede its first segment.
         guard try CleanShutdownFile(in: directory, fileSystem: fileSystem).read() != nil else {
             return
         }
         let starts = try OffsetCheckpoint(.logStartOffset, in: directory, fileSystem: fileSystem)
             .read()
         for name in found where name.role == .current {
-            // A local log is checkpointed only if it starts inside its first segment.
+            // Kafka checkpoints an untiered log's start offset only if it is above the first
+            // segment's base offset, so any other entry indicates tiering.
             guard let start = starts[name.topicPartition],
                 let base = try Self.firstSegment(SmallFile.path(directory, name.name), fileSystem),
                 start <= base

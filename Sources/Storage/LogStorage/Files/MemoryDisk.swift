@@ -92,12 +92,14 @@ struct PowerCutSurvival {
         case nothing
         /// The generator makes each choice at random.
         case drawn(SplitMix64)
-        /// An explicit sequence of choices, each with its number of options. Unlisted choices take
-        /// the first option.
+        /// The outcome of each unsynced change is listed, with its number of possible outcomes.
+        /// Unlisted changes are lost.
         case listed([(chosen: Int, of: Int)])
-        /// Everything survives except the changes of the choice with this number.
+        /// All unsynced changes survive, except those decided by the choice with this number: one
+        /// file write, or one directory's changes.
         case allBut(Int?)
-        /// Only the changes of the choice with this number survive.
+        /// Only one file write, or one directory's changes, survives: the one decided by the choice
+        /// with this number.
         case only(Int)
     }
     private enum WriteOutcome { case lost, whole, torn(at: Int) }

@@ -8,7 +8,8 @@ import KafkaWire
 /// Martlet 0.1 leave gaps without writing this file, so if it is missing, every gap is attributed
 /// to them. Both delete `.deleted` files, including this one, when they open a log.
 enum GapLimit {
-    /// Uses the maximum offset, so that no deleted segment ever has this name.
+    /// The file's name: that of a deleted segment with the maximum offset, which no real segment
+    /// has.
     static let name = SegmentFileName(baseOffset: Offset(.max), kind: .log, state: .deleted)
     private static let maxFileBytes = 64
 
@@ -39,8 +40,8 @@ enum GapLimit {
 }
 
 extension PartitionLog {
-    /// Sets the gap limit of a compacted log that has none to the flushed offset. Call this after
-    /// opening and flushing the log.
+    /// For a compacted log that has no gap limit yet, records that recovery may accept gaps between
+    /// segments only below the flushed offset. Call this after opening and flushing the log.
     public func recordGapLimit() throws(LogError) {
         guard config.compact, gapLimit == nil, flushedOffset >= active.baseOffset else { return }
         try failingLog { () throws(FileError) in try setGapLimit(flushedOffset) }

@@ -42,7 +42,8 @@ struct ProducerReplay {
         while let latest = snapshots.last {
             if let states = try read(latest) {
                 for var state in states {
-                    // The batch header had no timestamp, so the producer's age is unknown.
+                    // The snapshot has no timestamp for this producer, so start its expiration
+                    // period now.
                     if state.lastTimestamp < 0 { state.lastTimestamp = now }
                     if !state.isExpired(now: now, after: expirationMs) { table.store(state) }
                 }

@@ -8,7 +8,7 @@ struct SegmentLoader {
     let recoveryPoint: Offset
     let logStartOffset: Offset
     let cleanedOffset: Offset
-    /// See `GapLimit`.
+    /// The offset below which compaction may have left gaps between segments; `nil` if unknown.
     let gapLimit: Offset?
     let cleanShutdown: Bool
     /// The contents of the leader epoch checkpoint.
@@ -48,8 +48,8 @@ struct SegmentLoader {
             end = try segments.last?.nextOffset()
         }
         if let found = end, found < logStartOffset {
-            // The segments that reached the log start offset are gone, so no remaining record is
-            // readable.
+            // The log ends below its checkpointed start offset, so no remaining record is readable.
+            // Delete everything and start empty.
             for segment in segments { try removeFiles(of: segment) }
             for snapshot in snapshots { try remove(snapshot) }
             (segments, snapshots, producers, end) = ([], [], nil, nil)
@@ -61,7 +61,8 @@ struct SegmentLoader {
         }
         let logEnd = end ?? logStartOffset
         let logStart = max(logStartOffset, segments[0].baseOffset)
-        // The order matters: an empty log must end up with no epoch, as it would at the next start.
+        // Truncate the leader epochs from the start first, so that an empty log ends up with no
+        // epoch, as it would at the next start.
         var changed = epochs.truncate(fromStart: logStart)
         changed = epochs.truncate(fromEnd: logEnd) || changed
         unsynced.epochs = unsynced.epochs || changed
@@ -103,7 +104,8 @@ struct SegmentLoader {
         for file in cleaned { try remove(file) }
         if let unfinished {
             sometimes(.cleanedFilesRemoved)
-            // A `.swap` file at or after a `.cleaned` file belongs to an incomplete split.
+            // Delete `.swap` files at or after the first `.cleaned` file: they belong to an
+            // incomplete cleaning or segment split.
             for file in files where file.state == .swap && file.baseOffset >= unfinished {
                 try remove(file)
             }
@@ -238,7 +240,8 @@ struct SegmentLoader {
     private func loadProducers(
         _ snapshots: inout [Offset], _ segments: [LogSegment], _ logEnd: Offset
     ) throws(FileError) -> ProducerTable {
-        // A cleanly closed log without a snapshot predates producer snapshots.
+        // Skip the replay for a cleanly closed log without a snapshot: it predates producer
+        // snapshots.
         if snapshots.isEmpty && cleanShutdown { return ProducerTable(endOffset: logEnd) }
         return try ProducerReplay(loader: self).table(
             upTo: logEnd, segments, from: segments[0].baseOffset, &snapshots)

@@ -86,8 +86,8 @@ struct SegmentScan {
         var next: Offset
         var producers: ProducerTable
         var epochs: LeaderEpochCache
-        /// Whether the last segment has offset gaps, or uses a legacy format in which they cannot
-        /// be detected.
+        /// Whether the segment scanned last has offset gaps, or uses a legacy format in which they
+        /// cannot be detected.
         var hasGaps = false
     }
 
@@ -139,7 +139,8 @@ struct SegmentScan {
         if header.partitionLeaderEpoch > found.epochs.latest {
             found.epochs.assign(header.partitionLeaderEpoch, at: header.baseOffset)
         }
-        // A batch that contains the log start offset still has readable records.
+        // Replay the batch into the producer state unless the state already covers all of its
+        // offsets.
         if header.hasProducerID, header.nextOffset > found.producers.endOffset {
             for aborted in ProducerReplay.take(header, bytes, at: offset, &found.producers) {
                 try segment.note(aborted)

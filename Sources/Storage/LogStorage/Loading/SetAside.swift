@@ -4,9 +4,9 @@ public import KafkaWire
 /// Unexplained data that recovery found beyond the log end. It is kept in a subdirectory of the
 /// partition directory, which is never loaded as a log.
 public struct SetAside: Sendable, Equatable {
-    /// The directory that now contains the files.
+    /// The subdirectory that holds the files that recovery set aside.
     public let directory: String
-    /// The log end offset without these files.
+    /// The log end offset after recovery, which excludes the set-aside data.
     public let logEndOffset: Offset
     public internal(set) var files = 0
     public internal(set) var bytes = 0

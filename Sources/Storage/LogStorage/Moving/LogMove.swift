@@ -15,7 +15,8 @@ public import KafkaWire
 /// directory entries and a small amount of recently appended data. Call `perform` without the lock.
 /// All calls must be made on one thread.
 public final class LogMove {
-    /// The next action, to be performed without the lock.
+    /// The next step in moving a log between directories, to be performed without the original
+    /// log's lock.
     public enum Action: Sendable {
         /// Prefetch a part of the original that must be cached before it can be read.
         case warm(FileSlice)
@@ -29,7 +30,8 @@ public final class LogMove {
         case restart(at: Offset)
         /// Append these batches, adopt the original's producer and epoch state, and flush.
         case settle(FileSlice?)
-        /// Like `settle`, for the batches appended since then.
+        /// Append the batches written since the last `settle`, adopt the original's producer and
+        /// epoch state, and flush. Flushes of the original no longer take effect.
         case close(FileSlice?)
     }
 
@@ -49,11 +51,11 @@ public final class LogMove {
     public static let chunkBytes = 1 << 20
     /// The maximum number of bytes copied under the lock.
     static let lockedBytes = 4 << 20
-    /// The number of prefetch attempts before the original is read from disk under the lock.
+    /// The number of prefetch attempts before the log being moved is read from disk under its lock.
     static let warmings = 3
 
-    /// The log in the other directory; used by the move's thread alone until it has replaced the
-    /// original.
+    /// The future replica's log in the destination directory. Only the move's thread uses it until
+    /// it has replaced the original.
     public let copy: PartitionLog
     public private(set) var stage = Stage.copying
     /// The original's log start offset when it was last checked.
@@ -112,7 +114,8 @@ public final class LogMove {
 
     // MARK: With the lock
 
-    /// Returns the next action. Valid in the `copying` and `placed` stages.
+    /// Returns the next step of the move, from comparing the copy with the original log. Valid in
+    /// the `copying` and `placed` stages.
     public func next(_ source: PartitionLog) throws(LogMoveError) -> Action {
         precondition(stage == .copying || stage == .placed, "the move is not in its copying stage")
         copy.config = source.config
@@ -157,8 +160,7 @@ public final class LogMove {
         } catch {
             throw .original(error)
         }
-        // Cache the result only once the batch exists, although a future batch will start at this
-        // offset.
+        // Cache the offset only if the log has a batch at its start offset.
         if logStartOffset < source.logEndOffset { first = (logStartOffset, offset) }
         return offset
     }
@@ -174,15 +176,16 @@ public final class LogMove {
         }
     }
 
-    /// Renames the settled copy to the partition's name. The rename is durable once its log
-    /// directory is synced.
+    /// Renames the directory of the caught-up, flushed copy to the partition's name. The rename is
+    /// durable once its log directory is synced.
     public func place(as directory: String) throws(LogMoveError) {
         precondition(stage == .settled, "only a settled copy can be renamed into place")
         try writing { () throws(LogError) in try copy.rename(to: directory) }
         stage = .placed
     }
 
-    /// Turns the placed copy back into a future replica. Flushes of the original take effect again.
+    /// Renames the copy's directory back to its future replica name and resumes copying. Flushes of
+    /// the original take effect again.
     public func retreat(to directory: String, from source: PartitionLog) throws(LogMoveError) {
         precondition(
             stage == .placed || stage == .closed,
@@ -194,9 +197,9 @@ public final class LogMove {
         stage = .copying
     }
 
-    /// Replaces the original with the closed copy, and renames the original's directory to `aside`.
-    /// After `done`, the owner uses the copy as the log. The copy's flushes take effect once the
-    /// owner has synced the original's log directory and called `endMoving` on the copy.
+    /// Copies the last batches, and renames the original's directory to `aside`. After `done`, the
+    /// owner uses the copy as the log. The copy's flushes take effect once the owner has synced the
+    /// original's log directory and called `endMoving` on the copy.
     public func replace(
         _ source: PartitionLog, movingItTo aside: String, now: Int64
     ) throws(LogMoveError) -> Replacement {

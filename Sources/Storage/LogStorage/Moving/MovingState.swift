@@ -8,7 +8,8 @@ final class LogIdentity: Sendable {}
 struct MovingState: Sendable {
     /// The lowest offset that the log was truncated to since the move last checked.
     var truncatedTo: Offset?
-    /// While set, flushes advance this offset instead of `flushedOffset`.
+    /// While set, flushes advance this offset instead of `flushedOffset`, so that no record is
+    /// acknowledged as durable while the log is switching to another log directory.
     var heldFlush: Offset?
 
     mutating func truncated(to end: Offset) {

@@ -4,7 +4,6 @@
 /// If the node finds two directories for a partition, it uses the one without the marker. If there
 /// is only one, the marker is ignored, because the original has already been set aside.
 public enum PlacedCopyMarker {
-    /// The marker's file name in the partition directory.
     public static let fileName = "placed-copy"
 
     /// Writes the marker durably.

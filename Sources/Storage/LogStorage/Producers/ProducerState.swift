@@ -22,7 +22,7 @@ public struct ProducerState: Equatable, Sendable {
     public static let rememberedBatches = 5
 
     public var producerID: ProducerID
-    /// -1 if unknown.
+    /// The producer's current epoch; -1 if unknown.
     public var producerEpoch: Int16 = -1
     public var coordinatorEpoch: Int32 = -1
     /// The timestamp of the last batch or marker, in milliseconds since the epoch.
@@ -48,7 +48,7 @@ public struct ProducerState: Equatable, Sendable {
     var isEmpty: Bool { recentCount == 0 }
     /// The last batch of the current epoch.
     public var lastBatch: ProducerBatch? { recentCount == 0 ? nil : recent[recentCount - 1] }
-    /// -1 when no batch of the current epoch is known.
+    /// The producer's last sequence number; -1 if no batch of the current epoch is known.
     public var lastSequence: Int32 { recentCount == 0 ? -1 : recent[recentCount - 1].lastSequence }
 
     /// Returns the cached batch with exactly this epoch and sequence range.
@@ -95,7 +95,7 @@ public struct ProducerState: Equatable, Sendable {
         return merged
     }
 
-    /// Returns whether the producer's state can be removed.
+    /// Returns whether the producer has no open transaction and has been idle for `expirationMs`.
     func isExpired(now: Int64, after expirationMs: Int64) -> Bool {
         currentTxnFirstOffset == nil && now.saturatingDifference(lastTimestamp) >= expirationMs
     }

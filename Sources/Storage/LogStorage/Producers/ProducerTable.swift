@@ -40,9 +40,10 @@ struct ProducerTable {
         var lastOffset: Offset
     }
     private(set) var producers: [ProducerID: ProducerState] = [:]
-    /// Sorted by first offset.
+    /// The open transactions, sorted by first offset.
     private(set) var open: [OpenTransaction] = []
-    /// Sorted by first offset.
+    /// The completed transactions whose marker may not be below the high watermark yet, sorted by
+    /// first offset.
     private(set) var ended: [EndedTransaction] = []
     /// Producers whose transactions are being verified.
     var verifications = Verifications()
@@ -51,14 +52,14 @@ struct ProducerTable {
 
     init(endOffset: Offset) { self.endOffset = endOffset }
 
-    /// All states, by producer id.
+    /// All producer states, sorted by producer ID.
     var sorted: [ProducerState] {
         producers.values.sorted { $0.producerID < $1.producerID }
     }
 
     subscript(id: ProducerID) -> ProducerState? { producers[id] }
 
-    /// Stores a loaded or staged producer state.
+    /// Stores a producer's state, and tracks its open transaction if it has one.
     mutating func store(_ state: ProducerState) {
         producers[state.producerID] = state
         if let first = state.currentTxnFirstOffset { begin(state.producerID, first) }

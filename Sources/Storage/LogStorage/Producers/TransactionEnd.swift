@@ -5,7 +5,7 @@ import KafkaWire
 struct TransactionEnd: Equatable {
     var isAbort: Bool
     var coordinatorEpoch: Int32
-    /// In milliseconds since the epoch.
+    /// The marker's timestamp, in milliseconds since the epoch.
     var timestamp: Int64
 
     /// Reads the marker from the control batch at `position`. Returns `nil` if the cleaner has

@@ -17,10 +17,11 @@ public enum TransactionCheck: Equatable, Sendable {
     case needs(VerificationGuard?)
 }
 
-/// A verification in progress.
+/// A pending check with the transaction coordinator that a producer's transaction includes this
+/// partition (KIP-890).
 struct VerificationEntry: Equatable {
     let current: VerificationGuard
-    /// In milliseconds since the epoch.
+    /// When the verification started, in milliseconds since the epoch.
     let startedMs: Int64
     /// Whether the producer's epoch is bumped for every transaction.
     let raisesEpochs: Bool
@@ -38,8 +39,8 @@ struct VerificationEntry: Equatable {
     }
 }
 
-/// The verifications of one log, by producer. They are not persisted: after a restart, the client's
-/// retry starts a new one.
+/// The pending transaction verifications of one log, by producer (KIP-890). They are not persisted:
+/// after a restart, the client's retry starts a new one.
 struct Verifications {
     private var entries: [ProducerID: VerificationEntry] = [:]
     private var given: UInt64 = 0

@@ -58,7 +58,8 @@ extension PartitionLog {
             var isExpired = limit != nil
             var summaries: [SegmentSummary] = []
             for segment in segments {
-                // Timestamps are irrelevant after the first unexpired segment.
+                // Retention stops at the first unexpired segment, so do not read the timestamps of
+                // later ones.
                 let largest = isExpired ? try segment.largestTimestamp() : .max
                 if isExpired, let limit { isExpired = now &- largest > limit || largest < 0 }
                 summaries.append(

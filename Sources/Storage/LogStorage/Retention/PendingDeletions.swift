@@ -11,7 +11,6 @@ public struct PendingDeletions: Sendable {
 
     public init() {}
 
-    /// Whether no deletion is pending.
     public var isEmpty: Bool { items.isEmpty }
     /// The time of the next deletion, in milliseconds since the epoch.
     public var nextDue: Int64? { items.first?.due }

@@ -22,7 +22,7 @@ public struct RetentionPlan: Sendable, Equatable {
     public enum Reason: Sendable, Equatable {
         /// The segment is entirely below the log start offset (`DeleteRecords`).
         case logStartOffset
-        /// The log is larger than `retention.bytes` even without it.
+        /// The log would still have at least `retention.bytes` without this segment.
         case size
         /// The segment's newest record is older than `retention.ms`.
         case time

@@ -130,7 +130,8 @@ final class IndexFile {
         var bytes = [UInt8](repeating: 0, count: entries.count * entrySize)
         let count = try file.read(at: entries.lowerBound * entrySize, into: &bytes, access)
         if count == nil {
-            // `survey` needs only the last two entries, whereas a search can touch the whole file.
+            // Prefetch only the last two entries if the read is for them, as when finding a
+            // segment's largest timestamp. A search may need the whole file.
             let start = entries.lowerBound >= written - 2 ? max(written - 2, 0) * entrySize : 0
             let slice = FileSlice(file: file, position: start, count: written * entrySize - start)
             throw access.miss(slice, of: path)

@@ -33,15 +33,16 @@ final class LogSegment {
     static let maxUnwrittenBytes = 16_384
     private(set) var recent = RecentBatches()
     private var indexes: Indexes?
-    /// Separate from the other indexes, because `read_committed` fetches need only this index from
-    /// later segments.
+    /// The aborted transaction index. It is loaded separately from the other indexes, because
+    /// `read_committed` fetches need only this index from later segments.
     private var aborted: TransactionIndex?
-    /// Shared with the log once the segment belongs to one.
+    /// Whether reads may block on the disk. Shared with the log once the segment belongs to one.
     var access = ReadAccess() { didSet { forEachIndexFile { $0.access = access } } }
     private var maxTimestampSoFar: TimestampEntry?
     private var rollingTimestamp: Int64?
 
-    /// A class, so that each lookup retains one reference instead of two.
+    /// The segment's offset and time indexes. A class, so that each lookup retains one reference
+    /// instead of two.
     final class Indexes {
         let offset: OffsetIndex
         let time: TimeIndex
@@ -81,8 +82,8 @@ final class LogSegment {
         do throws(FileError) {
             try segment.createIndexes()
         } catch {
-            // The log continues in its previous segment, which this file would truncate at the next
-            // start.
+            // If file descriptors ran out, remove the new `.log` file. Appends continue in the
+            // previous segment, which this file would truncate at the next start.
             if error.isOutOfDescriptors { try fileSystem.remove(segment.path(.log)) }
             throw error
         }
@@ -157,7 +158,8 @@ final class LogSegment {
         return access.miss(FileSlice(file: file, position: position, count: count), of: path(.log))
     }
 
-    /// Runs `body` to compute a value, which is then cached, from the log data around `position`.
+    /// Runs `body`, which reads the log around `position` to compute a value that the caller
+    /// caches, such as the segment's largest timestamp.
     ///
     /// One lookup may do this for thousands of segments. Their files are therefore not left open,
     /// and a non-blocking lookup releases the lock after each segment, even if all data is in
@@ -327,8 +329,8 @@ final class LogSegment {
         let indexes = try loadedIndexes()
         // `loadedIndexes` may have computed it while rebuilding the indexes.
         if let maxTimestampSoFar { return maxTimestampSoFar }
-        // Some existing time indexes skip batches whose header has no maximum timestamp. Scanning
-        // the last batches reveals this.
+        // Also scan the batches from the last offset index entry: some existing time indexes omit
+        // batches whose header has no maximum timestamp.
         let index = indexes.offset.count - 1
         let largest = try largestTimestamp(
             after: try indexes.time.last(), from: index < 0 ? 0 : try indexes.offset.position(index)
@@ -349,7 +351,7 @@ final class LogSegment {
         let indexes = try loadedIndexes()
         _ = try maxTimestamp()
         try makeIndexRoom(indexes)
-        // Once the batches are written, a file that cannot be opened would fail the log.
+        // Open the time index before writing: failing to open it afterwards would fail the log.
         try indexes.time.file.openForLastEntry()
         let start = size
         if mayDefer, unwritten.count + bytes.byteCount <= Self.maxUnwrittenBytes {

@@ -6,7 +6,8 @@ final class ReadAccess {
     /// Set during a non-blocking lookup: the number of log bytes to prefetch from the lookup's
     /// position.
     private(set) var readAhead: Int?
-    /// Whether the current non-blocking lookup has run `survey` on a segment.
+    /// Whether the current non-blocking lookup has already read one segment's first or largest
+    /// timestamp. It then stops at the next such read, to release the lock.
     private(set) var hasSurveyed = false
     private var missed: FileSlice?
 

@@ -166,7 +166,7 @@ extension LogSegment {
         guard size > 0 else { return (0, baseOffset) }
         let index = try loadedIndexes().offset
         var position = index.count == 0 ? 0 : try index.position(index.count - 1)
-        // A wrong last entry must not hide the end of the log.
+        // Rebuild the indexes if the last entry points to no batch, which would hide the log's end.
         if try header(at: position) == nil {
             try rebuildIndexes()
             position = 0
@@ -192,12 +192,12 @@ extension LogSegment {
             }
         }
         let index = try loadedIndexes().offset
-        // The last entry's batch may extend beyond the limit, but the previous entry's batch does
-        // not.
+        // Start one index entry earlier: the last entry's batch may extend beyond the limit, but
+        // the previous entry's batch does not.
         let entry = try index.entry(atOrBefore: limit) - 1
         if entry >= 0, case let near = try index.position(entry), near > first.position {
             let position = try end(from: near)
-            // A corrupt entry does not point to a batch, so the scan makes no progress.
+            // No progress means that the index entry is corrupt; then scan from the first batch.
             if position > near { return (position, next) }
         }
         let position = try end(from: first.end)

@@ -26,8 +26,8 @@ struct PeerCall: Sendable {
         }
     }
 
-    /// Returns the task's eight-byte incarnation, followed by a page of its storage that starts at
-    /// `key`.
+    /// Fetches the page of a task's on-disk state that starts at `key`. It is prefixed by an
+    /// eight-byte ID that changes whenever the other instance reopens the task.
     func checkpointPage(of task: TaskID, from key: [UInt8]) async throws(QueryError) -> [UInt8] {
         try await post(key, to: "/checkpoints/\(task)")
     }

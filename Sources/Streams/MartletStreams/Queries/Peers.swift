@@ -7,7 +7,7 @@ import Synchronization
 final class Peers: Sendable {
     private struct State {
         var endpoints: [MemberEndpoint]?
-        /// The partition count by part number.
+        /// The partition count by subtopology number.
         var partitions: [Int: Int] = [:]
         /// This instance's address, which is excluded from remote queries.
         var own: BrokerAddress?
@@ -23,12 +23,12 @@ final class Peers: Sendable {
 
     func learn(_ endpoints: [MemberEndpoint]) { state.withLock { $0.endpoints = endpoints } }
 
-    /// Whether the task count of each part is known.
+    /// Whether the partition counts of the subtopologies are known.
     var knowsPartitions: Bool { state.withLock { !$0.partitions.isEmpty } }
 
     func learn(partitions: [Int: Int]) { state.withLock { $0.partitions = partitions } }
 
-    /// Returns the number of tasks of a part, once it is known.
+    /// Returns the number of tasks of a subtopology, or `nil` if it is not known yet.
     func taskCount(of part: TopologyPart) -> Int? { state.withLock { $0.partitions[part.number] } }
 
     /// Returns the partition of a key.
@@ -39,8 +39,8 @@ final class Peers: Sendable {
         return partition
     }
 
-    /// Returns the other instances that have a task: the active one first, then standbys if
-    /// `copies` is set.
+    /// Returns the addresses of the other instances that host a task: the one where it is active,
+    /// then those with standbys if `copies` is set.
     func addresses(of task: TaskID, _ part: TopologyPart, copies: Bool) -> [BrokerAddress] {
         let (endpoints, own) = state.withLock { ($0.endpoints ?? [], $0.own) }
         let inputs = Set(

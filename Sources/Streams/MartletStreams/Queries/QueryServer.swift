@@ -24,7 +24,7 @@ public struct QueryServer: Sendable {
 
 /// Specifies which instances may serve a query.
 public struct AnswerSource: Sendable, Equatable {
-    /// The maximum staleness of a result; `nil` allows only the owner.
+    /// The maximum staleness of a standby's result; `nil` allows only the active task.
     let staleness: Duration?
 
     /// The instance that processes the key's records. The result reflects everything that it has
@@ -38,7 +38,8 @@ public struct AnswerSource: Sendable, Equatable {
     }
 }
 
-/// The reason why a query failed. A retry may succeed, unless the store itself was rejected.
+/// The reason why a query on another instance failed. A retry may succeed, unless the store does
+/// not support the query.
 public enum QueryError: Error, Equatable, CustomStringConvertible {
     /// The instance that owns the key is unreachable.
     case away(BrokerAddress, reason: String)

@@ -28,7 +28,8 @@ final class StandbyStaleness: Sendable {
         if let ends = state.withLock({ $0.ends }) {
             for task in tasks {
                 let own = ends.offsets.filter { task.changelogs.contains($0.key) }
-                // The last request did not cover a newly added task.
+                // Skip a standby that is behind, or that was added after the end offsets were
+                // requested.
                 guard own.count == task.changelogs.count, try reader.hasReached(own) else {
                     continue
                 }
@@ -46,7 +47,7 @@ final class StandbyStaleness: Sendable {
         Task {
             // Take the time before the request, since the response may miss later writes.
             let time = ContinuousClock.now
-            // If the request fails, the standbys become stale, which queries then observe.
+            // Ignore a failed request: the standbys then count as stale, and queries avoid them.
             let offsets = try? await reader.ends(of: partitions)
             state.withLock { state in
                 if let offsets { state.ends = EndOffsetSample(time: time, offsets: offsets) }

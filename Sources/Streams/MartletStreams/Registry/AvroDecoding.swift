@@ -9,10 +9,11 @@ import StreamsCore
 /// fields and aliases for renamed ones.
 struct AvroDecoding: Decoder {
     private let value: JSONValue
-    /// The writer's type, with unions resolved to a branch unless the value is null.
+    /// The type in the writer's Avro schema; for a union, the branch that the value uses, unless
+    /// the value is null.
     private let type: AvroType
     private let schema: AvroSchema
-    /// The reader's type at this node; nil if it has none.
+    /// The type in the reader's Avro schema; `nil` if that schema has no counterpart of this value.
     private let wanted: AvroType?
     private let own: AvroSchema
     let codingPath: [any CodingKey]
@@ -206,7 +207,7 @@ struct AvroDecoding: Decoder {
 }
 
 extension DecodingError {
-    /// A description of the problem and its path.
+    /// The error message: the path of the value that could not be decoded, and the reason.
     fileprivate var words: String {
         switch self {
         case .keyNotFound(let key, let context):

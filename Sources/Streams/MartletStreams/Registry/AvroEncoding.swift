@@ -29,7 +29,8 @@ final class AvroEncoding: Encoder {
     }
 
     private let schema: AvroSchema
-    /// The type of this node. Once a container is open, the union branch that accepts it.
+    /// The Avro type of the value being encoded. For a union, it becomes the matching branch once a
+    /// container is opened.
     private var type: AvroType
     private var isBranch = false
     private var content = Content.nothing
@@ -63,7 +64,8 @@ final class AvroEncoding: Encoder {
         do { json = try leaf.json(as: schema.scalars(of: type)) } catch let error as FormatError {
             throw FormatError("\(path.text): \(error)")
         }
-        // A string may be written as `string` or `bytes`, and a number as several types.
+        // For a union, tag the value with the branch that its Swift type prefers: a number, for
+        // example, fits several Avro types.
         guard case .union(let branches) = type,
             let kind = leaf.kinds.first(where: { kind in
                 branches.contains { $0.name == kind.rawValue }
@@ -78,7 +80,7 @@ final class AvroEncoding: Encoder {
         if let failure { throw failure }
         let value: JSONValue
         switch content {
-        // A type without properties need not open a container.
+        // Encode an empty record: a type without properties may not have opened a container.
         case .nothing: value = .object(try record([]))
         case .value(let known): return known
         case .elements(let parts): value = .array(try parts.map { try $0.json() })
@@ -90,7 +92,7 @@ final class AvroEncoding: Encoder {
 
     private func record(_ members: [(name: String, part: Part)]) throws -> JSONObject {
         var members = members
-        // A map is written in this order, and a dictionary's own order differs between processes.
+        // Sort the entries of an Avro map, because a dictionary's order differs between processes.
         if type.valueType != nil { members.sort { UTF8Key($0.name) < UTF8Key($1.name) } }
         var object = JSONObject(try members.map { ($0.name, try $0.part.json()) })
         for field in schema.fields(of: type) ?? [] where object[field.name] == nil {
@@ -246,7 +248,7 @@ final class AvroEncoding: Encoder {
     }
 }
 
-/// A coding key for a position that has no key of its own.
+/// A coding key for an array index or for `super`.
 struct PathKey: CodingKey {
     let stringValue: String
     let intValue: Int?
@@ -291,8 +293,8 @@ extension AvroSchema {
         return fields
     }
 
-    /// Returns the types that a value may have, each with the properties that define its logical
-    /// type.
+    /// Returns the Avro type, or each branch of a union, with the properties that define its
+    /// logical type.
     func scalars(of type: AvroType) -> [AvroScalar] {
         switch type {
         case .union(let branches): return branches.flatMap { scalars(of: $0) }

@@ -41,7 +41,8 @@ extension UInt64: AvroLeaf {}
 extension AvroLeaf where Self: BinaryFloatingPoint & LosslessStringConvertible {
     var kinds: [AvroPrimitive] { [.double, .float] }
     func json(as _: [AvroScalar]) -> JSONValue {
-        // JSON numbers cannot represent these values; the codec accepts their names.
+        // Write NaN and infinities as strings, which the Avro codec accepts: JSON numbers cannot
+        // represent them.
         if isNaN { return .string("NaN") }
         if isInfinite { return .string(self > 0 ? "Infinity" : "-Infinity") }
         return .number("\(self)")
@@ -91,7 +92,7 @@ extension URL: AvroLeaf {
 // MARK: Bytes
 
 extension JSONValue {
-    /// The codec represents bytes as a string with one character per byte.
+    /// Converts bytes to Avro's JSON encoding: a string with one character per byte.
     fileprivate static func bytes(_ bytes: some Sequence<UInt8>) -> JSONValue {
         var text = ""
         for byte in bytes { text.unicodeScalars.append(Unicode.Scalar(byte)) }

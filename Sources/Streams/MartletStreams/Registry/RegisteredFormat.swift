@@ -37,7 +37,8 @@ extension Format where Value: Codable & SendableMetatype {
                 all = [try RegisteredSchema(try await requests.latest(under: subject))]
             }
             let own = all[0]
-            // State stores may hold values of any schema version.
+            // Load the subject's other versions too: state stores may hold values written with any
+            // of them.
             for found in try await requests.all(under: subject) where found.id != own.id {
                 all.append(try RegisteredSchema(found))
             }

@@ -5,7 +5,8 @@
     @usableFromInline let add: @Sendable (Key, Value?, consuming Result?) throws -> Result?
     /// Merges two sessions; `nil` if sessions are not supported.
     @usableFromInline var merge: (@Sendable (Result, Result) throws -> Result)?
-    /// Whether tombstones count in tumbling, hopping and session windows.
+    /// Whether tombstones are passed to `add`, instead of skipped, in tumbling, hopping and session
+    /// windows.
     @usableFromInline var takesDeletions = false
 
     @inlinable init(

@@ -181,7 +181,8 @@ extension Table {
                     let joined = try current.flatMap { try combine($0, answer.value) }
                     try next.send(key, joined, message.timestamp)
                 case .unknown:
-                    // This replaces the stored subscription, and its response can be verified.
+                    // The response's hash cannot be checked against the current row. Subscribe
+                    // again, to get a response whose hash can be.
                     let foreign = try reference()
                     let subscription = Subscription(
                         hash: try current.map { try hashes.hash($0, foreign) },

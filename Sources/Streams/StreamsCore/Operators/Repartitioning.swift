@@ -24,7 +24,8 @@ extension Stream {
         return flow.repartition(self, flow.repartitionName(after: processor, step: step))
     }
 
-    /// Whether the stream needs a repartition after `process`, but has no format for its values.
+    /// Whether the stream needs a repartition after a `process` step, but has no format to
+    /// serialize its values.
     @inlinable var lacksRepartitionFormat: Bool {
         repartition == nil && processor != nil && value == nil
     }
@@ -32,8 +33,9 @@ extension Stream {
     /// The stream with empty values, which can be repartitioned and counted without a format.
     @inlinable var withoutValues: Stream<Key, [UInt8]> { mapValues(as: .bytes) { _ in [] } }
 
-    /// Fails each record that would have needed a repartition. A topology whose `process` step
-    /// keeps its keys is correct without one, so a missing format must not reject it.
+    /// Adds a step that fails each record whose key belongs to another partition. It replaces the
+    /// repartition after `process` when values have no format, since a topology whose `process`
+    /// step keeps its keys is correct without one.
     @inlinable func checkingPartitions(after processor: String) -> Stream {
         let keys = key
         return values("check partition", as: value) { message, next in
@@ -49,7 +51,7 @@ extension Flow {
     /// Returns the name of the repartition topic for the records of `step`, which follows a
     /// `process` step: `<processor>-output`, and with a number for each further branch.
     @usableFromInline func repartitionName(after processor: String, step: Int) -> String {
-        // Unlike a topic, a processor may have any name.
+        // Replace the characters that are illegal in topic names; a processor may have any name.
         let legal = processor.utf8.map { byte in
             switch Unicode.Scalar(byte) {
             case "a"..."z", "A"..."Z", "0"..."9", ".", "-": byte

@@ -44,7 +44,8 @@ extension Table {
 }
 
 extension Format {
-    /// The int64 `since`, then the change, which is empty if it has neither an old nor a new value.
+    /// The format of a suppressed update: the time at which it was first buffered (int64), then the
+    /// table change, which is empty if it has neither an old nor a new value.
     @inlinable static func held<Row>(_ row: Format<Row>) -> Format
     where Value == HeldChange<Row> {
         let changes = Format<Change<Row>>.change(row)

@@ -9,7 +9,8 @@ public struct Stream<Key: Sendable, Value: Sendable> {
     @usableFromInline let flow: Flow
     @usableFromInline let step: Int
     @usableFromInline let key: Format<Key>
-    /// `nil` after a step that changed the value type.
+    /// The format that serializes the values; `nil` if a step changed their type without providing
+    /// one.
     @usableFromInline let value: Format<Value>?
     /// Set if equal keys may be in different partitions: the name of the repartition topic to use
     /// if a later step needs one.

@@ -33,7 +33,8 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
     @usableFromInline let value: Format<Value>?
     /// The stores that `lookup` needs.
     @usableFromInline let states: [String]
-    /// Whether `lookup` supports past times and out-of-order changes are flagged.
+    /// Whether the table is versioned: it supports lookups as of a past time, and flags
+    /// out-of-order updates.
     @usableFromInline let isVersioned: Bool
     @usableFromInline let lookup: @Sendable (TaskContext) -> TableLookup<Key, Value>
 
@@ -51,7 +52,8 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
         self.lookup = lookup
     }
 
-    /// Returns a placeholder for use after a problem was reported, so the topology is never built.
+    /// Returns an empty placeholder table for an invalid operator. It is never run, because the
+    /// reported problem fails the build of the topology.
     @inlinable static func missing<Other>(
         _ stream: Stream<Key, Other>, _ format: Format<Value>?
     ) -> Table {

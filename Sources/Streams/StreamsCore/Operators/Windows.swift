@@ -11,7 +11,7 @@ public struct Windows: Sendable {
     }
 
     @usableFromInline let kind: Kind
-    /// Milliseconds.
+    /// The grace period in milliseconds.
     @usableFromInline let grace: Int64
 
     @inlinable init(kind: Kind, grace: Int64) {

@@ -1,4 +1,5 @@
-/// Fills an empty storage from another instance's, page by page in key order.
+/// Fills a task's empty on-disk storage with a copy from another instance, page by page in key
+/// order.
 ///
 /// The source task keeps running, so later pages are newer. This is safe: the first page holds the
 /// changelog positions at the start, and everything after them is replayed. The positions are
@@ -21,7 +22,7 @@ package final class CheckpointCopy {
         self.storage = storage
     }
 
-    /// Applies the page that `checkpointPage` returned for `next`.
+    /// Writes a page of keys and values fetched from the other instance, and advances `next`.
     ///
     /// - Throws: `FormatError` for a malformed page; `StateStorageError`.
     package func take(_ page: ArraySlice<UInt8>) throws {

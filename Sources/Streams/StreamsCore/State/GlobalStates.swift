@@ -19,7 +19,6 @@ public final class GlobalStates {
         for state in states.values where state.topic == record.topic { try state.take(record) }
     }
 
-    /// The table with this name.
     @inlinable func table<Key: Hashable, Value>(_ name: String) -> KeyValueStore<Key, Value> {
         guard let table = object(name) as? KeyValueStore<Key, Value> else {
             preconditionFailure(

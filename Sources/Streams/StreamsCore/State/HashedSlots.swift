@@ -34,7 +34,8 @@
         slots[place] == 0 ? nil : Int(slots[place] & 0xFFFF_FFFF) - 1
     }
 
-    /// Fills the slot that `place` returned. This invalidates all previously returned slots.
+    /// Stores an element's index and hash in a slot found by `place`. The table may grow, which
+    /// invalidates all slot positions found earlier.
     @inlinable mutating func set(_ index: Int, _ hash: UInt32, at place: Int) {
         if slots[place] == 0 { count += 1 }
         slots[place] = UInt64(hash) << 32 | UInt64(index + 1)

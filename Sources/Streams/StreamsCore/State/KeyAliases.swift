@@ -1,6 +1,6 @@
 /// Converts a stored key to the bytes that its format writes now.
 @usableFromInline struct KeyEncoding {
-    /// See `Format.encodingVersion`.
+    /// Changes when the format starts to serialize the same key differently; 0 if unknown.
     @usableFromInline let version: Int64
     @usableFromInline let reencode: ([UInt8]) throws -> [UInt8]
 
@@ -11,7 +11,8 @@
 }
 
 extension Format {
-    /// `nil` if each key has exactly one encoding.
+    /// Re-encodes stored keys as this format writes them now; `nil` if each key has exactly one
+    /// encoding.
     @inlinable var keyEncoding: KeyEncoding? {
         guard hasSameBytes == nil else { return nil }
         return KeyEncoding(version: encodingVersion) { try bytes(value($0)) }
@@ -26,9 +27,10 @@ extension Format {
 /// each alias too, or the old value would return once the key's own tombstone has expired.
 final class KeyAliases {
     private let encoding: KeyEncoding
-    /// Holds the aliases if the task has a storage.
+    /// The persistent store of the keys' other encodings; `nil` if the task's state is in memory.
     private let keyspace: StoreKeyspace?
-    /// Aliases by current key. With a keyspace, only the changes that it cannot return yet.
+    /// The other encodings of each key, by its current encoding. With on-disk state, only the
+    /// changes that cannot be read from there yet.
     private var aliases: [[UInt8]: [[UInt8]]] = [:]
     /// The timestamps of restored deletions that lack a tombstone for some encoding of their key.
     private var partialDeletions: [[UInt8]: Int64] = [:]
@@ -44,7 +46,7 @@ final class KeyAliases {
     func restore(_ stored: [UInt8], isTombstone: Bool, timestamp: Int64) throws -> [UInt8] {
         let key: [UInt8]
         do { key = try encoding.reencode(stored) } catch let error where !(error is FormatPending) {
-            // An unreadable key is not an alias. The store reports it when it has to read it.
+            // Keep an undecodable key unchanged. The store reports the error when it reads the key.
             return stored
         }
         guard isTombstone else {
@@ -61,24 +63,28 @@ final class KeyAliases {
         return key
     }
 
-    /// Removes and returns the aliases of a key. The caller writes their tombstones.
+    /// Removes and returns the other encodings (aliases) of a key that the changelog contains. The
+    /// caller writes a tombstone for each.
     func takeAliases(of key: [UInt8]) -> [[UInt8]] {
         let known = self[key]
         if !known.isEmpty { self[key] = [] }
         return known
     }
 
-    /// Removes and returns the restored deletions that need more tombstones, ordered by key.
+    /// Removes and returns the restored deletions that lack a tombstone for some encoding of their
+    /// key, ordered by key.
     func takePartialDeletions() -> [(key: [UInt8], timestamp: Int64)] {
         defer { partialDeletions = [:] }
         return partialDeletions.sorted { $0.key.lexicographicallyPrecedes($1.key) }
             .map { ($0.key, $0.value) }
     }
 
-    /// Frees memory. Call it when the storage has applied all changes.
+    /// Drops the in-memory copy of the keys' other encodings if they are also on disk. Call it when
+    /// the storage has applied all changes.
     func trim() { if keyspace != nil { aliases = [:] } }
 
-    /// In the keyspace, each alias follows its int32 length.
+    /// The other encodings (aliases) of `key` that the changelog contains. On disk they form one
+    /// value under `key`, each prefixed by its int32 length.
     private subscript(key: [UInt8]) -> [[UInt8]] {
         get {
             if let known = aliases[key] { return known }

@@ -11,11 +11,13 @@ extension Format where Value: Equatable {
         return { left, right in
             guard left == right else { return false }
             if haveSameMemory(left, right) { return true }
-            // A key that cannot be serialized fails later, when it is written to the changelog.
+            // Ignore serialization errors here: such a key fails later, when it is written to the
+            // changelog.
             if let one = try? bytes(left), let other = try? bytes(right), one == other {
                 return true
             }
-            // A custom format may produce different bytes for the very same key.
+            // Compare the stored properties too: a custom format may serialize the same key
+            // differently each time.
             return contents(of: left) == contents(of: right)
         }
     }
@@ -45,7 +47,8 @@ extension Format where Value: Equatable {
     return parts.flatMap { Int32(clamping: $0.count).bigEndianBytes + $0 }
 }
 
-/// A key of a `Dictionary` or `Set` that is compared as the keys of state stores are.
+/// Wraps a key for a `Dictionary` or `Set`, so that it is compared by its serialized bytes, as in
+/// state stores.
 @usableFromInline struct StateKey<Key: Hashable>: Hashable {
     @usableFromInline let key: Key
     @usableFromInline let isSame: KeyEquality<Key>

@@ -1,8 +1,9 @@
-/// A growing Bloom filter, at two bytes per key, that rules out most absent keys without searching
-/// a part of a keyspace. It is not persisted, so it only works for parts that were empty when it
-/// was created.
+/// A growing Bloom filter, at two bytes per key, that avoids disk reads for most absent keys of a
+/// store or time segment. It is not persisted, so it only works if that store or segment was empty
+/// when the filter was created.
 @usableFromInline struct KeyFilter {
-    /// A key's four bits, all in one word, so that checking a layer costs one cache miss.
+    /// The four Bloom filter bits of a key. They are in one word, so that checking a layer of the
+    /// filter costs one cache miss.
     @usableFromInline struct Mark: Equatable {
         fileprivate let word: Int
         fileprivate let bits: UInt64
@@ -15,10 +16,11 @@
     }
 
     private static let keysOfWord = 4
-    /// Each layer's size is a power of two and four times the previous one. Keys are added to the
-    /// last.
+    /// The Bloom filter's bit arrays. Each one's size is a power of two and four times the previous
+    /// one. Keys are added to the last.
     private var layers: [[UInt64]] = []
-    /// Keys that have not been added to a layer yet because their words are being prefetched.
+    /// Keys that are not in the Bloom filter's bit arrays yet, because their words are being
+    /// prefetched.
     private var arrivals: [Mark] = []
     /// The remaining capacity of the last layer, in keys.
     private var room = 0
@@ -32,7 +34,7 @@
     @usableFromInline private(set) var size = 0
 
     /// - Parameters:
-    ///   - isEmpty: whether the part currently has no keys.
+    ///   - isEmpty: whether the store or time segment currently has no keys.
     ///   - expected: the minimum capacity of the first layer, in keys.
     @usableFromInline init(isEmpty: Bool, expecting expected: Int = 0) {
         isComplete = isEmpty
@@ -43,7 +45,7 @@
         !isComplete || anyLayerContains(mark) || arrivals.contains(mark)
     }
 
-    /// Prefetches the words that `mayHave` would read.
+    /// Prefetches the Bloom filter's words for a key into the CPU cache.
     @usableFromInline func prefetch(_ mark: Mark) {
         for index in layers.indices {
             layers[index].prefetch(element: mark.word & (layers[index].count - 1))

@@ -1,6 +1,6 @@
 /// A key-value store for tables and unwindowed aggregates.
 ///
-/// All rows are in memory; with a keyspace, only the recently used ones.
+/// All rows are in memory or, if the store is on disk, only the recently used ones.
 @usableFromInline final class KeyValueStore<Key: Hashable, Value>: StateStore {
     /// The in-memory entry of a key.
     @usableFromInline final class Row: CacheEntry {
@@ -26,7 +26,7 @@
     @usableFromInline let values: Format<Value>
     @usableFromInline var rows: StoreCache<Row>
     @usableFromInline var changed: [Row] = []
-    /// The number of deletions since the last sweep.
+    /// The number of deletions since the rows of deleted keys were last evicted from memory.
     @usableFromInline var deletions = 0
     @usableFromInline var filter = KeyFilter(isEmpty: true)
     @usableFromInline var keyspace: StoreKeyspace? {
@@ -54,8 +54,8 @@
         return find(key, hash) ?? rows.add(key, hash)
     }
 
-    /// Returns a key's row from memory or the keyspace; `nil` if the key is known to be absent
-    /// without a read.
+    /// Returns a key's row from the cache, or loads it from disk; `nil` if the key is known to be
+    /// absent without a read.
     @inlinable func find(_ key: Key, _ hash: UInt32) -> Row? {
         guard !rows.holdsWholeStore, let keyspace else { return rows.use(key, hash) }
         var bytes: [UInt8]?
@@ -115,11 +115,13 @@
             if row.value == nil { deletions += 1 }
         }
         changed.shorten(to: 0) { $0 }
-        // Until the keyspace has applied a deletion, the empty row must shadow the stored value.
+        // Evict deleted rows now only in an in-memory store. Otherwise they must hide the old value
+        // until the deletion is on disk.
         if keyspace == nil { sweep() }
     }
 
-    /// Evicts empty rows once they may be half of all rows. No row may have unflushed changes.
+    /// Evicts the rows of deleted keys once they may be half of all cached rows. No row may have
+    /// unflushed changes.
     @inlinable func sweep() {
         guard 2 * deletions > rows.count else { return }
         rows.freeSpares()

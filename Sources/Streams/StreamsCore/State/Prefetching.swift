@@ -18,7 +18,7 @@ import Builtin
     unsafe withUnsafeBytes(of: &value) { bytes in
         for index in 0..<min(bytes.count / 8, 16) {
             let word = unsafe bytes.loadUnaligned(fromByteOffset: 8 * index, as: UInt.self)
-            // Strings have flags in the highest byte.
+            // Clear the highest byte, in which strings keep flags.
             let address = word & (.max >> 8)
             if address >> 44 != 0 { prefetch(address) }
         }
@@ -36,7 +36,8 @@ extension Array {
         if indices.contains(index) { StreamsCore.prefetch(ObjectIdentifier(object(self[index]))) }
     }
 
-    /// Prefetches ahead of an iteration at `index`: first an object, and later its values.
+    /// Prefetches into the CPU cache for a loop that is at `index`: the object eight elements
+    /// ahead, and the values of the object four ahead.
     @inlinable @inline(__always) func prefetch(
         after index: Int, _ object: (Element) -> some CacheEntry
     ) {
@@ -44,7 +45,7 @@ extension Array {
         if index + stepsAhead / 2 < count { object(self[index + stepsAhead / 2]).prefetchValues() }
     }
 
-    /// Prefetches an element itself.
+    /// Prefetches the array's memory at `index` into the CPU cache.
     @inlinable @inline(__always) func prefetch(element index: Int) {
         let first = unsafe withUnsafeBufferPointer { UInt(bitPattern: $0.baseAddress) }
         StreamsCore.prefetch(first + UInt(index * MemoryLayout<Element>.stride))

@@ -1,7 +1,7 @@
 /// An array that stores a single element without allocating. When there are many keys, most have
 /// only one value.
 @usableFromInline struct ShortArray<Element>: RandomAccessCollection, MutableCollection {
-    /// Set only while `many` is empty.
+    /// The element of a single-element array. It is set only while `many` is empty.
     @usableFromInline var one: Element?
     @usableFromInline var many: [Element] = []
 

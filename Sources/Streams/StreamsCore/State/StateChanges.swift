@@ -4,13 +4,14 @@ public struct StateChanges: Sendable {
     private struct Place {
         let start: Int
         let keyCount: Int32
-        /// Negative for a removal.
+        /// The length of the value in bytes; negative if the key is removed.
         let valueCount: Int32
-        /// The length of the key's stem, the prefix by which it is looked up.
+        /// The length of the key prefix by which the write buffer finds the change: the whole key,
+        /// less any window suffix.
         let stemCount: Int32
 
         var key: Range<Int> { start..<start + Int(keyCount) }
-        /// Empty for a removal.
+        /// The range of the value in the buffer; empty if the key is removed.
         var value: Range<Int> { key.upperBound..<key.upperBound + Int(max(0, valueCount)) }
     }
 
@@ -37,8 +38,8 @@ public struct StateChanges: Sendable {
 
     /// Adds a change through closures that append its bytes. `value` returns false for a removal.
     ///
-    /// - Parameter suffix: the number of trailing key bytes that distinguish keys with the same
-    ///   stem.
+    /// - Parameter suffix: the number of trailing key bytes, such as a window's start time, that
+    ///   lookups in the write buffer ignore.
     mutating func set(
         suffix: Int = 0, key: (inout [UInt8]) -> Void, to value: (inout [UInt8]) -> Bool
     ) {
@@ -115,8 +116,8 @@ public struct StateChanges: Sendable {
 
     /// A change being sorted. `place` is negative if a later change has the same key.
     private struct Rank {
-        /// Seven bytes of the key. The lowest byte holds the remaining key length including them,
-        /// capped at 8.
+        /// The radix sort key: the next seven bytes of the key, then one byte with the key's
+        /// remaining length (including those seven), capped at 8.
         var digits: UInt64 = 0
         var place: Int
     }

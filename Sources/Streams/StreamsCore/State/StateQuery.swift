@@ -8,7 +8,7 @@ package enum StateQuery: Equatable, Sendable {
     /// A key's windowed results.
     case windows(key: [UInt8])
 
-    /// int8 kind, int64 time, then the key.
+    /// The serialized query: its kind (int8), a time (int64), then the key.
     package var bytes: [UInt8] {
         let (kind, time, key): (UInt8, Int64, [UInt8]) =
             switch self {
@@ -53,7 +53,8 @@ package struct StateQueryResult: Equatable, Sendable {
 
     package init(entries: [Entry]) { self.entries = entries }
 
-    /// For each entry: int64 start, int64 end, int32 value length, and the value.
+    /// The serialized result. Each entry has the window's start and end (int64), the value's length
+    /// (int32), and the value.
     package var bytes: [UInt8] {
         entries.reduce(into: []) { bytes, entry in
             bytes += entry.window.start.bigEndianBytes + entry.window.end.bigEndianBytes
@@ -151,7 +152,7 @@ extension Store {
 }
 
 extension Topology {
-    /// Returns the part that owns a store, or `nil` if no store has this name.
+    /// Returns the subtopology that owns a store, or `nil` if no store has this name.
     package func part(keeping state: String) -> TopologyPart? {
         parts.first { $0.states.contains(state) }
     }

@@ -3,9 +3,11 @@ import ClientCore
 /// A task's state store. Each change is written to a changelog topic at the next commit, from which
 /// another instance can restore it.
 @usableFromInline protocol StateStore: AnyObject {
-    /// The store's persistent keyspace; `nil` if the store is entirely in memory.
+    /// The store's key range in the task's on-disk storage; `nil` if the store is entirely in
+    /// memory.
     var keyspace: StoreKeyspace? { get set }
-    /// The encoding of the changelog's keys; `nil` if each key has exactly one.
+    /// Re-encodes changelog keys as the key format writes them now; `nil` if each key has exactly
+    /// one encoding.
     var keyEncoding: KeyEncoding? { get }
     /// Returns whether the state has a value for a changelog key.
     func hasValue(for key: [UInt8]) throws -> Bool
@@ -13,15 +15,16 @@ import ClientCore
     func flush(_ log: (_ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64) throws -> Void) throws
     /// Applies a changelog record in memory.
     func restore(key: [UInt8], value: [UInt8]?, timestamp: Int64) throws
-    /// Writes a changelog record to the keyspace.
+    /// Writes a changelog record to the store's on-disk storage.
     func keep(
         _ key: [UInt8], _ value: [UInt8]?, _ timestamp: Int64, on keyspace: StoreKeyspace) throws
-    /// The approximate memory use in bytes. Only tracked if there is a keyspace.
+    /// The approximate memory use in bytes. Only tracked for a store on disk.
     var memory: Int { get }
-    /// Evicts entries that can be reloaded. Call it once all changes are in the keyspace.
+    /// Evicts cached entries that exceed the memory budget. Call it once all changes can be read
+    /// back from the storage.
     func trim()
-    /// Drops all cached entries because the keyspace has changed. There must be no uncommitted
-    /// changes.
+    /// Drops all cached entries because restoration has changed the store on disk. There must be no
+    /// uncommitted changes.
     func forget()
 }
 
@@ -73,13 +76,13 @@ extension StateStore {
         state.keyspace = storage?.keyspace(of: name)
     }
 
-    /// See `StateStore.trim()`.
+    /// Evicts cached entries that exceed the memory budget, after a commit.
     func trim() {
         trimState()
         aliases?.trim()
     }
 
-    /// See `StateStore.forget()`.
+    /// Drops all cached entries, after restoration has changed the store on disk.
     func forget() {
         state.forget()
         aliases?.trim()

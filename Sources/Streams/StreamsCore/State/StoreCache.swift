@@ -28,7 +28,7 @@
         }
     }
 
-    /// The elements from `count` onward are spares.
+    /// The cached objects, followed from `count` onward by evicted ones that are kept for reuse.
     @usableFromInline var members: [Member] = []
     @usableFromInline var count = 0
     @usableFromInline var slots = HashedSlots()
@@ -67,8 +67,8 @@
         return members[index].object
     }
 
-    /// Like `use`, but calls `lookElsewhere` on a miss. After a miss it calls it speculatively, so
-    /// that the two CPU cache misses overlap.
+    /// Returns the cached object of a key, and calls `lookElsewhere` on a miss. If the previous
+    /// lookup missed, calls it speculatively first, so that the two CPU cache misses overlap.
     @inlinable @inline(__always) mutating func use(
         _ key: Object.Key, _ hash: UInt32, or lookElsewhere: () -> Void
     ) -> Object? {
@@ -92,7 +92,7 @@
             members[count].object.renew(as: key)
             (members[count].hash, members[count].isUsed) = (hash, false)
         } else {
-            // A step or a list of changes still references the spare.
+            // Allocate a new object: the evicted one is still referenced, so it cannot be reused.
             members[count] = Member(Object(key), hash: hash)
         }
         slots.add(count, hash)
@@ -110,13 +110,14 @@
         }
     }
 
-    /// Removes members without dereferencing their objects, which would stall on memory.
+    /// Removes matching cache entries without dereferencing their objects, which would stall on
+    /// memory.
     @inlinable @inline(__always) mutating func removeMembers(
         where isGone: (borrowing [Member], _ index: Int) -> Bool
     ) {
         var kept = 0
         for index in 0..<count where !isGone(members, index) {
-            // The array's own `swapAt` would retain both.
+            // Swap through a span: `Array.swapAt` would retain both objects.
             var span = members.mutableSpan
             span.swapAt(kept, index)
             kept += 1
@@ -127,12 +128,13 @@
         for index in 0..<count { slots.add(index, members[index].hash) }
     }
 
-    /// Frees spares until at most `total` objects or no spares remain.
+    /// Frees the evicted objects that are kept for reuse, until at most `total` objects remain or
+    /// none is left to free.
     @inlinable mutating func freeSpares(beyond total: Int = 0) {
         members.shorten(to: max(count, total)) { $0.object }
     }
 
-    /// Records an entry's size for the average.
+    /// Adds an entry's key and value sizes to the average from which memory use is estimated.
     @inlinable mutating func track(_ key: Int, _ value: Int) {
         bytes += key + value
         entries += 1
@@ -141,7 +143,8 @@
     /// The approximate size of an object in bytes.
     @inlinable var sizeOfEach: Int { objectOverhead + 2 * bytes / max(1, entries) }
 
-    /// The approximate size of all objects in bytes. Spares fill the rest of the last trim's limit.
+    /// The approximate size of the cached objects in bytes, excluding the evicted ones that are
+    /// kept for reuse.
     @inlinable var memory: Int { count * sizeOfEach }
 
     /// If the objects exceed `limit` bytes, evicts down to half of it: unused objects first, then

@@ -1,4 +1,5 @@
-/// One store's keyspace within a storage. Each value is prefixed by its timestamp.
+/// One state store's key range within a task's on-disk storage. Each value is prefixed by its
+/// timestamp.
 @usableFromInline final class StoreKeyspace {
     private let state: String
     private unowned let storage: TaskStorage
@@ -15,14 +16,14 @@
     /// The store's approximate memory budget in bytes.
     @usableFromInline var memory: Int { storage.memoryPerStore }
 
-    /// The part of `memory` that its `KeyFilter`s may use.
+    /// The part of the store's memory budget that its Bloom filters may use.
     @usableFromInline var filterMemory: Int { memory / 4 }
 
     /// Whether the storage has no entries for the store.
     @usableFromInline var isEmpty: Bool { firstKey(after: nil) == nil }
 
-    /// Returns the segment length in milliseconds. The first value given is persisted and never
-    /// changes.
+    /// Returns the length of a window store's time segments in milliseconds. The first value given
+    /// is persisted and never changes.
     @usableFromInline func segmentLength(ifNew length: Int64) -> Int64 {
         storage.constant("s", of: state) { length }
     }
@@ -35,8 +36,8 @@
         }
     }
 
-    /// Calls `body` with the key, timestamp and value of each entry whose stem `stem` appends, in
-    /// key order. `body` must not access the store.
+    /// Calls `body` with the key, timestamp and value of each entry whose key starts with the bytes
+    /// that `stem` appends, in key order. `body` must not access the store.
     @usableFromInline func read(
         stem: (inout [UInt8]) -> Void, _ body: (Span<UInt8>, Int64, Span<UInt8>) throws -> Void
     ) {
@@ -114,7 +115,8 @@
         set(value, timestamp) { $0 += key }
     }
 
-    /// Sets the value of the key that `key` appends, which is a stem followed by `suffix` bytes.
+    /// Sets or deletes the value of the key that `key` appends. Its last `suffix` bytes, such as a
+    /// window's start time, are ignored by lookups in the write buffer.
     @usableFromInline func set(
         _ value: [UInt8]?, _ timestamp: Int64, suffix: Int = 0, key: (inout [UInt8]) -> Void
     ) {

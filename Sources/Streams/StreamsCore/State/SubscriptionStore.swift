@@ -1,5 +1,6 @@
-/// Serialized values by group and member, which record the rows of one table that subscribe to each
-/// row of another. A changelog key is the group's int32 length, the group and the member.
+/// The subscription store of a foreign-key join: for each foreign key (group), the primary keys
+/// (members) of the rows that reference it. A changelog key is the group's int32 length, the group
+/// and the member.
 @usableFromInline final class SubscriptionStore: StateStore {
     @usableFromInline struct Place: Hashable {
         @usableFromInline let group: [UInt8]
@@ -23,18 +24,20 @@
     }
 
     private struct Kept {
-        /// `nil` for a removed member, until the keyspace reflects the removal.
+        /// The serialized subscription; `nil` if it was removed and the removal is not flushed yet.
         var value: [UInt8]?
         var timestamp: Int64
     }
 
     @usableFromInline var keyspace: StoreKeyspace?
-    /// All entries or, with a keyspace, those that it does not have yet.
+    /// The subscriptions by foreign key and primary key. For a store on disk, only those that are
+    /// not stored there yet.
     private var groups: [[UInt8]: [[UInt8]: Kept]] = [:]
     private var changed: [Place] = []
     @usableFromInline let keyEncoding: KeyEncoding?
 
-    /// Creates an empty store whose groups and members have these encodings.
+    /// Creates an empty store for foreign keys (`groups`) and primary keys (`members`) with these
+    /// encodings.
     @usableFromInline init(groups: KeyEncoding?, members: KeyEncoding?) {
         guard groups != nil || members != nil else {
             keyEncoding = nil
@@ -50,13 +53,14 @@
         }
     }
 
-    /// - Parameter value: `nil` removes the member.
+    /// Stores a serialized subscription, or removes it if `value` is `nil`.
     @usableFromInline func set(_ place: Place, _ value: [UInt8]?, _ timestamp: Int64) {
         groups[place.group, default: [:]][place.member] = Kept(value: value, timestamp: timestamp)
         changed.append(place)
     }
 
-    /// Returns the members of a group and their values, in byte order.
+    /// Returns the primary keys that subscribe to a foreign key, with their subscriptions, in byte
+    /// order.
     @usableFromInline func members(of group: [UInt8]) -> [(member: [UInt8], value: [UInt8])] {
         let known = groups[group] ?? [:]
         var members = known.compactMap { member, kept in kept.value.map { (member, $0) } }

@@ -13,10 +13,10 @@ import KafkaWire
     /// The approximate memory budget in bytes for the write buffer and all of the task's stores.
     var memory: Int
 
-    /// Keys that begin with two zeros hold metadata. With a store's name, `n` holds the number that
-    /// prefixes its keys, `s` its segment length and `k` its key encoding version. `p` with a
-    /// changelog's name holds the restored position, and `a` with a store's number is the prefix of
-    /// its `KeyAliases`.
+    /// Returns a metadata key, which begins with two zeros. With a store's name, `n` holds the
+    /// number that prefixes its keys, `s` its segment length and `k` its key encoding version. `p`
+    /// with a changelog's name holds the restored position, and `a` with a store's number is the
+    /// prefix of its `KeyAliases`.
     private static func ownKey(_ kind: Unicode.Scalar, _ name: String) -> [UInt8] {
         [0, 0, UInt8(ascii: kind)] + Array(name.utf8)
     }
@@ -29,7 +29,7 @@ import KafkaWire
         self.memory = memory
     }
 
-    /// Returns the keyspace of a store.
+    /// Returns a store's key range, allocating a key prefix for it on first use.
     func keyspace(of state: String) -> StoreKeyspace {
         if let known = keyspaces[state] { return known }
         let keyspace = StoreKeyspace(
@@ -38,7 +38,8 @@ import KafkaWire
         return keyspace
     }
 
-    /// Returns the keyspace for the `KeyAliases` of a state.
+    /// Returns the key range that records the other encodings of a store's changelog keys
+    /// (`KeyAliases`).
     func aliasKeyspace(of state: String) -> StoreKeyspace {
         let number = constant("n", of: state, newNumber)
         return StoreKeyspace(state, self, prefix: Self.ownKey("a", "") + number.bigEndianBytes)
@@ -91,7 +92,8 @@ import KafkaWire
 
     // MARK: Reads
 
-    /// Reads a key that has no suffix.
+    /// Looks up one key in the write buffer, then on disk. Keys with a window suffix need
+    /// `read(stem:)`.
     func read(_ key: [UInt8], _ body: (Span<UInt8>) throws -> Void) {
         attempt {
             guard let index = writeBuffer.last(of: key.span) else {
@@ -133,7 +135,8 @@ import KafkaWire
     /// Whether the changes have reached their memory limit. Larger batches rewrite fewer pages.
     var isFull: Bool { changes.size > max(1 << 20, memory / 4) }
 
-    /// Makes the pending changes visible.
+    /// Makes the pending changes visible to reads: adds them to the write buffer, or writes them to
+    /// disk if they do not fit.
     func commit() throws {
         try check()
         if writeBuffer.size + changes.size > writeBufferMemory { try flushWriteBuffer() }
@@ -154,14 +157,15 @@ import KafkaWire
         changes.removeAll()
     }
 
-    /// Writes the committed changes.
+    /// Writes the committed changes from the write buffer to disk.
     func flushWriteBuffer() throws {
         guard !writeBuffer.changes.isEmpty else { return }
         try storage.write(writeBuffer.changes)
         writeBuffer.removeAll()
     }
 
-    /// Writes the changes if `isFull`. None of them may depend on a pending commit.
+    /// Writes the pending changes to disk if they have reached their memory limit. None of them may
+    /// depend on a pending commit.
     func writeIfFull() { if isFull { attempt { try write() } } }
 
     func remove(from first: [UInt8], to end: [UInt8]) {

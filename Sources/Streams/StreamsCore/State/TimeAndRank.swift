@@ -1,5 +1,6 @@
-/// Distinguishes the values of one key. For a session, the time is its end and the rank its start.
-/// Other values with equal times are numbered by rank.
+/// The position of a value among those of one key in a window, session or join store. For a
+/// session, the time is its end and the rank its start. Otherwise the rank numbers values with
+/// equal times.
 @usableFromInline struct TimeAndRank: Comparable {
     @usableFromInline var time: Int64
     @usableFromInline var rank: Int64 = 0

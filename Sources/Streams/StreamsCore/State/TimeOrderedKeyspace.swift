@@ -39,11 +39,11 @@ extension TimeOrderedStore {
         bytes.append(bigEndian: Int32(clamping: keyCount))
     }
 
-    /// Discovers the segments in the keyspace.
+    /// Finds the time segments that the store has on disk.
     @usableFromInline func findSegments() {
         guard let keyspace else { return }
-        // Kafka Streams segments its window stores the same way. Keys depend on the length, so it
-        // must not change with the retention.
+        // Use half the retention, at least a minute, as Kafka Streams does. The length is persisted
+        // because keys depend on it, so it must not change with the retention.
         segmentLength = keyspace.segmentLength(ifNew: max(retention / 2, 60_000))
         segments = []
         var last: [UInt8]?
@@ -54,8 +54,8 @@ extension TimeOrderedStore {
         }
     }
 
-    /// Returns a key's values from memory or the keyspace; `nil` if the key is known to be absent
-    /// without a read.
+    /// Returns a key's values from the cache, or loads them from disk; `nil` if the key is known to
+    /// be absent without a read.
     @inlinable func find(_ key: Key, _ hash: UInt32) -> Series? {
         guard !series.holdsWholeStore, let keyspace else { return series.use(key, hash) }
         var wanted: (bytes: [UInt8], mark: KeyFilter.Mark)?
@@ -88,13 +88,14 @@ extension TimeOrderedStore {
         return new
     }
 
-    /// Records a series' approximate size, estimated from the sizes of its key and one value.
+    /// Records the approximate memory use of one key's values, estimated from the sizes of the key
+    /// and one value.
     @inlinable func track(_ values: Series, _ key: Int, _ value: Int) {
         let array = MemoryLayout<Entry>.stride * values.entries.many.count
         series.track(key, value * values.entries.count + array)
     }
 
-    /// Returns the entries that are not in memory.
+    /// Reads from disk the entries of all keys that are not cached.
     @inlinable func storedEntries() -> [(key: Key, bytes: [UInt8], entry: Entry)] {
         var all: [(key: Key, bytes: [UInt8], entry: Entry)] = []
         guard let keyspace else { return [] }

@@ -3,8 +3,7 @@ import KafkaWire
 /// A store with several time-ordered values per key: windows, sessions, or records buffered for a
 /// join. Entries expire after the retention period.
 ///
-/// In a keyspace, keys are prefixed by a time segment, so that expired entries can be removed in
-/// bulk.
+/// On disk, keys are prefixed by a time segment, so that expired entries can be removed in bulk.
 @usableFromInline final class TimeOrderedStore<Key: Hashable, Value>: StateStore {
     @usableFromInline struct Entry {
         @usableFromInline let at: TimeAndRank
@@ -28,8 +27,8 @@ import KafkaWire
         @inlinable func renew(as key: Key) { (self.key, entries) = (key, ShortArray()) }
         @inlinable func prefetchValues() { prefetch(objectsOf: &entries) }
 
-        /// Returns an entry's moment without copying its value, which would stall on the value's
-        /// memory.
+        /// Returns an entry's time and rank without copying its value, which would stall on the
+        /// value's memory.
         @inlinable func moment(_ index: Int) -> TimeAndRank {
             entries.one?.at ?? entries.many[index].at
         }
@@ -56,19 +55,19 @@ import KafkaWire
     @usableFromInline let keys: Format<Key>
     @usableFromInline let values: Format<Value>
     @usableFromInline let suffix: WindowKeySuffix
-    /// Milliseconds of event time.
+    /// The retention period in milliseconds of event time.
     @usableFromInline let retention: Int64
     @usableFromInline var series: StoreCache<Series>
     @usableFromInline var changed: [(series: Series, at: TimeAndRank)] = []
     @usableFromInline var removed: [(key: Key, at: TimeAndRank, timestamp: Int64)] = []
     @usableFromInline var lastSweep = Int64.min
-    /// The number of entries added since the last sweep.
+    /// The number of entries added since expired entries were last dropped.
     @usableFromInline var added = 0
-    /// The number of keys that survived the last sweep.
+    /// The number of cached keys that remained when expired entries were last dropped.
     @usableFromInline var survivors = 0
     /// Returns an entry's window; `nil` if the store is not windowed.
     @usableFromInline let span: (@Sendable (TimeAndRank) -> Window)?
-    /// The segments in the keyspace, oldest first.
+    /// The time segments on disk, oldest first.
     @usableFromInline var segments: [Segment] = []
     /// The length of a segment in milliseconds.
     @usableFromInline var segmentLength: Int64 = 1
@@ -100,7 +99,7 @@ import KafkaWire
         return find(key, hash) ?? series.add(key, hash)
     }
 
-    /// Sets a value.
+    /// Inserts or replaces a key's value at a time, and marks it for the changelog.
     @inlinable func set(_ series: Series, _ moment: TimeAndRank, _ value: Value, _ timestamp: Int64)
     {
         let index = series.index(from: moment)
@@ -117,7 +116,7 @@ import KafkaWire
         series.entries.insert(entry, at: index)
     }
 
-    /// Sets the value of an entry.
+    /// Replaces an entry's value and timestamp, and marks it for the changelog.
     @inlinable func update(_ series: Series, _ index: Int, _ value: Value, _ timestamp: Int64) {
         series.entries[index].value = value
         series.entries[index].timestamp = timestamp
@@ -139,7 +138,7 @@ import KafkaWire
         changed.append((series, series.entries[index].at))
     }
 
-    /// Removes an entry permanently.
+    /// Removes an entry, and queues its tombstone for the changelog.
     @inlinable func remove(_ series: Series, _ index: Int) {
         let entry = series.entries[index]
         series.entries.removeSubrange(index..<index + 1)
@@ -151,8 +150,8 @@ import KafkaWire
         TimeAndRank(time: streamTime.saturatingSum(-retention), rank: .min)
     }
 
-    /// Drops expired entries, at most once per half retention period. A sweep visits all keys, so
-    /// it also waits for as many new entries or keys as survived the last one.
+    /// Drops expired entries from memory, at most once per half retention period. Since this visits
+    /// all keys, it also waits until as many entries or keys were added as the last run kept keys.
     @inlinable func expire(_ streamTime: Int64) {
         if lastSweep > .min {
             guard streamTime - lastSweep > retention / 2,
@@ -161,17 +160,18 @@ import KafkaWire
         }
         (lastSweep, added) = (streamTime, 0)
         let first = firstKept(streamTime)
-        // Until the keyspace has applied a removal, the series must shadow the stored entry.
+        // Keep the keys with unflushed removals cached, or the removed entries would be reloaded
+        // from disk.
         let isSame = series.isSame
         let removals = Set(keyspace == nil ? [] : removed.map { StateKey($0.key, isSame) })
-        // With a keyspace, `trim` frees the spares.
+        // Free the evicted objects kept for reuse. For a store on disk, `trim` does that.
         if keyspace == nil { series.freeSpares() }
         series.removeAll { values in
             let count = values.index(from: first)
             let isGone =
                 count == values.entries.count && !removals.contains(StateKey(values.key, isSame))
-            // A value that no flush will read is freed when the series is reused, so the next
-            // record gets memory that is still in the CPU cache.
+            // Leave a single flushed value in the evicted object. It is freed when the object is
+            // reused, so the next record gets memory that is still in the CPU cache.
             if isGone, values.entries.one?.isChanged == false { return true }
             if count > 0 { values.entries.removeSubrange(0..<count) }
             return isGone
@@ -183,7 +183,7 @@ import KafkaWire
     @inlinable func entries() -> [(key: Key, entry: Entry)] {
         var all: [(key: Key, bytes: [UInt8], entry: Entry)] = []
         for series in series.all {
-            // A key that was serialized before can be serialized again.
+            // This cannot fail: the key was serialized before.
             let bytes = (try? keys.bytes(series.key)) ?? []
             for entry in series.entries { all.append((series.key, bytes, entry)) }
         }
@@ -249,7 +249,7 @@ import KafkaWire
         series.entries.insert(
             Entry(at: moment, value: try values.value(value), timestamp: timestamp), at: index)
         added += 1
-        // A standby processes no records that would advance its time.
+        // Expire old entries here, because a standby processes no input records that would do so.
         expire(moment.time)
     }
 }

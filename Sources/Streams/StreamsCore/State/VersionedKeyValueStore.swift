@@ -4,7 +4,7 @@ import KafkaWire
 /// and those that were valid within the history. An out-of-order record is inserted at its
 /// position.
 ///
-/// All versions are in memory; with a keyspace, only those of recently used keys.
+/// All versions are in memory or, if the store is on disk, only those of recently used keys.
 @usableFromInline final class VersionedKeyValueStore<Key: Hashable, Value>: StateStore {
     /// A value that is valid until the key's next version starts.
     @usableFromInline struct Version {
@@ -42,7 +42,7 @@ import KafkaWire
 
     @usableFromInline let keys: Format<Key>
     @usableFromInline let values: Format<Value>
-    /// Milliseconds of event time.
+    /// How long old versions are retained, in milliseconds of event time.
     @usableFromInline let history: Int64
     @usableFromInline var rows: StoreCache<Versions>
     @usableFromInline var changed: [(versions: Versions, from: Int64)] = []
@@ -111,7 +111,8 @@ import KafkaWire
     @inlinable func put(_ key: Key, _ value: Value?, from time: Int64) -> Bool? {
         guard let (versions, isLatest) = file(key, value, from: time) else { return nil }
         changed.append((versions, time))
-        // Compaction keeps the last record written, which must be the latest value.
+        // After an out-of-order version, write the latest one to the changelog again: compaction
+        // keeps the last record written.
         if !isLatest, let latest = versions.all.last { changed.append((versions, latest.from)) }
         return isLatest
     }

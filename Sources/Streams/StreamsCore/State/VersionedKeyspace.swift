@@ -25,8 +25,8 @@ extension VersionedKeyValueStore {
         streamTime = ~first.span.integer(at: 1)
     }
 
-    /// Loads a key's versions from the keyspace; `nil` if the key is known to be absent without a
-    /// read.
+    /// Loads a key's versions from disk into the cache; `nil` if the key is known to be absent
+    /// without a read.
     @inlinable func load(_ key: Key, _ hash: UInt32) -> Versions? {
         // A key that cannot be serialized has no versions; it fails later if it gets one.
         guard !rows.holdsWholeStore, let keyspace, let bytes = try? keys.bytes(key) else {
@@ -44,7 +44,7 @@ extension VersionedKeyValueStore {
         return new
     }
 
-    /// Decodes a version from the keyspace; `nil` if it is unreadable.
+    /// Deserializes a stored version; `nil` if it is unreadable, which fails the storage.
     @inlinable func version(_ entry: StoreKeyspace.Entry, _ keyspace: StoreKeyspace) -> Version? {
         let from: Int64 = entry.key.span.integer(at: entry.key.count - 8)
         guard !entry.value.isEmpty else { return Version(from: from, value: nil) }
@@ -108,7 +108,7 @@ extension VersionedKeyValueStore {
             keyspace.forEach(start) { versions.append($0) }
             let times = versions.map { $0.key.span.integer(at: start.count) as Int64 }
             var count = max(0, times.count { $0 <= firstKept } - 1)
-            // The last version is a deletion.
+            // Also remove the last version if it is a deletion older than the history.
             if count + 1 == times.count, times[count] < firstKept, versions[count].value.isEmpty {
                 count += 1
             }

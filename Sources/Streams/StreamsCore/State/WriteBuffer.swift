@@ -4,7 +4,7 @@
 /// therefore written together, and reads are served from here until then.
 struct WriteBuffer {
     private(set) var changes = StateChanges()
-    /// The index of the last change for each stem.
+    /// A hash index from each key, less any window suffix, to its last change.
     private var slots = HashedSlots()
 
     /// The approximate memory use in bytes.
@@ -29,14 +29,15 @@ struct WriteBuffer {
         slots.removeAll()
     }
 
-    /// The index of the last change of a key with this stem.
+    /// Returns the index of the last buffered change to a key, given without any window suffix.
     func last(of stem: Span<UInt8>) -> Int? {
         slots.count == 0 ? nil : slots.index(at: find(stem, Self.hash(stem)))
     }
 
     private static func hash(_ stem: Span<UInt8>) -> UInt32 { UInt32(Murmur3(of: stem).high >> 32) }
 
-    /// Returns the stem's slot, or the free slot that it would occupy.
+    /// Returns the hash table slot of a key (without any window suffix), or the free slot that it
+    /// would occupy.
     private func find(_ stem: Span<UInt8>, _ hash: UInt32) -> Int {
         slots.place(of: hash) { changes.withStem(at: $0) { $0.equals(stem) } }
     }

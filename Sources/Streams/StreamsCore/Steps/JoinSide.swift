@@ -37,7 +37,8 @@ import KafkaWire
             return try next.send(nil, try combine(value, nil), timestamp)
         }
         try time.sendAlone()
-        // Expire only after `sendAlone`, which needs the buffered records to detect unmatched ones.
+        // Drop expired records only after emitting the unmatched ones, because that check reads the
+        // stores.
         mine.expire(time.streamTime)
         others.expire(time.streamTime)
         mine.append(mine.place(key), time: timestamp, value)
@@ -77,7 +78,7 @@ import KafkaWire
         guard sendsAlone else { return }
         for (key, entry) in mine.entries() where partners(key, entry.at.time).isEmpty {
             let end = entry.at.time.saturatingSum(window.after).saturatingSum(window.grace)
-            // Earlier records have already been emitted.
+            // Skip records whose join window has closed: they were emitted before the restart.
             if end >= time.streamTime { try expectPartner(key, entry.value, entry.at.time) }
         }
     }

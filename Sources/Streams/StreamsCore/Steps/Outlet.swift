@@ -18,7 +18,8 @@ extension Message where Key: Sendable, Value: Sendable {
     }
 }
 
-/// The output of a step within one task.
+/// The output of a processing step within one task, which passes each record to the downstream
+/// steps.
 @usableFromInline final class Outlet<Key, Value> {
     @usableFromInline let context: TaskContext
     /// The first receiver, which is the only one for most steps.

@@ -2,7 +2,8 @@
 @usableFromInline struct Subscription<Primary: Sendable>: Sendable {
     /// The requested action, numbered as in Kafka Streams.
     @usableFromInline enum Instruction: UInt8, Sendable {
-        /// Unsubscribes. The row now references another key, which sends the response.
+        /// Unsubscribes without a response. The row now has another foreign key, whose subscription
+        /// gets the response.
         case leave = 0
         /// Unsubscribes and requests a response. The row was deleted or has no foreign key.
         case unsubscribeAndRespond = 1
@@ -33,7 +34,7 @@
 /// The response from the referenced row.
 @usableFromInline struct SubscriptionResponse<Value: Sendable>: Sendable {
     @usableFromInline let hash: Murmur3?
-    /// `nil` when there is no such row.
+    /// The value of the referenced row; `nil` if there is no such row.
     @usableFromInline let value: Value?
     /// The destination partition. It is not serialized.
     @usableFromInline var partition: Int32 = -1
@@ -46,7 +47,7 @@
 }
 
 extension Format {
-    /// Version 1 of Kafka Streams' subscriptions.
+    /// Kafka Streams' format, version 1, for the subscriptions of a foreign-key join.
     @inlinable static func subscription<Primary>(_ primary: Format<Primary>) -> Format
     where Value == Subscription<Primary> {
         Format(

@@ -9,7 +9,8 @@
     @usableFromInline enum Match {
         case current
         case outdated
-        /// The hash covers bytes that cannot be reproduced, so the row has to subscribe again.
+        /// The hash does not match, but the format may serialize the same row differently each
+        /// time, so the row has to subscribe again.
         case unknown
     }
 
@@ -21,7 +22,8 @@
         self.values = values
     }
 
-    /// The upper half of a hash that covers a foreign key: "FKEYHASH" and the key's encoding.
+    /// The upper half of a subscription hash that covers the foreign key instead of the row:
+    /// "FKEYHASH" XOR the key format's encoding version.
     @inlinable var marker: UInt64 {
         0x464B_4559_4841_5348 ^ UInt64(truncatingIfNeeded: foreignKeys.encodingVersion)
     }

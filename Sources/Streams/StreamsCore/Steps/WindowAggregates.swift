@@ -27,7 +27,7 @@
         while start <= timestamp {
             let window = Window(start: start, end: start + size)
             start += advance
-            // A record can be late for one window and on time for the next.
+            // Skip only this window if it has closed: the record may be on time for the next one.
             guard !results.isClosed(window.end) else {
                 results.skip(.late)
                 continue
@@ -162,7 +162,8 @@
             if start == leftStart, entry.timestamp < timestamp { previous = entry.timestamp }
             try update(series, start, entry, value, timestamp)
         }
-        // The window after the previous record contains this record, unless another lies between.
+        // Create the window that starts just after the previous record, if it contains this record
+        // and does not exist yet.
         if let previous, previous + 1 + difference >= timestamp, !starts.contains(previous + 1) {
             try update(series, previous + 1, nil, value, timestamp)
         }

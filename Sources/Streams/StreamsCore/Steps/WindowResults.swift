@@ -61,7 +61,8 @@ import KafkaWire
         let mark = context.restoredMark(name)
         if let mark { streamTime = mark.saturatingSum(windows.closeDelay) }
         guard onClose else { return }
-        // The mark is missing after a crash between writing the changelog and the first commit.
+        // Without a committed close time, as after a crash before the first commit, derive it from
+        // the task's stream time.
         let emittedUpTo = mark ?? context.streamTime.saturatingSum(-windows.closeDelay)
         for (key, entry) in state.entries() {
             let window = windows.window(of: entry.at.time, entry.at.rank)
@@ -146,7 +147,7 @@ extension Windows {
     @inlinable func isClosed(_ end: Int64, at closeTime: Int64) -> Bool {
         switch kind {
         case .hopping: end <= closeTime
-        // Their end is inclusive.
+        // Sliding and session windows include their end.
         case .sliding, .sessions: end < closeTime
         }
     }
@@ -159,7 +160,8 @@ extension Windows {
         }
     }
 
-    /// Returns the moment under which a window's result is stored.
+    /// Returns the position of a window's result in the store: its start time or, for a session,
+    /// its end and start.
     @inlinable func moment(of window: Window) -> TimeAndRank {
         switch kind {
         case .hopping, .sliding: .init(time: window.start)

@@ -11,7 +11,8 @@ final class PartitionQueue {
     private var firstBatch = 0
     /// The index of the next record in the first batch.
     private var nextRecord = 0
-    /// The event time of the next record, which the source has loaded; `nil` without one.
+    /// The event time of the next record, which is already deserialized; `nil` if no record is
+    /// ready.
     private(set) var headTime: Int64?
     /// The reason why the next record cannot be deserialized yet.
     private(set) var obstacle: FormatPending?
@@ -67,7 +68,7 @@ final class PartitionQueue {
     }
 
     /// Resumes at the committed offset and partition time. The position is known from then on, so
-    /// the task can commit new marks without processing a record.
+    /// the task can commit new offset metadata without processing a record.
     func resume(at committed: CommittedOffset, time: Int64) {
         self.time = time
         if nextOffset == nil {
@@ -75,7 +76,8 @@ final class PartitionQueue {
         }
     }
 
-    /// Loads the next processable record. Other records are skipped or cause an error.
+    /// Deserializes the next record. One that is unreadable or has a negative timestamp is skipped
+    /// or stops the task, as the fault rule decides.
     private func loadNext() throws {
         headTime = nil
         if obstacle != nil { obstacle = nil }

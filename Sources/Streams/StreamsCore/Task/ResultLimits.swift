@@ -1,8 +1,8 @@
 package import ClientCore
 import KafkaRecords
 
-/// The size limits for results. A broker would reject the whole batch and abort its transaction;
-/// checking here identifies the input record that caused the result.
+/// The size limits for output records. A broker would reject the whole batch and abort its
+/// transaction; checking here identifies the input record that caused the oversized output.
 package struct ResultLimits {
     private var ofProducer = Int.max
     private var ofTopics: [String: Int] = [:]

@@ -1,15 +1,15 @@
 public import ClientCore
 public import KafkaWire
 
-/// Runs one part of a topology on one partition of its input topics.
+/// Runs one subtopology on one partition of its input topics.
 ///
 /// The task does no I/O: its owner adds fetched records, sends the outputs and commits. Across
 /// partitions, the available records are processed in event-time order.
 public final class StreamTask {
     public let part: TopologyPart
     public let partition: Int32
-    /// The input partitions of the tasks with this number in all upstream parts. If one of the
-    /// task's own partitions has no committed offset, `restored` needs their offsets too.
+    /// The same-numbered input partitions of all upstream subtopologies. If one of the task's own
+    /// partitions has no committed offset, `restored` needs their offsets too.
     package let upstreamPartitions: [TopicPartition]
     private let context: TaskContext
     private let queues: [PartitionQueue]
@@ -89,7 +89,7 @@ public final class StreamTask {
         guard hasRestored, let storage = context.storage else { return }
         hasRestored = false
         try write(positions: storage)
-        // An earlier query may have cached stale entries.
+        // Drop the caches: entries that an earlier query loaded may now be stale.
         for state in byChangelog.values { state.forget() }
     }
 
@@ -180,10 +180,10 @@ public final class StreamTask {
     /// Whether any record is ready to be processed.
     public var hasRecords: Bool { queues.contains { $0.headTime != nil } }
 
-    /// Sets the size limits above which results fail.
+    /// Sets the size limits for output records. Exceeding one fails the input record.
     package func limitResults(to limits: ResultLimits) { context.limits = limits }
 
-    /// Sets the number of tasks in this task's part, which enables the check that keys belong to
+    /// Sets the number of tasks of this subtopology, which enables the check that keys belong to
     /// this partition where they cannot be repartitioned.
     package func setTaskCount(_ count: Int?) { context.taskCount = count }
 

@@ -35,7 +35,7 @@ package struct StreamsMember: MemberMachine {
 
     package typealias Member = GroupMember<GroupCall>
 
-    /// The heartbeat interval while there are obstacles.
+    /// The heartbeat interval while the coordinator reports that the application cannot run yet.
     private static let retryInterval = Duration.milliseconds(500)
 
     private let topology: Topology

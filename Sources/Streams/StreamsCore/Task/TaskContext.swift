@@ -11,7 +11,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
     case unsendable = "its result cannot be sent"
 }
 
-/// The context that a task's steps share: their stores, outlets and commit callbacks.
+/// The context that a task's processing steps share: their stores, outputs and commit callbacks.
 @usableFromInline final class TaskContext {
     @usableFromInline let topology: String
     @usableFromInline let partition: Int32
@@ -23,17 +23,18 @@ public enum SkipCause: String, Sendable, CaseIterable {
     @usableFromInline var sources: [String: SourceInput] = [:]
     @usableFromInline var outlets: [Int: AnyObject] = [:]
     @usableFromInline var states: [String: AnyStateStore] = [:]
-    /// Callbacks, in step order.
+    /// The callbacks that run before each commit, in topological order.
     @usableFromInline var beforeCommit: [() throws -> Void] = []
     @usableFromInline var whenRestored: [() throws -> Void] = []
     @usableFromInline var timers: [StepTimer] = []
     private(set) var clocks: [(Int64) throws -> Void] = []
-    /// Times that must survive a restart, by name; they are committed with the offsets.
+    /// The times that windowed operators need after a restart, by operator name. They are committed
+    /// in the offset metadata.
     @usableFromInline var marks: [String: Int64] = [:]
-    /// The marks that upstream tasks committed. A step finds its mark there after a new version of
-    /// the topology has moved it behind a repartition topic.
+    /// The operator times in the offset metadata of upstream tasks. An operator finds its time
+    /// there after a new version of the topology has moved it behind a repartition topic.
     var upstreamMarks: [String: Int64] = [:]
-    /// The number of tasks in this task's part of the topology, if the owner has set it.
+    /// The number of tasks of this subtopology; `nil` if unknown.
     var taskCount: Int?
     /// The queue whose record is being processed.
     var currentQueue: PartitionQueue?
@@ -62,7 +63,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
 
     // MARK: Output routing
 
-    /// Returns the outlet of an upstream step.
+    /// Returns the output of an upstream step, to which a downstream step subscribes.
     @inlinable func outlet<Key, Value>(of node: Int, _: Key.Type, _: Value.Type) -> Outlet<
         Key, Value
     > {
@@ -72,7 +73,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
         return outlet
     }
 
-    /// Creates the outlet of a step.
+    /// Creates the output through which a step sends records downstream.
     @inlinable func makeOutlet<Key, Value>(of node: Int) -> Outlet<Key, Value> {
         let outlet = Outlet<Key, Value>(self)
         outlets[node] = outlet
@@ -81,7 +82,8 @@ public enum SkipCause: String, Sendable, CaseIterable {
 
     @usableFromInline func send(_ record: consuming ProducerRecord) { outputs.append(record) }
 
-    /// Sends a step's result. Throws if it is too large, so that the input record is blamed.
+    /// Queues a record for an output topic. Throws if it is too large, so that the error is
+    /// attributed to the input record.
     @usableFromInline func send(
         resultTo topic: consuming String, _ partition: Int32?, key: consuming [UInt8]?,
         value: consuming [UInt8]?, _ timestamp: Int64
@@ -119,7 +121,8 @@ public enum SkipCause: String, Sendable, CaseIterable {
         states[name] = state
     }
 
-    /// Returns the last committed mark of a step.
+    /// Returns the time that an operator last committed in the offset metadata of this task or an
+    /// upstream one.
     @usableFromInline func restoredMark(_ name: String) -> Int64? {
         marks[name] ?? upstreamMarks[name]
     }
@@ -133,7 +136,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
         clocks.append(body)
     }
 
-    /// Registers `body` to be called once all stores and marks are restored.
+    /// Registers `body` to be called once all stores and committed operator times are restored.
     @usableFromInline func afterRestore(_ body: @escaping () throws -> Void) {
         whenRestored.append(body)
     }
@@ -143,10 +146,11 @@ public enum SkipCause: String, Sendable, CaseIterable {
     @usableFromInline func skip(_ cause: SkipCause) { skipped[cause, default: 0] += 1 }
 }
 
-/// Calls a step at intervals.
+/// A timer (punctuator) that calls a processing step at intervals of stream time or wall-clock
+/// time.
 @usableFromInline final class StepTimer {
     @usableFromInline let clock: TimerClock
-    /// Milliseconds.
+    /// The interval in milliseconds.
     @usableFromInline let interval: Int64
     @usableFromInline let body: (Int64) throws -> Void
     /// The next due time; `nil` until the clock first advances.
@@ -163,7 +167,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
 
 /// The clock that drives a timer.
 public enum TimerClock: Sendable {
-    /// Event time, which only records advance.
+    /// Event time, which records advance, as does `idleTime` if it is set.
     case streamTime
     /// Wall-clock time.
     case timeOfDay

@@ -1,6 +1,6 @@
-/// Identifies a task: one part of a topology on one partition.
+/// Identifies a task: one subtopology (part) on one partition.
 public struct TaskID: Hashable, Comparable, Sendable, CustomStringConvertible {
-    /// `TopologyPart.number`
+    /// The number of the subtopology (`TopologyPart.number`).
     public let part: Int
     public let partition: Int32
 

@@ -70,7 +70,8 @@ public final class Flow {
         return number
     }
 
-    /// Declares a state store.
+    /// Declares a state store and its changelog configs. Reports a problem if its name is empty or
+    /// already used.
     @usableFromInline func declare(_ state: String, _ configs: [String: String]) {
         if states[state] != nil {
             report("two operators are named \(state): rename one of them")
@@ -85,7 +86,7 @@ public final class Flow {
         if shared.insert(state).inserted { declare(state, configs) }
     }
 
-    /// Declares a global table.
+    /// Declares a global table. Reports a problem if its name is already used.
     @usableFromInline func declareGlobal(
         _ name: String, _ make: @escaping @Sendable () -> GlobalState
     ) {

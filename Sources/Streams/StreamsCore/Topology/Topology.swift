@@ -39,7 +39,8 @@ public struct Topology: Sendable {
         parts = TopologyPart.all(of: steps, states)
     }
 
-    /// Returns the input topics of all parts whose records reach `part` through repartition topics.
+    /// Returns the input topics of all subtopologies whose records reach `part` through repartition
+    /// topics.
     func topics(upstreamOf part: TopologyPart) -> [String] {
         var (found, pending) = (Set(part.inputs), part.inputs)
         while let topic = pending.popLast() {

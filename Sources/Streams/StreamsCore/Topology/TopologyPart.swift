@@ -21,7 +21,7 @@ public struct InternalTopicSpec: Sendable, Equatable {
 /// A subtopology: steps that are connected directly or through a shared store. Only repartition
 /// topics separate parts. A part has one task per partition of its topics.
 public struct TopologyPart: Sendable, Equatable {
-    /// The part's number in task IDs.
+    /// The subtopology's number in task IDs.
     public let number: Int
     public let sources: [String]
     public let repartitionSources: [InternalTopicSpec]
@@ -82,7 +82,7 @@ public struct TopologyPart: Sendable, Equatable {
         }
     }
 
-    /// Returns the topics that feed a step within its part.
+    /// Returns the source topics that feed a step within its subtopology.
     @usableFromInline static func topics(above number: Int, _ steps: [TopologyStep]) -> [String] {
         if case .source(let topic) = steps[number].kind { return [topic] }
         return steps[number].inputs.flatMap { topics(above: $0, steps) }

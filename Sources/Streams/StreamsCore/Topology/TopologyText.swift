@@ -33,7 +33,7 @@ extension Topology: CustomStringConvertible {
         for step in steps {
             for input in step.inputs { lines.append("  s\(input) --> s\(step.number)") }
         }
-        // Repartition topics connect the parts.
+        // Draw a dotted edge through each topic that the topology both writes and reads.
         for sink in steps {
             guard case .sink(let topic?) = sink.kind else { continue }
             for source in steps where source.kind == .source(topic: topic) {
