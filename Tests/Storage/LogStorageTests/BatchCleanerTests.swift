@@ -114,11 +114,10 @@ import Testing
         #expect(try offsets(half) == [10, 11])
     }
 
-    @Test func dropsAndCountsKeylessRecords() throws {
+    @Test func dropsKeylessRecords() throws {
         var cleaner = cleaner()
         let bytes = try batch(at: 0, [.init(nil, "1"), .init("a", "1")])
         #expect(try offsets(try clean(bytes, &cleaner, map(["a": 1]))) == [1])
-        #expect(cleaner.keylessRecords == 1)
     }
 
     @Test func retainsEmptyLastBatchOfProducerAndLog() throws {

@@ -44,8 +44,6 @@ struct BatchCleaner {
     /// Aborted transactions to add to the cleaned segment's transaction index. The caller drains
     /// this array.
     var listed: [AbortedTransaction] = []
-    /// The number of records dropped for having no key, which is invalid in a compacted log.
-    private(set) var keylessRecords = 0
 
     init(rules: Rules) { self.rules = rules }
 
@@ -126,7 +124,7 @@ struct BatchCleaner {
         var hasTombstone = false
     }
 
-    private mutating func filter(
+    private func filter(
         _ bytes: RawSpan, _ header: RecordBatchHeader, _ batch: Class, _ map: OffsetMap
     ) throws(BatchError) -> Kept {
         var kept = Kept(changed: header.magic < 2)
@@ -147,14 +145,12 @@ struct BatchCleaner {
         return kept
     }
 
-    private mutating func retains(
+    private func retains(
         _ record: Record, _ header: RecordBatchHeader, _ map: OffsetMap
     ) -> Bool {
         guard record.offset <= map.latestOffset else { return true }
-        guard let key = record.key else {
-            keylessRecords += 1
-            return false
-        }
+        // Drop a record without a key, which is invalid in a compacted log.
+        guard let key = record.key else { return false }
         if PlantedBug.earlyTombstone.isPlanted { return record.value != nil }
         if PlantedBug.droppedValue.isPlanted, map.get(key) == record.offset { return false }
         if let latest = map.get(key), latest > record.offset { return false }

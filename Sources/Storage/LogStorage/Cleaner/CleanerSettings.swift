@@ -30,15 +30,4 @@ public enum CleanerError: Error, Sendable, Equatable {
 public struct CleaningResult: Sendable, Equatable {
     /// The first offset that is not cleaned: the new entry in `cleaner-offset-checkpoint`.
     public var endOffset: Offset
-    public var bytesRead = 0
-    public var bytesWritten = 0
-    /// The record counts before and after cleaning.
-    public var recordsRead = 0
-    public var recordsKept = 0
-    /// Records without a key that were dropped.
-    public var keylessRecords = 0
-    /// The fraction of the offset map that was used, from 0 to 1.
-    public var mapUtilization = 0.0
-
-    init(endOffset: Offset) { self.endOffset = endOffset }
 }

@@ -238,7 +238,6 @@ public final class CleanerWork {
 
     private func beginCleaning() throws(CleanerError) -> Step {
         result.endOffset = max(result.endOffset, map.latestOffset + 1)
-        result.mapUtilization = map.utilization
         var segments: [GroupableSegment] = []
         for segment in input.segments where segment.baseOffset < result.endOffset {
             segments.append(
@@ -269,7 +268,6 @@ public final class CleanerWork {
         writer = nil
         isChanged = false
         guard group < groups.count else {
-            result.keylessRecords = cleaner.keylessRecords
             state = .done
             return
         }
@@ -296,8 +294,6 @@ public final class CleanerWork {
             }
         }
         let written = writer.count - before
-        result.bytesRead += bytes
-        result.bytesWritten += written
         if walk.isAtEnd {
             walk.close()
             state = .cleaning(group: group, index: index + 1, walk: nil)
@@ -336,17 +332,13 @@ public final class CleanerWork {
         }
         let listed = cleaner.listed
         cleaner.listed.removeAll()
-        result.recordsRead += Int(header.recordCount)
         try Self.io { () throws(FileError) in
             for transaction in listed { try writer.list(transaction) }
             switch outcome {
             case .dropped: isChanged = true
-            case .kept:
-                result.recordsKept += Int(header.recordCount)
-                try writer.append(bytes)
-            case .rewritten(let batch, let count):
+            case .kept: try writer.append(bytes)
+            case .rewritten(let batch, _):
                 isChanged = true
-                result.recordsKept += count
                 // Bytes have no padding; the array outlives the call.
                 try writer.append(unsafe batch.span.bytes)
             }

@@ -39,8 +39,6 @@ struct OffsetMap {
 
     /// Whether a new key would be rejected.
     var isFull: Bool { count >= capacity }
-    /// The fraction of slots in use.
-    var utilization: Double { Double(count) / Double(slots) }
 
     /// Sets the key's offset. Returns false, changing nothing, if the key is new and the map is
     /// full.
