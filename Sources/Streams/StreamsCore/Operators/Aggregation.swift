@@ -91,7 +91,7 @@ extension Stream where Key: Hashable {
         let stream = together
         guard let format else {
             flow.report("\(name) stores values that have no format: call values(as:) before it")
-            return Table.missing(stream, nil)
+            return .missing(stream.flow, step: stream.step, key: stream.key)
         }
         let (input, keys) = (stream.step, stream.key)
         flow.declare(name, StateTopic.tableConfigs)

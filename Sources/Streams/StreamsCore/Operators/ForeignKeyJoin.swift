@@ -36,9 +36,7 @@ extension Table {
     ) -> Table<Key, Joined> {
         guard let value, let otherValue = other.value else {
             flow.report("\(name) joins values that have no format: set one with mapValues(as:)")
-            return Table<Key, Joined>(flow: flow, step: step, key: key, value: format, states: []) {
-                _ in { _, _ in nil }
-            }
+            return .missing(flow, step: step, key: key, value: format)
         }
         let hashes = SubscriptionHash(other.key, value)
         let requests = subscribing(name, row, hashes, isLeft: isLeft)

@@ -54,12 +54,10 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
 
     /// Returns an empty placeholder table for an invalid operator. It is never run, because the
     /// reported problem fails the build of the topology.
-    @inlinable static func missing<Other>(
-        _ stream: Stream<Key, Other>, _ format: Format<Value>?
+    @inlinable static func missing(
+        _ flow: Flow, step: Int, key: Format<Key>, value: Format<Value>? = nil
     ) -> Table {
-        Table(flow: stream.flow, step: stream.step, key: stream.key, value: format, states: []) {
-            _ in { _, _ in nil }
-        }
+        Table(flow: flow, step: step, key: key, value: value, states: []) { _ in { _, _ in nil } }
     }
 
     @inlinable func then<NewValue>(
@@ -181,7 +179,7 @@ extension Stream where Key: Hashable {
         let stream = together
         guard let format = stream.value else {
             flow.report("\(name) stores values that have no format: call values(as:) before it")
-            return Table.missing(stream, nil)
+            return .missing(stream.flow, step: stream.step, key: stream.key)
         }
         if let history {
             return stream.versionedTable(name, format, history: history.milliseconds)

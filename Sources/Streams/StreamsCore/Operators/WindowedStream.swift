@@ -55,9 +55,7 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
         let flow = stream.flow
         guard let format else {
             flow.report("\(name) stores values that have no format: call values(as:) before it")
-            return Table(flow: flow, step: stream.step, key: keys, value: nil, states: []) {
-                _ in { _, _ in nil }
-            }
+            return .missing(flow, step: stream.step, key: keys)
         }
         if case .sessions = windows.kind, aggregation.merge == nil {
             flow.report("\(name) uses session windows, which can merge: pass a merge: function")
