@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// An application's processing graph: an immutable value that can be printed, run, tested and
 /// compared.
 ///
@@ -98,19 +100,14 @@ public struct TopologyError: Error, Equatable, CustomStringConvertible {
 
     /// Returns the configs for a versioned store that retains `history` ms of event time.
     @usableFromInline static func versionedConfigs(history: Int64) -> [String: String] {
-        let (kept, isTooLong) = history.addingReportingOverflow(86_400_000)
-        return [
-            "cleanup.policy": "compact",
-            "min.compaction.lag.ms": "\(isTooLong ? .max : kept)",
-        ]
+        let lag = history.saturatingSum(86_400_000)
+        return ["cleanup.policy": "compact", "min.compaction.lag.ms": "\(lag)"]
     }
 
     /// Returns the configs for a store whose values expire after `retention` ms of event time.
     @usableFromInline static func windowConfigs(retention: Int64) -> [String: String] {
         // Add a day, since event time may run ahead of wall-clock time.
-        let (kept, isTooLong) = retention.addingReportingOverflow(86_400_000)
-        return [
-            "cleanup.policy": "compact,delete", "retention.ms": "\(isTooLong ? .max : kept)",
-        ]
+        let kept = retention.saturatingSum(86_400_000)
+        return ["cleanup.policy": "compact,delete", "retention.ms": "\(kept)"]
     }
 }
