@@ -92,14 +92,18 @@ protocol QueryableStore {
     func answer(_ query: StateQuery) throws -> StateQueryResult?
 }
 
+private func queryResult<Value>(
+    _ row: TableRow<Value>?, _ format: Format<Value>
+) throws -> StateQueryResult {
+    guard let row else { return StateQueryResult(entries: []) }
+    let window = Window(start: row.timestamp, end: row.timestamp)
+    return StateQueryResult(entries: [.init(window: window, value: try format.bytes(row.value))])
+}
+
 extension KeyValueStore: QueryableStore {
     func answer(_ query: StateQuery) throws -> StateQueryResult? {
         guard case .value(let key) = query else { return nil }
-        guard let row = row(try keys.value(key)), let value = row.value else {
-            return StateQueryResult(entries: [])
-        }
-        let window = Window(start: row.timestamp, end: row.timestamp)
-        return StateQueryResult(entries: [.init(window: window, value: try values.bytes(value))])
+        return try queryResult(lookup(keys.value(key), nil), values)
     }
 }
 
@@ -111,10 +115,7 @@ extension VersionedKeyValueStore: QueryableStore {
         case .earlier(let key, let time): row = self.row(try keys.value(key), asOf: time)
         case .windows: return nil
         }
-        guard let row else { return StateQueryResult(entries: []) }
-        let window = Window(start: row.timestamp, end: row.timestamp)
-        return StateQueryResult(entries: [.init(window: window, value: try values.bytes(row.value))]
-        )
+        return try queryResult(row, values)
     }
 }
 
