@@ -1,5 +1,4 @@
 public import ClientCore
-import Foundation
 public import StreamsCore
 
 /// The configuration of a Streams application.

@@ -149,11 +149,6 @@ struct AvroDecoding: Decoder {
         var count: Int? { elements.count }
         var isAtEnd: Bool { currentIndex == elements.count }
 
-        init(place: AvroDecoding, elements: [JSONValue]) {
-            self.place = place
-            self.elements = elements
-        }
-
         private func current(_ type: Any.Type) throws -> AvroDecoding {
             guard !isAtEnd else {
                 throw DecodingError.valueNotFound(
