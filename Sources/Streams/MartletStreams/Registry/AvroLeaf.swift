@@ -135,7 +135,7 @@ extension Date: AvroLeaf {
     private enum Unit {
         case days
         /// The number of units per second, and whether values must be integers.
-        case fractions(Double, holdsWholeStore: Bool)
+        case fractions(Double, isInteger: Bool)
     }
 
     private static func unit(_ types: [AvroScalar]) throws -> Unit {
@@ -143,11 +143,11 @@ extension Date: AvroLeaf {
             switch (type.kind, type.logicalType ?? "") {
             case (.primitive(.int), "date"): return .days
             case (.primitive(.long), let name) where name.hasSuffix("-micros"):
-                return .fractions(1_000_000, holdsWholeStore: true)
+                return .fractions(1_000_000, isInteger: true)
             case (.primitive(.long), let name) where name.hasSuffix("-nanos"):
-                return .fractions(1_000_000_000, holdsWholeStore: true)
-            case (.primitive(.long), _): return .fractions(1000, holdsWholeStore: true)
-            case (.primitive(.double), _): return .fractions(1, holdsWholeStore: false)
+                return .fractions(1_000_000_000, isInteger: true)
+            case (.primitive(.long), _): return .fractions(1000, isInteger: true)
+            case (.primitive(.double), _): return .fractions(1, isInteger: false)
             default: continue
             }
         }
@@ -160,9 +160,9 @@ extension Date: AvroLeaf {
         let value: Double
         switch try Self.unit(types) {
         case .days: value = (timeIntervalSince1970 / 86_400).rounded(.down)
-        case .fractions(let count, holdsWholeStore: true):
+        case .fractions(let count, isInteger: true):
             value = (timeIntervalSince1970 * count).rounded()
-        case .fractions(_, holdsWholeStore: false): return .number("\(timeIntervalSince1970)")
+        case .fractions(_, isInteger: false): return .number("\(timeIntervalSince1970)")
         }
         guard let number = Int64(exactly: value) else {
             throw FormatError("the date \(self) is out of range for the schema's type")
