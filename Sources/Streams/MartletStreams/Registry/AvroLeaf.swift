@@ -206,9 +206,8 @@ extension Decimal: AvroLeaf {
         if let size, bytes.count < size {
             bytes = Array(repeating: sign, count: size - bytes.count) + bytes
         }
-        guard bytes.count == size ?? bytes.count else {
-            throw FormatError(
-                "\(self) does not fit in the schema's fixed size of \(bytes.count) bytes")
+        if let size, bytes.count != size {
+            throw FormatError("\(self) does not fit in the schema's fixed size of \(size) bytes")
         }
         return .bytes(bytes)
     }
