@@ -10,7 +10,8 @@ public struct BrokerSessions: Sendable {
         var lastContact: Int64
         /// The metadata log offset that the broker has applied.
         var metadataOffset: Int64 = -1
-        /// The offset that all active brokers must apply before this broker may shut down.
+        /// The metadata log offset that all active brokers must apply before this broker may
+        /// complete its controlled shutdown.
         var shutdownOffset: Int64?
         /// The directories that have failed since the broker process started.
         var failedDirectories: [KafkaUUID] = []
@@ -79,7 +80,8 @@ public struct BrokerSessions: Sendable {
         if sessions[broker]?.shutdownOffset == nil { sessions[broker]?.shutdownOffset = offset }
     }
 
-    /// Returns whether all active brokers know that `broker` no longer leads any partition.
+    /// Returns whether all `active` brokers have applied the records that moved leadership away
+    /// from `broker`, or `true` if no such offset is recorded for it.
     func mayStop(_ broker: Int32, active: [Int32]) -> Bool {
         guard let offset = sessions[broker]?.shutdownOffset else { return true }
         return active.allSatisfy { (sessions[$0]?.metadataOffset ?? -1) >= offset }

@@ -29,7 +29,6 @@ public struct ControllerSettings: Sendable {
     /// `broker.session.timeout.ms`: the time without a heartbeat after which a broker is fenced.
     public var brokerSessionTimeoutMs: Int64
 
-    /// Creates settings with Kafka's defaults.
     public init(
         nodeID: Int32, clusterID: String, quorumNodeIDs: [Int32]? = nil,
         defaultPartitions: Int32 = 1, defaultReplicationFactor: Int16 = 1,
@@ -62,7 +61,6 @@ public struct Controller: Sendable {
     /// The maximum number of records that one request may generate, as in Kafka.
     public static let maxRecordsPerRequest = 10_000
 
-    /// Creates a controller that operates on `image`.
     public init(image: MetadataImage, settings: ControllerSettings) {
         self.image = image
         self.settings = settings

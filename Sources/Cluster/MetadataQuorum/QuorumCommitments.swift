@@ -1,6 +1,6 @@
 import KafkaWire
 
-/// A quorum member's commitments to other members, exposed for invariant checks.
+/// A quorum member's epoch, vote, leadership and committed offset, exposed for invariant checks.
 package struct QuorumCommitments: Equatable, Sendable {
     package let epoch: Int32
     /// The candidate that the member voted for in the epoch.

@@ -85,6 +85,6 @@ public enum QuorumReport: Sendable, Equatable {
     case truncatesLog(at: Offset)
     case fetchesSnapshot(String)
     case cannotReadSnapshot(String)
-    /// Data from another member was rejected.
+    /// Another member sent invalid data or rejected a request as invalid. Carries the description.
     case refuses(String)
 }

@@ -35,7 +35,7 @@ public final class QuorumReplica {
     var requests = OutgoingRequests()
     /// The time of the current call.
     var now: QuorumTime
-    /// Counts role changes.
+    /// The number of role changes so far, used to detect whether a step changed the role.
     private(set) var transitions = 0
     private(set) var effects: [QuorumEffect] = []
     private var reportedLeadership: (leader: BrokerID?, epoch: LeaderEpoch)
@@ -214,7 +214,8 @@ public final class QuorumReplica {
     func enter(_ next: QuorumRole) {
         if let leader = role.leader { leave(leader) }
         if let partial = role.follower?.snapshot {
-            // If this fails, the next start deletes the file.
+            // Ignore a failure to delete the partly fetched snapshot, because the next start
+            // deletes it.
             try? partial.discard(in: log)
         }
         role = next

@@ -23,7 +23,8 @@ public struct QuorumSettings: Sendable {
     /// leader, randomized up to twice this value. Voters that can still reach the leader reject the
     /// pre-vote.
     public var disconnectGraceMs: Int64 = 100
-    /// `controller.quorum.election.backoff.max.ms`
+    /// `controller.quorum.election.backoff.max.ms`: the longest that a follower waits to start an
+    /// election after the leader has resigned with EndQuorumEpoch.
     public var electionBackoffMaxMs: Int64 = 1000
     /// `controller.quorum.request.timeout.ms`
     public var requestTimeoutMs: Int64 = 2000

@@ -73,7 +73,7 @@ public final class FetchSession {
     public let usesTopicIDs: Bool
     private var slots: [Slot] = []
     private var places: [FetchInterest.Key: Place] = [:]
-    /// The free slots of removed partitions.
+    /// The indexes in `slots` that removed partitions have left free for reuse.
     private var free: [Place] = []
     private var first: Place?
     private var last: Place?
@@ -111,7 +111,7 @@ public final class FetchSession {
     }
 
     public var isEmpty: Bool { first == nil }
-    /// The number of partitions.
+    /// The number of partitions in the fetch session.
     public var count: Int { places.count }
 
     /// The positions of the partitions, in serving order.
@@ -230,7 +230,6 @@ public struct FetchSessionCache {
 
     public init(slots: Int) { self.slots = slots }
 
-    /// The number of cached sessions.
     public var count: Int { sessions.count }
 
     /// Creates a session, or returns `nil` if the cache is full and no session can be evicted.
@@ -271,6 +270,6 @@ public struct FetchSessionCache {
         return .success(session)
     }
 
-    /// Ends a session.
+    /// Removes a fetch session from the cache.
     public mutating func remove(id: Int32) { sessions[id] = nil }
 }

@@ -109,7 +109,8 @@ extension PartitionReplica {
         var late: [BrokerID] = []
         for index in followers.indices {
             let broker = followers[index].broker
-            // A new leader measures lag from its first check.
+            // Start measuring an ISR member's lag now if it has not yet been seen to catch up, as
+            // after a leader change.
             if followers[index].lastCaughtUp == nil, inSync.contains(broker) {
                 followers[index].lastCaughtUp = now
             }

@@ -2,7 +2,7 @@ public import KafkaWire
 
 /// The state of one partition in the cluster metadata.
 public struct PartitionAssignment: Equatable, Sendable {
-    /// `none` while the partition has no leader.
+    /// The leader's broker id, or `none` while the partition has no leader.
     public var leader: BrokerID
     public var leaderEpoch: LeaderEpoch
     /// Incremented by each change to the partition.

@@ -18,7 +18,7 @@ public final class PartitionReplica {
         case offline(reason: String)
     }
 
-    /// Tickets to wake once the lock is released.
+    /// The delayed requests to wake once the partition's lock is released.
     public typealias Wakes = [WaitTicket]
 
     public private(set) var log: PartitionLog
@@ -152,7 +152,8 @@ public final class PartitionReplica {
         followers = []
         epochStartOffset = .zero
         acknowledgedEnd = .zero
-        // A follower may truncate below the end of a sync that is in progress.
+        // Discard the state of requested and running syncs, because a follower may truncate the log
+        // below the end of a sync that is in progress.
         flush = FlushProgress()
         if PlantedBug.watermarkTruncation.isPlanted, leader != .none {
             _ = try? prepareTruncation(to: highWatermark)

@@ -20,7 +20,6 @@ enum ConfigSchema {
         definition(key, of: type)?.type == .list
     }
 
-    /// Returns the default value of a key.
     static func defaultValue(of key: String, for type: ConfigResourceType) -> String? {
         definition(key, of: type)?.defaultValue
     }
@@ -116,7 +115,7 @@ extension Controller {
                 + "listener prefix",
             configs.keys.filter(BrokerConfigs.dynamicOnlyWithListenerPrefix.contains))
         for (key, value) in configs.sorted(by: { $0.key < $1.key }) {
-            // Unknown keys are kept, for plug-ins that read them.
+            // Accept unknown keys without validation, because plug-ins may read them.
             guard let definition = BrokerConfigs.definition(key) else { continue }
             do throws(ConfigError) {
                 _ = try definition.parse(value)

@@ -30,7 +30,8 @@ public struct EffectiveBrokerConfigs: ConfigValues, Sendable {
         return changed(own) ?? file.value(own) ?? value(name)
     }
 
-    /// Returns the dynamic value of a key, if it is one that a running broker applies.
+    /// Returns the per-broker or else the cluster-wide dynamic value of a key. Returns `nil` if
+    /// there is none, or if a running broker does not apply changes of that key.
     private func changed(_ name: String) -> ConfigValue? {
         value(name, in: (own, .dynamicBroker)) ?? value(name, in: (all, .dynamicDefaultBroker))
     }
@@ -47,7 +48,7 @@ public struct EffectiveBrokerConfigs: ConfigValues, Sendable {
         return set.filter { BrokerConfigs.scope($0) != nil && changed($0) == nil }.sorted()
     }
 
-    /// The configs of one scope, with their source.
+    /// The broker configs of one source: per-broker dynamic, cluster-wide dynamic, or static.
     typealias Layer = (configs: ConfigSet, source: ConfigSource)
 
     /// The config layers, highest precedence first.
@@ -114,7 +115,7 @@ public struct EffectiveTopicConfigs: ConfigValues, Sendable {
 }
 
 extension Controller {
-    /// This broker's configs.
+    /// This broker's effective configs, from the image's dynamic configs and its static ones.
     public var brokerConfigs: EffectiveBrokerConfigs {
         EffectiveBrokerConfigs(
             own: image.configs[.broker(settings.nodeID)], all: image.configs[.allBrokers],

@@ -1,6 +1,6 @@
 import KafkaProtocol
 
-/// The quota entity types and the quota keys of each.
+/// The client quota entity types, and the quota keys that are valid for each.
 enum ClientQuotaKeys {
     static let user = "user"
     static let clientID = "client-id"
@@ -13,12 +13,12 @@ enum ClientQuotaKeys {
         case int
     }
 
-    /// The keys for users and client ids.
+    /// The quota keys that are valid for users and client ids.
     static let forClients: [String: Kind] = [
         "producer_byte_rate": .long, "consumer_byte_rate": .long,
         "request_percentage": .double, "controller_mutation_rate": .double,
     ]
-    /// The keys for IPs.
+    /// The quota keys that are valid for IP addresses.
     static let forIPs: [String: Kind] = ["connection_creation_rate": .int]
 }
 

@@ -15,7 +15,7 @@ struct ConfigChange: Equatable {
 
     var key: String
     var operation: Operation
-    /// `nil` for `delete`.
+    /// The value to set, append or subtract; `nil` for `delete`.
     var value: String?
 }
 
@@ -145,7 +145,8 @@ extension Controller {
             let old = replacing ? nil : current[change.key]
             let value = try Self.value(after: change, from: old, of: resource)
             next[change.key] = value
-            // Brokers reload the files that a config names, even if its value is unchanged.
+            // Write a broker config's record even if its value is unchanged, because the record
+            // makes brokers reload the files that the config names.
             if !current[change.key].hasSameBytes(as: value) || resource.type == .broker {
                 records.append(ConfigRecord(resource, change.key, value))
             }

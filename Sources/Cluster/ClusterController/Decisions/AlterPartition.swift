@@ -55,7 +55,7 @@ extension Controller {
         guard let partition = topic[requested.partitionIndex] else {
             throw .init(.unknownTopicOrPartition)
         }
-        // Version 2 has no broker epochs; -1 skips the epoch check.
+        // AlterPartition version 2 has no broker epochs, so use -1, which skips the epoch check.
         let isr =
             requested.newIsrWithEpochs.isEmpty
             ? requested.newIsr.map { (id: $0, epoch: Int64(-1)) }

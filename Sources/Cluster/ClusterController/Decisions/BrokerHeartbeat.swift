@@ -54,7 +54,8 @@ extension Controller {
     ) -> (current: BrokerState, next: BrokerState) {
         if broker.isFenced {
             if request.wantShutDown { return (.fenced, .shutdownNow) }
-            // The epoch is the offset of the registration.
+            // The broker epoch is the offset of the broker's registration record, so a broker that
+            // has reached it has applied its own registration.
             let isCaughtUp = request.currentMetadataOffset >= broker.epoch
             return (.fenced, !request.wantFence && isCaughtUp ? .unfenced : .fenced)
         }

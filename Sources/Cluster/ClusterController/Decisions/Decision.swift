@@ -13,7 +13,6 @@ public struct Decision<Response: Sendable>: Sendable {
     /// Large changes, such as a broker's registration or fencing, may be split.
     public var isAtomic: Bool
 
-    /// Creates a decision with these records.
     public init(_ response: Response, records: [MetadataRecord] = [], isAtomic: Bool = true) {
         self.response = response
         self.records = records
@@ -27,7 +26,6 @@ public struct DecisionFailure: Error, Equatable, Sendable {
     /// The error message, or `nil` if the code needs no explanation.
     public var message: String?
 
-    /// Creates a failure with an error code and an optional message.
     public init(_ error: KafkaError, _ message: String? = nil) {
         self.error = error
         self.message = message
@@ -55,7 +53,6 @@ public struct DecisionContext: Sendable {
     /// The mutation quota, or `nil` if unlimited.
     public var mutations: (any MutationQuota)?
 
-    /// Creates the context of a request of version `requestVersion` that `principal` sent at `now`.
     public init(
         now: Int64, principal: Principal = .anonymous, requestVersion: Int16,
         allows: @escaping AccessCheck = { _, _, _, _ in true },

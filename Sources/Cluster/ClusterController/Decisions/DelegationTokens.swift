@@ -14,7 +14,6 @@ public struct DelegationTokenSettings: Sendable {
     /// `delegation.token.expiry.check.interval.ms`
     public var checkMs: Int64 = 3_600_000
 
-    /// Creates settings with Kafka's default lifetimes.
     public init(secret: Secret) { self.secret = secret }
 
     /// Returns the token's HMAC, which its holder presents. Computing it requires the secret.

@@ -34,7 +34,7 @@ extension Controller {
         }
         var answered: UTF8Set = []
         for topic in requested {
-            // Duplicate entries share one result.
+            // Skip an entry that repeats an earlier name and id: duplicates share one result.
             let key = "\(topic.name ?? "")/\(topic.topicID)"
             let isNew = answered.insert(key).inserted
             if !isNew, topic.name != nil || topic.topicID != .zero { continue }

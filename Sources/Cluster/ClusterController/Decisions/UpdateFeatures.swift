@@ -102,7 +102,7 @@ extension Controller {
             throw Self.invalid(
                 name, level, "The controller does not support the given upgrade type.")
         }
-        // Version 0 of the request had a flag in place of the type.
+        // UpdateFeatures version 0 has the `allowDowngrade` flag instead of an upgrade type.
         if update.allowDowngrade, type == .upgrade { type = .safeDowngrade }
         if level < 0 {
             throw Self.invalid(name, level, "A feature version cannot be less than 0.")
@@ -122,7 +122,8 @@ extension Controller {
         return type
     }
 
-    /// Returns a message naming a node that does not support `level`, or `nil` if all do.
+    /// Returns a message naming a broker or controller that does not support this feature level, or
+    /// `nil` if all do.
     private func reasonNotSupported(_ name: String, _ level: Int16) -> String? {
         func reason(_ nodeName: String, _ range: VersionRange?) -> String? {
             let range = range ?? .disabled

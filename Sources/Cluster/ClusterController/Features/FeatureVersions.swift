@@ -4,18 +4,21 @@ public enum Feature: String, CaseIterable, Sendable {
     /// KRaft's own version: 1 allows voters to change (KIP-853). Kept in control records of the
     /// log, never in a `FeatureLevelRecord`.
     case kraft = "kraft.version"
-    /// Transactions: 1 writes flexible records, 2 raises the epoch with each transaction (KIP-890).
+    /// The transaction protocol: level 1 writes flexible transaction log records, and level 2 bumps
+    /// the producer epoch with each transaction (KIP-890).
     case transaction = "transaction.version"
-    /// Groups: 1 is the consumer rebalance protocol (KIP-848).
+    /// The group protocol: level 1 enables the consumer rebalance protocol (KIP-848).
     case group = "group.version"
     /// Eligible leader replicas (KIP-966).
     case eligibleLeaderReplicas = "eligible.leader.replicas.version"
-    /// Share groups: 1 (KIP-932), 2 with dead letter queues (KIP-1191).
+    /// Share groups: level 1 enables them (KIP-932), and level 2 adds dead letter queues
+    /// (KIP-1191).
     case share = "share.version"
     /// Streams groups (KIP-1071).
     case streams = "streams.version"
 
-    /// The lowest `metadata.version` at which a new cluster defaults to level 1, 2, and so on.
+    /// The lowest `metadata.version` levels at which a new cluster defaults to level 1, 2, and so
+    /// on of this feature.
     private var bootstrapLevels: [Int16] {
         switch self {
         case .kraft: [21]

@@ -25,7 +25,7 @@ public struct MetadataVersion: RawRepresentable, Hashable, Comparable, Sendable 
     /// The newest known level, `4.4-IV2`. Requires `unstable.feature.versions.enable`.
     public static let latest = MetadataVersion(level: 33)
 
-    /// Every level, oldest first.
+    /// Every known `metadata.version` level, oldest first.
     public static var all: [MetadataVersion] {
         (minimum.rawValue...latest.rawValue).map { MetadataVersion(level: $0) }
     }
@@ -38,7 +38,7 @@ public struct MetadataVersion: RawRepresentable, Hashable, Comparable, Sendable 
     public var isProduction: Bool { self <= .latestProduction }
 }
 
-/// One row of the table of levels.
+/// The release and internal version that make up the name of one `metadata.version` level.
 private struct Level {
     let release: String
     let internalVersion: Int
@@ -52,7 +52,7 @@ private struct Level {
     }
 }
 
-/// Levels from 7 on, in order.
+/// The `metadata.version` levels from 7 on, in order.
 private let levels = [
     Level("3.3", 3, true), Level("3.4", 0, true), Level("3.5", 0, false), Level("3.5", 1, false),
     Level("3.5", 2, true), Level("3.6", 0, false), Level("3.6", 1, true), Level("3.6", 2, true),

@@ -12,7 +12,6 @@ public struct VersionRange: Hashable, Sendable, CustomStringConvertible {
     /// The range of an unsupported feature: level 0 only.
     public static let disabled = VersionRange(0, 0)
 
-    /// Returns whether `level` is in the range.
     public func contains(_ level: Int16) -> Bool { min <= level && level <= max }
 
     /// `min-max`, or one number when both are equal, as Kafka writes it in error messages.

@@ -10,7 +10,6 @@ public struct Endpoint: Hashable, Sendable {
     /// Kafka's security protocol id: 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL.
     public var securityProtocol: Int16
 
-    /// Creates an endpoint that clients reach at `host:port`.
     public init(listener: String, host: String, port: UInt16, securityProtocol: Int16) {
         self.listener = listener
         self.host = host
@@ -29,10 +28,11 @@ public struct BrokerRegistration: Equatable, Sendable {
     public var incarnationID: KafkaUUID
     /// The endpoints, in the order in which the broker registered them.
     public var endpoints: [Endpoint]
-    /// The supported levels, by feature name.
+    /// The feature levels that the broker supports, by feature name.
     public var features: [String: VersionRange]
     @ComparedByBytes public var rack: String?
-    /// A fenced broker leads nothing, is in no ISR, and is not shown to clients.
+    /// Whether the broker is fenced. A fenced broker cannot lead or join an ISR, and Metadata
+    /// responses omit it.
     public var isFenced: Bool { didSet { if !isFenced { servedEpoch.value = epoch } } }
     /// The epoch of the last registration under which the broker was unfenced. Snapshots do not
     /// store it, so after loading one it is the current epoch.
@@ -55,9 +55,9 @@ public struct BrokerRegistration: Equatable, Sendable {
         return !logDirs.allSatisfy(cordonedLogDirs.contains)
     }
 
-    /// Returns whether a process that shut down cleanly at `epoch` left all the data that the
-    /// cluster relies on. That holds if no later incarnation was unfenced, because then none was in
-    /// an ISR.
+    /// Returns whether a broker that shut down cleanly at broker epoch `epoch` still has all the
+    /// data that the cluster relies on. That holds if no later registration was unfenced, because
+    /// then none was in an ISR.
     ///
     /// `epoch` can be older than the latest registration if that registration's response was lost.
     func hasAllDataSince(_ epoch: Int64) -> Bool {

@@ -17,13 +17,14 @@ public struct ClientQuotaEntity: Hashable, Comparable, Sendable {
         }
     }
 
-    /// Sorted by type, each type once.
+    /// The entity's components (user, client id or IP), sorted by type, with each type at most
+    /// once.
     public let parts: [Part]
 
     /// Creates an entity from parts in any order.
     public init(_ parts: [Part]) { self.parts = parts.sorted() }
 
-    /// The part of one type.
+    /// The entity's component of one type, such as `user`, or `nil` if it has none.
     public subscript(type: String) -> Part? { parts.first { $0.type == type } }
 
     public static func < (a: ClientQuotaEntity, b: ClientQuotaEntity) -> Bool {
@@ -87,8 +88,9 @@ public struct ClientQuotasImage: Equatable, Sendable {
         guard record.remove, self[entity][record.key] == nil else {
             return apply(record, to: entity)
         }
-        // A controller removes only quotas that are set. Martlet 0.1.0 found this one under
-        // canonically equivalent names, which `==` matches.
+        // The record removes a quota that is not set, which only Martlet 0.1.0 wrote: it treated
+        // Unicode-equivalent names as equal. Remove the quota under every such name; `==` matches
+        // them.
         for other in entities
         where other.parts.elementsEqual(
             entity.parts, by: { $0.type == $1.type && $0.name == $1.name })

@@ -45,7 +45,6 @@ public struct ConfigResource: Hashable, Comparable, Sendable {
     public var type: ConfigResourceType
     @ComparedByBytes public var name: String
 
-    /// Creates the resource `name` of `type`.
     public init(_ type: ConfigResourceType, _ name: String) {
         self.type = type
         self.name = name
@@ -54,9 +53,7 @@ public struct ConfigResource: Hashable, Comparable, Sendable {
     /// The cluster-wide defaults, which apply to every broker that does not override them.
     public static let allBrokers = ConfigResource(.broker, "")
 
-    /// Returns the resource for one broker.
     public static func broker(_ id: Int32) -> ConfigResource { .init(.broker, "\(id)") }
-    /// Returns the resource for one topic.
     public static func topic(_ name: String) -> ConfigResource { .init(.topic, name) }
 
     public static func < (a: ConfigResource, b: ConfigResource) -> Bool {

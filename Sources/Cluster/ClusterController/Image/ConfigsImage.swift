@@ -23,8 +23,9 @@ public struct ConfigsImage: Equatable, Sendable {
         guard record.value == nil, self[resource][record.name] == nil,
             resource.name.mayHaveEquivalentSpelling
         else { return apply(record, to: resource) }
-        // A controller deletes only configs that are set. Martlet 0.1.0 found this one under a
-        // canonically equivalent name, which `==` matches.
+        // The record deletes a config that is not set, which only Martlet 0.1.0 wrote: it treated
+        // Unicode-equivalent names as equal. Delete the config under every such name; `==` matches
+        // them.
         for other in resources where other.type == resource.type && other.name == resource.name {
             apply(record, to: other)
         }

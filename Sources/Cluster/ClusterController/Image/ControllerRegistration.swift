@@ -9,7 +9,7 @@ public struct ControllerRegistration: Equatable, Sendable {
     public var zkMigrationReady: Bool
     /// The endpoints, in the order in which the controller registered them.
     public var endpoints: [Endpoint]
-    /// The supported levels, by feature name.
+    /// The feature levels that the controller supports, by feature name.
     public var features: [String: VersionRange]
 
     init(_ record: RegisterControllerRecord) {

@@ -4,7 +4,7 @@ import KafkaProtocol
 public struct FeaturesImage: Equatable, Sendable {
     /// `nil` before the first record of a new cluster.
     public private(set) var metadataVersion: MetadataVersion?
-    /// Levels of all other features that are above 0, by name.
+    /// The finalized levels of the enabled features other than `metadata.version`, by name.
     public private(set) var levels: [String: Int16] = [:]
 
     init() {}
@@ -32,7 +32,8 @@ public struct FeaturesImage: Equatable, Sendable {
             }
             metadataVersion = version
         case Feature.kraft.rawValue:
-            // Control records hold kraft.version; old logs may have it here too (KAFKA-18979).
+            // Ignore the record: control records hold `kraft.version`, but old logs may also have a
+            // feature level record for it (KAFKA-18979).
             break
         default:
             levels[record.name] = record.featureLevel == 0 ? nil : record.featureLevel

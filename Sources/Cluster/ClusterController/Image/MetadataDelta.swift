@@ -26,15 +26,12 @@ public struct MetadataDelta: Equatable, Sendable {
     public internal(set) var delegationTokens = false
     public internal(set) var producerIDs = false
 
-    /// Creates an empty delta.
     public init() {}
 
     /// Whether nothing changed.
     public var isEmpty: Bool { self == MetadataDelta() }
 
-    /// Created topics, sorted by id.
     public var sortedCreatedTopics: [KafkaUUID] { createdTopics.sorted() }
-    /// Deleted topics, sorted by id.
     public var sortedDeletedTopics: [TopicImage] {
         deletedTopics.values.sorted { $0.id < $1.id }
     }
@@ -42,7 +39,6 @@ public struct MetadataDelta: Equatable, Sendable {
     public var sortedChangedPartitions: [(topicID: KafkaUUID, partitions: [Int32])] {
         changedPartitions.sorted { $0.key < $1.key }.map { ($0.key, $0.value.sorted()) }
     }
-    /// Resources with changed configs, sorted.
     public var sortedConfigs: [ConfigResource] { configs.sorted() }
 
     mutating func recordChange(of partition: Int32, topicID: KafkaUUID) {

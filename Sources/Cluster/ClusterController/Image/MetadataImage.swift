@@ -21,8 +21,8 @@ public struct MetadataImage: Equatable, Sendable {
     /// The image before any record.
     public static let empty = MetadataImage()
 
-    /// The level at which records are written: the finalized one, or the minimum if there is none
-    /// yet.
+    /// The `metadata.version` at which records are written: the finalized one, or the minimum if
+    /// there is none yet.
     public var metadataVersion: MetadataVersion { features.metadataVersion ?? .minimum }
 
     /// Whether a metadata transaction is open. If so, the image must not be published or
@@ -32,12 +32,10 @@ public struct MetadataImage: Equatable, Sendable {
     /// The image without the records of an open transaction.
     public var committed: MetadataImage { transaction?.image ?? self }
 
-    /// Brokers sorted by id.
     public var sortedBrokers: [BrokerRegistration] {
         brokers.values.sorted { $0.id < $1.id }
     }
 
-    /// Controllers sorted by id.
     public var sortedControllers: [ControllerRegistration] {
         controllers.values.sorted { $0.id < $1.id }
     }

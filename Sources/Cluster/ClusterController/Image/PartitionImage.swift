@@ -17,13 +17,13 @@ public struct PartitionImage: Equatable, Sendable {
     public var addingReplicas: [Int32]
     /// Eligible leader replicas: out of the ISR, yet known to hold all committed records (KIP-966).
     public var eligibleLeaderReplicas: [Int32]
-    /// The last leader, kept once the partition has none.
+    /// The partition's last leader, recorded when it becomes leaderless; otherwise empty (KIP-966).
     public var lastKnownELR: [Int32]
     /// The leader, `noLeader` when there is none.
     public var leader: Int32
     /// Whether the leader was elected uncleanly and has not recovered yet.
     public var isRecovering: Bool
-    /// Incremented by each leader election.
+    /// The leader epoch, incremented by each leader election and when replicas are removed.
     public var leaderEpoch: Int32
     /// Incremented by each change to the partition.
     public var partitionEpoch: Int32
@@ -84,8 +84,8 @@ extension PartitionImage {
         partitionEpoch = record.partitionEpoch
     }
 
-    /// Returns the directories of a record. A record without any was written at a level that did
-    /// not support them.
+    /// Returns the log directories in a partition record. A record without any predates directory
+    /// ids, so each of its replicas gets `DirectoryID.migrating`.
     private static func directories(
         _ given: [KafkaUUID], replicas: Int, of topicID: KafkaUUID
     ) throws(ReplayError) -> [KafkaUUID] {

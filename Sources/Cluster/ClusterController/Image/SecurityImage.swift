@@ -6,10 +6,9 @@ import KafkaWire
 /// Identifies a SCRAM credential. A user has at most one per mechanism.
 public struct ScramCredentialKey: Hashable, Comparable, Sendable {
     @ComparedByBytes public var user: String
-    /// 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
+    /// The SCRAM mechanism code: 1 for SCRAM-SHA-256, 2 for SCRAM-SHA-512.
     public var mechanism: Int8
 
-    /// Creates the key for `user` and `mechanism`.
     public init(user: String, mechanism: Int8) {
         self.user = user
         self.mechanism = mechanism
@@ -54,7 +53,7 @@ extension UserScramCredentialRecord {
 public struct SecurityImage: Equatable, Sendable {
     public internal(set) var acls = ShardedMap<KafkaUUID, AccessControlEntryRecord>()
     public internal(set) var scram = ShardedMap<ScramCredentialKey, UserScramCredentialRecord>()
-    /// By token id.
+    /// The delegation tokens, by token id.
     public internal(set) var delegationTokens = ShardedMap<UTF8Key, DelegationTokenRecord>()
 
     init() {}
@@ -82,8 +81,8 @@ public struct SecurityImage: Equatable, Sendable {
             throw .inconsistent(
                 "cannot remove a SCRAM credential of user \(record.name) that does not exist")
         }
-        // Martlet 0.1.0 removed a credential under any canonically equivalent name, which `==`
-        // matches. There may be none left: its snapshots hold only one of the spellings.
+        // Remove the credential under every Unicode-equivalent user name (`==` matches them), as
+        // Martlet 0.1.0 did. There may be none: its snapshots hold only one of the spellings.
         for other in scram.sortedKeys
         where other.mechanism == key.mechanism && other.user == key.user {
             scram[other] = nil

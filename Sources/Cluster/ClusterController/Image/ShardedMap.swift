@@ -12,7 +12,6 @@ public struct ShardedMap<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     /// The number of entries.
     public private(set) var count = 0
 
-    /// Creates an empty map.
     public init() {
         shards = Array(repeating: [:], count: Self.shardCount)
     }

@@ -16,7 +16,8 @@ public struct TopicImage: Equatable, Sendable {
     /// Returns the index of a partition in `partitions`, or `nil` if it does not exist.
     private func index(of partition: Int32) -> Int? {
         let index = Int(partition)
-        // Without gaps, which always holds after a complete batch, the number is the index.
+        // Try the partition number as the array index first. That is correct unless the numbers
+        // have gaps, which they never have after a complete batch.
         if partitions.indices.contains(index), partitions[index].id == partition { return index }
         return partitions.firstIndex { $0.id == partition }
     }

@@ -6,11 +6,11 @@ public enum TopicName {
     public static let clusterMetadata = "__cluster_metadata"
     /// Topics that Kafka keeps its own state in, and marks as internal.
     public static let internalTopics = [consumerOffsets, transactionState, shareGroupState]
-    /// Groups and committed offsets.
+    /// The internal topic that stores groups and committed offsets.
     public static let consumerOffsets = "__consumer_offsets"
-    /// Transactional ids.
+    /// The internal topic that stores the state of transactional ids.
     public static let transactionState = "__transaction_state"
-    /// The delivery state of share groups.
+    /// The internal topic that stores the delivery state of share groups.
     public static let shareGroupState = "__share_group_state"
 
     /// Returns whether the topic is reported to clients as internal.

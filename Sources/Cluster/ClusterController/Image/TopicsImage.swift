@@ -6,22 +6,19 @@ import KafkaWire
 public struct TopicsImage: Equatable, Sendable {
     private var byID = ShardedMap<KafkaUUID, TopicImage>()
     private var ids = ShardedMap<UTF8Key, KafkaUUID>()
-    /// Topic names by collision key, for names that have one. There is almost always one name per
-    /// key.
+    /// Topic names by their form with `.` replaced by `_`, to detect colliding metric names. Only
+    /// names that contain either character are listed, almost always one per key.
     private var collisions = ShardedMap<String, [String]>()
     /// The total number of partitions.
     public private(set) var partitionCount = 0
 
     init() {}
 
-    /// The number of topics.
     public var count: Int { byID.count }
     /// All topic names, sorted on each access.
     public var names: [String] { ids.sortedKeys.map(\.string) }
 
-    /// The topic with this id.
     public subscript(id: KafkaUUID) -> TopicImage? { byID[id] }
-    /// The topic with this name.
     public subscript(name: String) -> TopicImage? { ids[UTF8Key(name)].flatMap { byID[$0] } }
     /// The id of the topic with this name.
     public func id(of name: String) -> KafkaUUID? { ids[UTF8Key(name)] }

@@ -18,7 +18,6 @@ public enum InternalTopic: CaseIterable, Sendable {
         self = topic
     }
 
-    /// The topic's name.
     public var name: String {
         switch self {
         case .groups: TopicName.consumerOffsets
@@ -75,7 +74,8 @@ extension Controller {
     public func creation(of topic: InternalTopic) -> CreateTopicsRequest.CreatableTopic {
         let factor = replicationFactor(
             of: topic, brokers: image.brokers.values.count { !$0.isFenced })
-        // The topic key has a minimum segment size that the broker keys do not have.
+        // Use `internal.segment.bytes` for a small size: the topic config `segment.bytes` has a
+        // minimum that the broker configs for internal topics do not have.
         let segmentBytes = number("segment.bytes", of: topic)
         let isSmall = TopicConfigs.definition("segment.bytes")?.allows(Int64(segmentBytes)) == false
         var configs = [

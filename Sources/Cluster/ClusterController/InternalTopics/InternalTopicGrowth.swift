@@ -69,8 +69,8 @@ extension Controller {
         }
     }
 
-    /// Returns `placed`, modified to include all of `replicas`. Each existing replica preferably
-    /// replaces a broker in its own rack, which preserves the rack spread.
+    /// Returns the new placement `placed`, modified to include all existing `replicas`. Each of
+    /// them preferably replaces a broker in its own rack, which preserves the rack spread.
     private func keeping(_ replicas: [Int32], among placed: [Int32]) -> [Int32] {
         var kept = placed
         for replica in replicas where !kept.contains(replica) {
@@ -85,16 +85,17 @@ extension Controller {
 }
 
 extension Controller {
-    /// Returns the records that keep a topic writable until its new replicas are in sync. They
-    /// count as replicas immediately, which would otherwise raise the effective minimum ISR.
+    /// Returns the records that lower an internal topic's `min.insync.replicas` to its current
+    /// replica count, so that it stays writable until the added replicas are in sync. They count as
+    /// replicas immediately, which would otherwise raise the effective minimum ISR.
     private func minimumWhileGrowing(
         of topic: InternalTopic, _ found: TopicImage, _ notes: inout InternalTopicMarkers
     ) -> [MetadataRecord] {
         let resource = ConfigResource.topic(topic.name)
         guard !notes.has(.manualMinimum, of: topic) else { return [] }
         let own = image.configs[resource][Self.minInSyncKey]
-        // Coordinator-created topics override the minimum, except the groups topic, which uses the
-        // broker default. Any other state was set by an operator.
+        // Leave a `min.insync.replicas` that an operator has set or removed. As created, every
+        // internal topic has an override of it except `__consumer_offsets`.
         guard (own == nil) == (topic == .groups) || notes.has(.growing, of: topic) else {
             return []
         }

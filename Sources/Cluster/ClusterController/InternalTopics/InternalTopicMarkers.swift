@@ -19,7 +19,7 @@ struct InternalTopicMarkers {
 
     static let key = "martlet.internal.topics"
     private let before: String?
-    /// The sorted entries, including unrecognized ones.
+    /// The `TOPIC:NOTE` entries of `martlet.internal.topics`, sorted, including unrecognized ones.
     private var entries: [String]
 
     init(_ image: MetadataImage) {
@@ -43,7 +43,8 @@ struct InternalTopicMarkers {
         entries.removeAll { $0 == Self.entry(note, topic) }
     }
 
-    /// The records that persist the notes; empty if they are unchanged.
+    /// The records that store the entries in `martlet.internal.topics`; empty if they are
+    /// unchanged.
     var records: [MetadataRecord] {
         let value = entries.isEmpty ? nil : entries.joined(separator: ",")
         if value == before { return [] }

@@ -8,7 +8,8 @@ struct ElectionRules {
     let options: RecordOptions
     private let brokers: [Int32: BrokerRegistration]
     private let configs: ConfigsImage
-    /// The defaults for topics that do not override them.
+    /// The broker's `min.insync.replicas` and `unclean.leader.election.enable`, for topics that do
+    /// not override them.
     private let defaultMinISR: Int64
     private let defaultUnclean: ConfigValue?
     /// Whether a broker may lead, ignoring its directories.
@@ -17,6 +18,8 @@ struct ElectionRules {
     private static let minISRKey = "min.insync.replicas"
     private static let uncleanKey = "unclean.leader.election.enable"
 
+    /// Gathers the brokers and configs for leader elections from the controller's image.
+    ///
     /// - Parameter mayLead: Whether a broker may lead. By default, active brokers may.
     init(_ controller: Controller, mayLead: ((Int32) -> Bool)? = nil) {
         let image = controller.image

@@ -137,7 +137,8 @@ extension PartitionChange {
         }
         record.leader = leader
         if isUnclean {
-            // Only the new leader's log counts from now on, which may lose records.
+            // After an unclean election, the ISR is only the new leader, and records that it lacks
+            // are lost.
             record.isr = [leader]
             if !partition.isRecovering { record.leaderRecoveryState = 1 }
         }
@@ -161,7 +162,8 @@ extension PartitionChange {
 
     private func isAcceptable(_ replica: Int32) -> Bool { rules.mayLead(replica, partition) }
 
-    /// Returns whether an acceptable replica is in the ISR or, if the ISR is empty, in the ELR.
+    /// Returns whether a replica can be elected cleanly: it is in the ISR or, if the ISR is empty,
+    /// in the ELR; its broker may lead; and its log directory is online.
     private func isValidLeader(_ replica: Int32) -> Bool {
         (isr.contains(replica) || (isr.isEmpty && elr.contains(replica)))
             && isAcceptable(replica)
@@ -197,7 +199,8 @@ extension PartitionChange {
     }
 
     private mutating func recordEligibleLeaders(_ record: inout PartitionChangeRecord) {
-        // If an unclean election has set the ISR, no other replica's log counts any more.
+        // Clear the ELR if it is disabled, or if an unclean election has set the ISR, after which
+        // no other replica is known to have the committed records.
         if record.isr != nil || !rules.options.eligibleLeaderReplicas { elr = [] }
         if elr != partition.eligibleLeaderReplicas { record.eligibleLeaderReplicas = elr }
     }

@@ -38,7 +38,8 @@ public struct ReplicaPlacer {
             }
         }
 
-        /// Returns the next broker of this round, or `nil` once all are used.
+        /// Returns the next broker for the partition being placed (`round`), or `nil` once all
+        /// brokers of this list are used for it.
         mutating func next(round: Int) -> Int32? {
             guard !brokers.isEmpty else { return nil }
             if self.round != round {
@@ -65,7 +66,8 @@ public struct ReplicaPlacer {
     private var racks: [Rack] = []
     private let brokerCount: Int
     private let unfencedCount: Int
-    /// The number of partitions placed. Each ring restarts its iteration when this changes.
+    /// The number of partitions placed so far. Each rack's broker list restarts its iteration when
+    /// this changes.
     private var round = 0
     private var placedSinceShuffle = 0
     private var firstRack = 0

@@ -23,7 +23,7 @@ extension Controller {
                     of: ConfigResource(
                         ConfigResourceType(rawValue: resource.resourceType),
                         resource.resourceName))
-                // An empty list also means all keys.
+                // Filter by the requested keys. An empty list, like a null one, requests all keys.
                 if let keys = resource.configurationKeys, !keys.isEmpty {
                     entries.removeAll { !keys.contains($0.name) }
                 }
@@ -149,6 +149,8 @@ extension Controller {
         return Array(synonyms.drop { $0.name != key })
     }
 
+    /// Returns the DescribeConfigs entry of one key, with sensitive values hidden.
+    ///
     /// - Parameter definition: `nil` for an unknown key, whose value is hidden because it might be
     ///   a secret.
     private func entry(

@@ -121,7 +121,8 @@ extension ClusterView {
         var result = MetadataResponse.MetadataResponsePartition()
         result.partitionIndex = partition.id
         result.leaderEpoch = partition.leaderEpoch
-        // Version 0 omits unavailable brokers and reports that with an error.
+        // Metadata version 0 omits unavailable brokers from the replicas and the ISR, and reports
+        // that with REPLICA_NOT_AVAILABLE.
         result.replicaNodes =
             version == 0 ? partition.replicas.filter(isAvailable) : partition.replicas
         result.isrNodes = version == 0 ? partition.isr.filter(isAvailable) : partition.isr

@@ -6,7 +6,7 @@ public struct GroupClient: Sendable {
     public var apiVersion: Int16
     /// The topics that the client may describe. Patterns match only these.
     public var mayDescribe: TopicFilter
-    /// The topics that the client may create, which applies to the internal topics of a streams
+    /// The topics that the client may create. Checked for the internal topics of a streams
     /// application.
     public var mayCreate: TopicFilter
 

@@ -22,7 +22,7 @@ public final class GroupEnvironment: Sendable {
         metadata.streamsVersion >= 1 && settings.rebalanceProtocols.contains("streams")
     }
 
-    /// Kafka's defaults and a cluster without topics.
+    /// The initial environment, with Kafka's default settings and a cluster without topics.
     static let none = GroupEnvironment(settings: GroupSettings(), metadata: NoGroupMetadata())
 }
 
@@ -72,7 +72,7 @@ public struct GroupTopicChanges: Sendable {
     public static let limit = 1000
 
     private var changes: ArraySlice<GroupTopicChange> = []
-    /// The version after which the history is complete.
+    /// The metadata version after which all topic changes are still retained.
     private var completeSince: Int64
 
     /// Creates an empty history.

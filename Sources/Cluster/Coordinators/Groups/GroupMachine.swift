@@ -56,8 +56,9 @@ public final class GroupMachine: CoordinatorMachine {
     // MARK: Lifecycle
 
     public func loaded(_ now: Moment) {
-        // Martlet 0.1.0 could delete a group but write the tombstones of its offsets under a
-        // canonically equivalent id. Offsets need a group to be listed, deleted and expired.
+        // Create an empty group for committed offsets that have none, so that they can be listed,
+        // deleted and expired. Martlet 0.1.0 could leave such offsets: it deleted a group but wrote
+        // the tombstones of its offsets under a different, Unicode-equivalent id.
         for name in offsets.committed.sortedGroups + offsets.open.sortedGroups {
             replayGroupOfCommit(name)
         }

@@ -64,7 +64,8 @@ public enum GroupRecord: CoordinatorRecord, Equatable {
     public func encodedValue() throws(WireError) -> [UInt8]? {
         switch self {
         case .offsetCommit(_, let value?):
-            // Only version 1 has an expiration timestamp.
+            // Use value version 1 for an offset with an expiration timestamp, which no other
+            // version has.
             try value.coordinatorValue(version: value.expireTimestamp == -1 ? 4 : 1)
         case .groupMetadata(_, let value?): try value.coordinatorValue(version: 3)
         default:

@@ -64,7 +64,7 @@ public struct GroupSettings: Equatable, Sendable {
         public var tags: [String] = []
     }
 
-    /// Kafka's defaults.
+    /// Creates settings with Kafka's defaults.
     public init() {}
 
     /// Reads every key through `value`, which returns `nil` for an unset key.

@@ -3,7 +3,7 @@ public import Replication
 /// The request that awaits a coordinator's response.
 public typealias Caller = WaitTicket
 
-/// The time of an event, according to the shell's clocks.
+/// The time of an event, as both wall clock time and monotonic time.
 public struct Moment: Equatable, Sendable {
     /// Milliseconds since 1970, which may jump. Used for timestamps in logs.
     public var wallMs: Int64

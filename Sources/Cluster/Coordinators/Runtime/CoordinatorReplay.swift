@@ -10,7 +10,8 @@ public struct CoordinatorReplay {
     public private(set) var skipped = 0
     /// The offset of the first skipped record, and the reason.
     public private(set) var firstSkipReason: String?
-    /// By key, the records of a known type that cannot be decoded and that no later one replaces.
+    /// The offset and error of each record that has a known type but cannot be decoded, by key. A
+    /// later record with the same key clears the entry.
     private var undecodable: [[UInt8]: (offset: Offset, error: WireError)] = [:]
 
     /// Describes the first current record that cannot be decoded, such as one of a newer version.
@@ -73,7 +74,7 @@ public struct CoordinatorReplay {
             let keySpan = unsafe key.span.bytes
             let decoded: Machine.Record?
             if let value = record.value {
-                // As above.
+                // Safe because `UInt8` has no padding.
                 decoded = try Machine.Record.decode(key: keySpan, value: unsafe value.span.bytes)
             } else {
                 decoded = try Machine.Record.decode(key: keySpan, value: nil)

@@ -47,7 +47,8 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
 
     public init() {}
 
-    /// The offset that the high watermark must reach to release the next held item.
+    /// The offset that the high watermark must reach before the next waiting response or command is
+    /// released, or `nil` if none is waiting.
     public var waitsFor: Offset? { heldStart < held.count ? held[heldStart].required : nil }
     /// When `timersDue` is to be called, in monotonic milliseconds.
     public var nextDeadline: Int64? { isActive ? machine?.nextDeadline : nil }
@@ -133,8 +134,8 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
         return output
     }
 
-    /// Appends or holds one item. Returns an error if the machine's state no longer matches the
-    /// log.
+    /// Appends one queued write to the log, or holds a queued response or command until the log is
+    /// committed. Returns an error if the machine's state no longer matches the log.
     ///
     /// - Parameter rejected: The error with which the log rejected a producer's last write. It
     ///   replaces the next response.

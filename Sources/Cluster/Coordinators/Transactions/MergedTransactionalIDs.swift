@@ -7,12 +7,15 @@ import KafkaText
 /// spelling would be a second transaction with the same producer id, and its markers could commit
 /// or abort the records of the current one. Two ids share a producer id in no other log.
 struct MergedTransactionalIDs {
-    /// The spelling of the latest record. `String` keys match all equivalent spellings.
+    /// The exact transactional id in the latest record for each id. The keys are `String`s, so they
+    /// match all Unicode-equivalent spellings.
     private var latestSpellings: [String: String] = [:]
-    /// The ids whose last record was superseded by a record with another spelling.
+    /// The transactional ids whose last record was superseded by one with a different,
+    /// Unicode-equivalent spelling.
     private(set) var superseded: UTF8Set = []
 
-    /// Tracks a record of `id`. Returns the other spelling whose transaction it continues, if any.
+    /// Tracks a replayed record of `id`. Returns the Unicode-equivalent transactional id whose
+    /// transaction the record continues, if any.
     ///
     /// - Parameter transactions: The state before the record.
     mutating func replay(

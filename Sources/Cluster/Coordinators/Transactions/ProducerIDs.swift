@@ -35,7 +35,8 @@ extension TransactionMachine {
     /// Handles the controller's response to `allocateProducerID`.
     public func producerIDAllocated(_ result: Result<ProducerID, KafkaError>, _ now: Moment) {
         if case .success(let id) = result { spareProducerIDs.append(id) }
-        // After a reload, no operation is waiting. The id is kept as a spare.
+        // No operation is waiting if the coordinator was reloaded since it requested the producer
+        // id. The id is then kept for a later operation.
         guard !awaitingProducerID.isEmpty else { return }
         sometimes(.producerIDAwaited)
         let operation = awaitingProducerID.removeFirst()

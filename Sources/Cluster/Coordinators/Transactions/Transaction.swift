@@ -11,7 +11,7 @@ public struct ProducerIdentity: Hashable, Sendable {
         self.epoch = epoch
     }
 
-    /// No producer.
+    /// The identity that stands for no producer, with id and epoch -1.
     public static let none = ProducerIdentity(id: .none, epoch: -1)
 
     /// Whether the producer cannot be given a higher epoch. `Int16.max` is reserved so that the
@@ -22,7 +22,8 @@ public struct ProducerIdentity: Hashable, Sendable {
 /// The coordinator's state for one transactional id: its log record and its previous producer.
 public struct Transaction: Equatable, Sendable {
     public internal(set) var producer: ProducerIdentity
-    /// The producer id before this state.
+    /// The producer id before the last state change. It differs from the current one after the
+    /// epochs were exhausted, and identifies retries from that time.
     var previousID = ProducerID.none
     /// The id that the producer switches to once this transaction completes, if the current id's
     /// epochs are exhausted.
@@ -69,8 +70,8 @@ public struct Transaction: Equatable, Sendable {
         return next
     }
 
-    /// Returns the state after InitProducerId, with `producer` as the identity and `last` as
-    /// `lastEpoch`.
+    /// Returns the state after InitProducerId, with `producer` as the new producer id and epoch.
+    /// `last` is the previous epoch that a retry may carry, or -1.
     func initialized(
         as producer: ProducerIdentity, last: Int16, timeoutMs: Int32, now: Int64
     ) -> Transaction {
@@ -94,8 +95,8 @@ public struct Transaction: Equatable, Sendable {
         return next
     }
 
-    /// Returns the state once the outcome is decided. From version 2, this bumps the epoch, and
-    /// `nextID` is set if the epochs are then exhausted.
+    /// Returns the PrepareCommit or PrepareAbort state. From transaction version 2, this bumps the
+    /// producer epoch, and `nextID` is the new producer id if the epochs are then exhausted.
     func prepared(commits: Bool, version: Int16, nextID: ProducerID, now: Int64) -> Transaction {
         var next = next(commits ? .prepareCommit : .prepareAbort, now)
         if version >= 2 {

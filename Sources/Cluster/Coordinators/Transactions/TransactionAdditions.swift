@@ -70,7 +70,8 @@ extension TransactionMachine {
 
     // MARK: Waiting
 
-    /// Resumes the additions that waited for this id's transaction to complete.
+    /// Resumes the requests to add partitions that waited for this transactional id's previous
+    /// transaction to complete.
     func resumeParked(_ id: String, _ now: Moment) {
         guard parked.contains(where: { $0.addition.transactionalID.hasSameBytes(as: id) }) else {
             return

@@ -26,7 +26,7 @@ extension TransactionMachine {
             ? Self.decideBumpingEpoch(outcome, present) : Self.decideKeepingEpoch(outcome, present)
         switch decision {
         case .refuse(let error): outbox.reply(respondent.reply(.failure(error)))
-        // Responses to older versions carry no producer identity.
+        // EndTxn responses carry a producer id and epoch only from transaction version 2.
         case .done:
             outbox.reply(
                 respondent.reply(.success(outcome.version >= 2 ? present.producer : .none)))
@@ -131,7 +131,8 @@ extension TransactionMachine {
                 nextID = fresh
             }
         } else if present.producer.epoch < .max {
-            // Up to version 1, ending a transaction does not bump the epoch.
+            // Bump the producer epoch here, because up to transaction version 1, the abort does
+            // not.
             fenced.producer.epoch += 1
             fenced.lastEpoch = -1
         }

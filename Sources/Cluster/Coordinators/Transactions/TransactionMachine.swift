@@ -22,7 +22,8 @@ public final class TransactionMachine: CoordinatorMachine {
     var transactions: UTF8Dictionary<Transaction> = [:]
     /// The ids whose transaction is open.
     private(set) var open: UTF8Set = []
-    /// The detector of merged ids, or `nil` once the log is loaded.
+    /// Detects transactional ids that Martlet 0.1.0 treated as one because they are
+    /// Unicode-equivalent; `nil` once the log is loaded.
     private var mergedIDs: MergedTransactionalIDs? = MergedTransactionalIDs()
 
     // The remaining state is not persisted.
@@ -31,7 +32,8 @@ public final class TransactionMachine: CoordinatorMachine {
     var completions: UTF8Dictionary<Completion> = [:]
     /// When to retry failed markers, in monotonic milliseconds.
     var markerRetryMs: Int64?
-    /// The additions that wait for the previous transaction to complete, in order of arrival.
+    /// The requests to add partitions that wait for the previous transaction to complete, in order
+    /// of arrival.
     var parked: [ParkedAddition] = []
     /// Operations that wait for a producer id, in order of arrival.
     var awaitingProducerID: [Deferred] = []
@@ -62,7 +64,8 @@ public final class TransactionMachine: CoordinatorMachine {
     func step(_ id: String, to next: Transaction, _ now: Moment) {
         write([TransactionRecord(id, next, level: settings.version)])
         transactions[id]?.lastEpoch = next.lastEpoch
-        // A version 0 record does not store these fields.
+        // Restore the fields that replay drops when the record has version 0, which cannot store
+        // them.
         transactions[id]?.version = next.version
         transactions[id]?.previousID = next.previousID
         transactions[id]?.nextID = next.nextID
@@ -74,7 +77,8 @@ public final class TransactionMachine: CoordinatorMachine {
     public func loaded(_ now: Moment) {
         let superseded = mergedIDs?.superseded ?? []
         mergedIDs = nil
-        // Without a tombstone, compaction would keep the outdated record forever.
+        // Write tombstones for the transactional ids that a Unicode-equivalent spelling has
+        // superseded. Otherwise compaction would keep their outdated records forever.
         writeTombstones(of: superseded.sortedByBytes())
         let prepared = transactions.filter { $0.value.state.isPrepared }.keys.sortedByBytes()
         for id in prepared { beginCompletion(of: id, now) }

@@ -92,8 +92,8 @@ extension Transaction {
         version = value.clientTransactionVersion
         guard state != .empty else { return }
         for topic in value.transactionPartitions ?? [] {
-            // Martlet 0.1.0 accepted U+212A KELVIN SIGN for the "K" of a topic name. The markers
-            // must reach the topic that has the records.
+            // Replace U+212A KELVIN SIGN with "K", so that the markers reach the topic that has the
+            // records. Martlet 0.1.0 accepted that character for the "K" of a topic name.
             let name = String(
                 String.UnicodeScalarView(
                     topic.topic.unicodeScalars.map { $0 == "\u{212A}" ? "K" : $0 }))

@@ -84,7 +84,7 @@ public struct MarkerWriteRequest: Equatable, Sendable {
     public var coordinatorEpoch: Int32
     /// `transaction.version` of the transaction.
     public var version: Int16
-    /// The partitions, sorted.
+    /// The partitions to write markers to, sorted.
     public var partitions: [TopicPartition]
 }
 

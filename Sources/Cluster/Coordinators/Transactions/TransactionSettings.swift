@@ -26,7 +26,7 @@ public struct TransactionSettings: Equatable, Sendable {
     /// The maximum number of tombstones in one batch.
     static let tombstonesPerBatch = 1000
 
-    /// Kafka's defaults.
+    /// Creates settings with Kafka's defaults.
     public init() {}
 
     /// Reads the settings from the broker's configs.

@@ -9,7 +9,8 @@ struct ControlHistory {
     private var voterSets: [(offset: Offset, value: VoterSet)] = []
     private var versions: [(offset: Offset, value: Int16)] = []
 
-    /// The pseudo-offset of the records in the snapshot at offset 0.
+    /// The offset, -1, given to the voters and `kraft.version` that formatting wrote to the
+    /// snapshot at offset 0, so that they precede every log record.
     static let formatted = Offset(-1)
 
     init(staticVoters: VoterSet) { self.staticVoters = staticVoters }

@@ -94,8 +94,8 @@ final class MetadataLog {
         return found == .none ? (lastEpoch, endOffset) : (found, end)
     }
 
-    /// The snapshot after which the log starts. Older ones may exist if the log was reset to a
-    /// fetched snapshot.
+    /// The newest snapshot that ends at or before the log start offset. Older ones may exist if the
+    /// log was reset to a fetched snapshot.
     private var base: SnapshotID? { snapshots.last { $0.endOffset <= startOffset } }
 
     func position(of offset: Offset, _ epoch: LeaderEpoch) -> LogPosition {
@@ -134,8 +134,8 @@ final class MetadataLog {
 
     private func flush() throws(QuorumError) {
         do throws(LogError) { try log.flush() } catch {
-            // The records are in the log but may not be on disk, so nothing may be appended after
-            // them.
+            // Report a failed flush as a log error, not an append error: the records are in the log
+            // but may not be on disk, so nothing may be appended after them.
             throw .log(error)
         }
     }
@@ -194,7 +194,8 @@ final class MetadataLog {
             try remove(path(of: snapshots[0]))
             snapshots.removeFirst()
             guard snapshots[0].endOffset > startOffset else { continue }
-            // No reader retains a segment between calls, so the files can be deleted immediately.
+            // Delete the old segment files immediately, because no reader retains a segment between
+            // calls.
             for file in try advanceLogStart(
                 before: min(snapshots[0].endOffset, endOffset), now: now)
             {

@@ -7,7 +7,7 @@ final class PartialSnapshot {
     static let suffix = ".checkpoint.part"
 
     let id: SnapshotID
-    /// Bytes written so far.
+    /// The number of snapshot bytes fetched and written so far.
     private(set) var size = 0
     private let path: String
     private let file: any StorageFile

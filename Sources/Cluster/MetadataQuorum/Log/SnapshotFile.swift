@@ -19,7 +19,7 @@ public struct SnapshotID: Hashable, Comparable, Sendable {
         (a.endOffset, a.epoch) < (b.endOffset, b.epoch)
     }
 
-    /// `00000000000000000064-0000000001.checkpoint`
+    /// The snapshot's file name, such as `00000000000000000064-0000000001.checkpoint`.
     public var fileName: String {
         let offset = "\(endOffset.rawValue)".zeroPadded(to: 20)
         return offset + "-" + "\(epoch.rawValue)".zeroPadded(to: 10) + ".checkpoint"

@@ -75,7 +75,8 @@ public enum StoredRecords {
                 intact = intact.lowerBound..<end
             }
         } catch {
-            // Recovery truncates the log at this batch and reports it.
+            // Stop at the damaged batch without an error. Recovery truncates the log there and
+            // reports it.
         }
         return intact
     }

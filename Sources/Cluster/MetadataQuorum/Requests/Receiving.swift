@@ -46,8 +46,8 @@ extension QuorumReplica {
         return (leader.rawValue, endpoint)
     }
 
-    /// Returns the leader's address as the `nodeEndpoints` of a response; empty if `leaderAddress`
-    /// is `nil`.
+    /// Returns the quorum leader's address as the `nodeEndpoints` of a response. The list is empty
+    /// if the address is unknown or the response version has no such field (`hasRoom` is false).
     func leaderEndpoints<Endpoint>(
         _ hasRoom: Bool, _ make: (_ nodeID: Int32, _ host: String, _ port: UInt16) -> Endpoint
     ) -> [Endpoint] {

@@ -42,7 +42,8 @@ extension QuorumReplica {
         }
         guard !isGood else { return }
         if case .apiVersions(let key) = ended.purpose { newVoterDidNotRespond(key) }
-        // A new role starts without backoff.
+        // Put the endpoint into backoff only if the role is unchanged: a new role starts without
+        // any.
         guard transitions == before else { return }
         requests.pause(
             ended.target.endpoint, until: now.monotonic + settings.retryBackoffMs)
@@ -112,7 +113,8 @@ extension QuorumReplica {
         {
             return try learn(leader, LeaderEpoch(epoch), endpoint)
         }
-        // After a restart, the leader's endpoint is unknown unless the log contains the voters.
+        // Follow the leader that the response names if none is known or reachable. After a restart,
+        // the leader's endpoint is unknown unless the log contains the voters.
         if leader != nil, state.leader == nil || role.isUnattached {
             guard try learn(leader, LeaderEpoch(epoch), endpoint) else { return false }
             return error == .none ? nil : true

@@ -40,7 +40,8 @@ extension QuorumReplica {
 
     private func joinVoters(_ role: FollowerRole, _ leader: QuorumEndpoint) -> Bool {
         if let old = voters[nodeID] {
-            // The voter set has this node's old directory id, from before it lost its disk.
+            // Remove this node's stale voter entry first. It has the directory id from before the
+            // node lost its disk.
             sometimes(.formerSelfRemoved)
             let request = RemoveRaftVoterRequest(
                 clusterID: clusterID, voterID: nodeID.rawValue,
@@ -119,7 +120,8 @@ extension QuorumReplica {
             guard let next = voters.updating(voter) else { return updated(.voterNotFound) }
             if next != voters { try appendControls([.voters(next.record)]) }
         } else {
-            // The update cannot be written to the log, but is needed for upgrading `kraft.version`.
+            // Keep the voter's update in memory: at `kraft.version` 0 it cannot be written to the
+            // log, but the upgrade to version 1 needs it.
             guard
                 let next = role.describedVoters.updating(voter, ignoringDirectory: true)
             else { return updated(.voterNotFound) }

@@ -14,7 +14,8 @@ final class FollowerRole {
     var snapshot: PartialSnapshot?
     /// When to next check this member's entry in the voter set (KIP-853, KIP-1186).
     var voterUpdateDue: QuorumInstant
-    /// The leader knows this voter's listeners and versions (kraft.version 0).
+    /// Whether this voter has reported its listeners and supported versions to the leader with
+    /// UpdateRaftVoter. Used only at `kraft.version` 0.
     var hasUpdatedLeader = false
 
     init(leader: BrokerID, fetchDeadline: QuorumInstant, voterUpdateDue: QuorumInstant) {
@@ -52,7 +53,8 @@ extension QuorumReplica {
         guard let leaderEndpoint else { return fetchFromRandomEndpoint() }
         if now.monotonic >= role.voterUpdateDue { maintainOwnVoterEntry(role, leaderEndpoint) }
         if requests.isPausing(leaderEndpoint, now: now.monotonic) {
-            // The leader is in backoff, and another member may know of a newer one.
+            // A request to the leader has just failed, so fetch from another member, which may know
+            // of a newer leader.
             return fetchFromRandomEndpoint()
         }
         guard !requests.isBusy(.fetch) else { return }

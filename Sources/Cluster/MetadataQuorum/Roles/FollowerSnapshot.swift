@@ -32,7 +32,8 @@ extension QuorumReplica {
         if let common { return common }
         guard let role = role.follower, let partial = role.snapshot else { return false }
         if reply.errorCode == KafkaError.snapshotNotFound.rawValue {
-            // The leader now has a newer snapshot, which the next Fetch response will name.
+            // Drop the partly fetched snapshot. The leader now has a newer one, which the next
+            // Fetch response will name.
             try drop(partial, role)
             recordSuccessfulFetch(role)
             return true

@@ -210,7 +210,8 @@ extension QuorumReplica {
         }
         let wasAlone = role.isOnlyVoter
         role.adopt(voters)
-        // A sole voter needed no fetches, so restart the check-quorum timer.
+        // Restart the check-quorum timer if the leader was the only voter until now, because it
+        // needed no fetches from others.
         if wasAlone { role.quorumDeadline = now.monotonic + checkQuorumMs }
         role.recordOwnLogEnd(endOffset)
         try advance(role)

@@ -49,7 +49,8 @@ extension QuorumReplica {
 
     func poll(candidate role: NomineeRole) throws(QuorumError) {
         guard mayStartElection else { return try becomeUnattached(in: epoch) }
-        // After a lost election, the rest of the timeout serves as the backoff.
+        // Start over with a pre-vote only once the election times out, even if it is already lost.
+        // The rest of the timeout serves as the backoff.
         if now.monotonic >= role.electionDeadline {
             sometimes(.candidateTimesOut)
             return try becomeProspective()
@@ -68,7 +69,7 @@ extension QuorumReplica {
     private func requestVotes(_ role: NomineeRole, isPreVote: Bool) {
         for voter in role.votes.open {
             guard let endpoint = voter.endpoint(settings.listenerName) else { continue }
-            // Only version 2 supports pre-vote.
+            // Send a pre-vote only as Vote version 2, because no other version supports it.
             send(
                 voteRequest(to: voter, isPreVote: isPreVote), to: endpoint, voter.key.id,
                 for: .vote(voter.key.id, isPreVote: isPreVote),

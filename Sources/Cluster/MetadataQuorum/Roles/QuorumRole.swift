@@ -22,7 +22,7 @@ enum QuorumRole {
     var follower: FollowerRole? { if case .follower(let role) = self { role } else { nil } }
 }
 
-/// Instants are monotonic milliseconds.
+/// A point in time, in monotonic milliseconds.
 typealias QuorumInstant = Int64
 
 /// The tally of one election or pre-vote.

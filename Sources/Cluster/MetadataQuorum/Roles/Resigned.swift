@@ -41,8 +41,8 @@ extension QuorumReplica {
     }
 
     func poll(_ role: ResignedRole) throws(QuorumError) {
-        // Move to the next epoch. This member is the leader of the current one, but must not be
-        // followed.
+        // Move to the next epoch after the election timeout. The current epoch still names this
+        // member as leader, although it has resigned.
         if now.monotonic >= role.electionDeadline {
             sometimes(.resignedLeaderMovesOn)
             return try becomeUnattached(in: nextEpoch())

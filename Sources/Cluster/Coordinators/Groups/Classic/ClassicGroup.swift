@@ -31,14 +31,14 @@ final class ClassicGroup {
     private(set) var previousState: ClassicGroupState?
     /// When `state` began, in milliseconds since 1970, or -1 if an old log does not record it.
     private(set) var stateSinceMs: Int64
-    /// The members' protocol type, such as `consumer`, or `nil` if the group never had members.
+    /// The group's protocol type, such as `consumer`, or `nil` if it never had members.
     var protocolType: String?
-    /// The protocol selected for the generation.
+    /// The protocol selected for the current generation; for consumers, the assignor's name.
     var protocolName: String?
     var generation: Int32 = 0
     var leaderID: String?
     private(set) var members: UTF8Dictionary<ClassicMember> = [:]
-    /// Member ids by instance id.
+    /// The member ids of static members, by `group.instance.id`.
     private(set) var staticMembers: UTF8Dictionary<String> = [:]
     /// Member ids that were issued but have not joined yet (KIP-394).
     var pendingJoinMembers: UTF8Set = []
@@ -53,7 +53,8 @@ final class ClassicGroup {
 
     /// The state of the initial rebalance delay, during which a group waits for more members.
     struct InitialDelay {
-        /// The length of the current round and the time left for later rounds, in milliseconds.
+        /// The length of the current wait for new members, and the time left for extending it, in
+        /// milliseconds.
         var roundMs: Int32
         var remainingMs: Int32
         var memberAdded = false

@@ -22,7 +22,7 @@ final class ClassicMember {
     var number: UInt64 = 0
     var rebalanceTimeoutMs: Int32
     var sessionTimeoutMs: Int32
-    /// In the order of the member's preference.
+    /// The protocols (for consumers, assignors) that the member supports, in order of preference.
     var protocols: [OfferedProtocol]
     var assignment: [UInt8]
     var joinWaiter: JoinWaiter?

@@ -126,7 +126,8 @@ extension GroupMachine {
         if group.state == .preparingRebalance, group.hasAllJoined { completeJoin(group, now) }
     }
 
-    /// Handles the end of the join phase. The initial delay may be extended by another round.
+    /// Handles the timeout of a rebalance's join phase by starting the next generation. During the
+    /// initial rebalance delay, waits again instead if a member has joined and time remains.
     func classicJoinExpired(_ timer: GroupTimer, _ now: Moment) {
         guard case .classic(let group) = groups[timer.group], group.state == .preparingRebalance
         else { return }

@@ -29,6 +29,8 @@ extension GroupMachine {
         }
     }
 
+    /// Creates a classic group and adds its first member.
+    ///
     /// - Parameter former: An empty group of another protocol with the same id, which the new group
     ///   replaces.
     private func joinNewClassicGroup(
@@ -145,12 +147,13 @@ extension GroupMachine {
             // The response may have been lost, so resend it for the current generation.
             respond(join, group, member)
         case .stable where isSame && !group.isLeader(member.memberID):
-            // A follower can proceed to SyncGroup. The leader triggers a rebalance instead, because
-            // it may have seen topic changes.
+            // An unchanged follower gets the current generation and proceeds to SyncGroup. A leader
+            // that rejoins triggers a rebalance instead, because it may have seen topic changes.
             respond(join, group, member, isFollower: true)
         case .empty, .preparingRebalance, .completingRebalance, .stable:
             group.update(member, request)
-            // A client that retries has abandoned its earlier request.
+            // Fail the member's earlier JoinGroup request, which a client that retries has
+            // abandoned.
             respondToJoin(member, error: .rebalanceInProgress)
             member.joinWaiter = join.waiter
             rebalanceOrCompleteJoin(group, now)
@@ -167,14 +170,15 @@ extension GroupMachine {
                 for: member.memberID, withMembers: !isFollower && group.isLeader(member.memberID)))
     }
 
-    /// Handles a static member that rejoins without its member id. It gets a new id and keeps its
-    /// position.
+    /// Handles a static member that rejoins without its member id. It gets a new member id, and
+    /// keeps its assignment and its position in the join order.
     private func replaceStaticMember(
         _ old: ClassicMember, by memberID: String, _ join: JoinAttempt, _ group: ClassicGroup,
         _ now: Moment
     ) {
         let formerLeader = group.leaderID ?? ""
-        // A request pending under the old id is from another process with the same instance id.
+        // Fence any request pending under the old member id: it is from another process with the
+        // same instance id.
         respondToJoin(old, error: .fencedInstanceID)
         respondToSync(old, error: .fencedInstanceID)
         let member = group.replace(old, by: memberID)
@@ -193,7 +197,8 @@ extension GroupMachine {
             respondToJoin(join.waiter, memberID, respond)
         case .stable: rebalanceOrCompleteJoin(group, now)
         case .completingRebalance:
-            // The leader may have assigned to the old id already.
+            // Restart the rebalance, because the leader may already have assigned partitions to the
+            // old member id.
             prepareRebalance(group, now)
         case .preparingRebalance, .empty: completeJoinIfAllJoined(group, now)
         }
@@ -237,7 +242,7 @@ private struct JoinAttempt {
 
     init(_ request: JoinGroupRequest, _ client: GroupClient, _ caller: Caller) {
         self.request = request
-        // Version 0 has no separate rebalance timeout.
+        // JoinGroup version 0 has no rebalance timeout, so use the session timeout.
         if client.apiVersion == 0 { self.request.rebalanceTimeoutMs = request.sessionTimeoutMs }
         self.client = client
         waiter = ClassicMember.JoinWaiter(caller: caller, version: client.apiVersion)

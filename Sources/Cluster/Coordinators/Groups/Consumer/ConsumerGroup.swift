@@ -60,7 +60,8 @@ extension ConsumerGroupDetails: GroupDetails {
     }
 
     static func didRemove(_ ids: [String], from group: ConsumerGroup, in machine: GroupMachine) {
-        // The new epoch has the current metadata hash.
+        // No topic metadata refresh is needed, because the new group epoch was written with the
+        // current metadata hash.
         group.needsMetadataRefresh = false
     }
 }

@@ -165,7 +165,8 @@ struct ConsumerGroupDetails {
         if (before == nil) != isUnused { changedTopics.insert(topic) }
     }
 
-    /// Moves one count from `old` to `new`, ignoring empty and `nil` values.
+    /// Decrements the member count of `old` and increments that of `new`, ignoring empty and `nil`
+    /// values.
     private static func shift(_ counts: inout UTF8Dictionary<Int>, _ old: String?, _ new: String?) {
         guard !old.hasSameBytes(as: new) else { return }
         if let old, let count = counts[old] { counts[old] = count > 1 ? count - 1 : nil }

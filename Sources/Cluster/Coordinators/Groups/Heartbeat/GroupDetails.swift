@@ -38,18 +38,21 @@ protocol GroupDetails {
     mutating func apply(_ record: GroupRecord) -> GroupChange<Self>?
     /// Updates derived indexes after a member was added, changed or removed.
     mutating func replace(_ old: HeartbeatMember<Self>?, with new: HeartbeatMember<Self>?)
-    /// Returns the topics for which `watches` may have changed since the last call.
+    /// Returns the topics that the group may have started or stopped depending on since the last
+    /// call.
     mutating func takeChangedTopics() -> UTF8Set
     /// Returns whether a change to the topic's metadata affects the assignment.
     func watches(_ topic: String) -> Bool
-    /// Whether records remain whose tombstones follow that of the group epoch. Defaults to `false`.
+    /// Whether the group still has records that are deleted after its group epoch record, such as a
+    /// streams topology. The group exists until they are deleted too. Defaults to `false`.
     var hasTrailingRecords: Bool { get }
-    /// Updates the transient state when replay leaves the group without members.
+    /// Updates the group's in-memory state when replay leaves the group without members.
     static func didEmpty(_ transient: inout Transient)
 
     // MARK: Records
 
-    // Each of these returns a tombstone if its last argument is `nil`.
+    // Each of the following functions builds one `__consumer_offsets` record of the group, or its
+    // tombstone if the last argument is `nil`.
     static func metadataRecord(
         _ groupID: String, _ memberID: String, _ member: HeartbeatMember<Self>?
     ) -> GroupRecord
@@ -64,7 +67,8 @@ protocol GroupDetails {
 
     // MARK: Listing and offsets
 
-    /// Whether the group can be assigned. If not, its state is `NotReady`. Defaults to `true`.
+    /// Whether the coordinator can compute an assignment for the group. If not, the group's state
+    /// is `NotReady`. Defaults to `true`.
     var isReady: Bool { get }
     /// Returns whether a member might be consuming the topic.
     static func isSubscribed(_ state: HeartbeatGroupState<Self>, to topic: String) -> Bool

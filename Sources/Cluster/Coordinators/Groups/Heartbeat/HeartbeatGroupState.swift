@@ -143,7 +143,8 @@ struct HeartbeatGroupState<Details: GroupDetails> {
         }
     }
 
-    /// Returns the topics that the group may have started or stopped watching since the last call.
+    /// Returns the topics that the group may have started or stopped depending on since the last
+    /// call.
     mutating func takeChangedTopics() -> UTF8Set { details.takeChangedTopics() }
 
     private mutating func setMember(_ id: String, to new: Member?) {

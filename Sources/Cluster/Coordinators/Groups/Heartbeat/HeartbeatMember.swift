@@ -6,7 +6,8 @@ protocol MemberDetails: Equatable {
     associatedtype Assignment: Equatable
 
     static var emptyAssignment: Assignment { get }
-    /// The code of `MemberState.stable` in this type's records. The other states follow it.
+    /// The code that this group type's records use for `MemberState.stable`. The other member
+    /// states have the following codes.
     static var stableStateCode: Int8 { get }
     /// Whether the member uses JoinGroup and SyncGroup instead of the group's own protocol.
     var usesClassicProtocol: Bool { get }
@@ -18,13 +19,14 @@ protocol MemberDetails: Equatable {
 
 /// A member's progress toward the target assignment of its epoch.
 enum MemberState: Int8 {
-    /// The member owns exactly the target of its epoch.
+    /// The member owns exactly the partitions or tasks of its epoch's target assignment.
     case stable
     /// The member must revoke `pendingRevocation` before it gets a new epoch.
     case unrevoked
-    /// The member has the target's epoch, but other members still own part of its target.
+    /// The member has reached the target assignment's epoch, but other members still own some of
+    /// the partitions or tasks assigned to it.
     case unreleased
-    /// Written by a version that knows more states.
+    /// A member state that a newer version wrote to the log, and that this version does not know.
     case unknown = 127
 }
 
@@ -49,7 +51,7 @@ struct HeartbeatMember<Details: GroupDetails>: Equatable {
     var rebalanceTimeoutMs: Int32 = -1
     var details = Details.Member()
 
-    /// Identifies the target assignment that the member has reached.
+    /// The member epoch: the epoch of the target assignment that the member has reached.
     var epoch = MemberEpoch.joining
     /// The previous epoch, accepted in case the response with the new one was lost.
     var previousEpoch: Int32 = -1
@@ -81,7 +83,8 @@ struct HeartbeatMember<Details: GroupDetails>: Equatable {
         clientHost = client.host
     }
 
-    /// Moves the member to a negative epoch and drops its pending revocation and assignment epochs.
+    /// Sets the member epoch to a negative value that marks it as having left. Drops its pending
+    /// revocation, and resets the epochs at which its partitions or tasks were assigned.
     mutating func leave(withEpoch epoch: Int32) {
         self.epoch = epoch
         pendingRevocation = Details.Member.emptyAssignment

@@ -31,7 +31,8 @@ extension GroupMachine {
         Details.bumpEpoch(of: &draft, afterRemovalFrom: former, in: self)
         if draft.state.members.isEmpty {
             sometimes(.groupEmptied)
-            // A timestamp of 0 spares the next member the assignment interval.
+            // Write the empty target assignment with timestamp 0, so that the next member to join
+            // does not wait for the assignment interval.
             draft.write(draft.state.targetRecord(epoch: draft.state.groupEpoch, timestamp: 0))
         }
         write(draft.records)

@@ -23,7 +23,8 @@ protocol Reconciler {
     func mayOwn(anyOf assignment: Member.Assignment) -> Bool
     /// Moves `assigned` and `pendingRevocation` toward the target. Returns the member's next state.
     func reassign(_ member: inout Member) -> MemberState
-    /// Returns a member that cannot advance in this step. By default, it is unchanged.
+    /// Returns the member's state for a heartbeat in which it cannot move toward its target
+    /// assignment. By default, the member is unchanged.
     func hold(_ member: Member) -> Member
 }
 
@@ -42,6 +43,8 @@ extension Reconciler {
         }
     }
 
+    /// Returns the member with its assignment moved toward the target, and with its next epoch.
+    ///
     /// - Parameter epoch: The member's next epoch if it has to revoke first.
     private func advance(_ member: Member, from epoch: Int32) -> Member {
         var next = member

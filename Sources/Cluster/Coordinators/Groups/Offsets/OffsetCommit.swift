@@ -12,7 +12,8 @@ extension GroupMachine {
             memberID: request.memberID, instanceID: request.groupInstanceID,
             generationOrEpoch: request.generationIDOrMemberEpoch, isTransactional: false,
             apiVersion: version)
-        // The retention time is arbitrary client input, so the sum could overflow.
+        // Compute the expiration with a saturating sum, because the client can send any retention
+        // time.
         let expireMs = now.wallMs.saturatingSum(request.retentionTimeMs)
         var plan = OffsetCommitPlan(
             self, request.groupID, committer, now,

@@ -15,6 +15,8 @@ struct OffsetCommitPlan {
     /// The error with which the group rejects the whole request, or `none`.
     private(set) var rejection: KafkaError
 
+    /// Starts validating an offset commit by checking its sender against the group.
+    ///
     /// - Parameter expireMs: When the offsets expire, or -1 to use the broker's retention.
     init(
         _ machine: GroupMachine, _ groupID: String, _ committer: OffsetCommitter, _ now: Moment,
@@ -52,7 +54,7 @@ struct OffsetCommitPlan {
     ) -> KafkaError {
         if let missing = target.rejection(of: partition) { return missing }
         guard rejection == .none else { return rejection }
-        // Kafka counts UTF-16 units.
+        // Measure the offset metadata in UTF-16 code units, as Kafka does.
         if let metadata, metadata.utf16.count > metadataLimit { return .offsetMetadataTooLarge }
         guard !PlantedBug.staleCommit.isPlanted else { return .none }
         rejection =
@@ -105,6 +107,8 @@ struct CommitTarget {
     private var partitions: Int32
     private var unknown: KafkaError
 
+    /// Looks up a topic of an offset commit by name or id, and authorizes the client for it.
+    ///
     /// - Parameters:
     ///   - hasID: Whether the request identifies the topic by id.
     ///   - mayRead: Whether the client may read the named topic.

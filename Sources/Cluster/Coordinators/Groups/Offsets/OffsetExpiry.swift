@@ -21,7 +21,8 @@ extension GroupMachine {
             let expired = expiredOffsets(of: group, now)
             records += expired.tombstones
             if expired.isAll, group.isEmpty { records += group.tombstones() }
-            // A group may have any number of offsets.
+            // Write the tombstones in batches of bounded size, because a group may have any number
+            // of offsets.
             while records.count > Self.batchRecords {
                 write(Array(records.prefix(Self.batchRecords)))
                 records.removeFirst(Self.batchRecords)

@@ -84,7 +84,8 @@ extension GroupMachine {
             guard mayDescribe(name) else { return nil }
             var result = Topic()
             if version >= 10 {
-                // This version identifies topics by id, which a deleted topic does not have.
+                // Omit deleted topics: OffsetFetch version 10 and later identify topics by id,
+                // which a deleted topic does not have.
                 guard let id = environment.metadata.topicID(of: name) else { return nil }
                 result.topicID = id
             } else {

@@ -40,7 +40,6 @@ struct OffsetStore {
     /// The producers whose open transactions include an offset for each partition.
     private(set) var open = GroupPartitionMap<Set<ProducerID>>()
 
-    /// Returns the committed offset of a partition.
     func committedOffset(_ group: String, _ topic: String, _ partition: Int32) -> CommittedOffset? {
         committed[group, topic, partition]
     }

@@ -19,7 +19,8 @@ struct StreamsGroupDetails {
 
     /// Whether all topics of the topology exist.
     var isReady: Bool { topology?.epoch == validatedTopologyEpoch }
-    /// The topology's tombstone is the last one of a deleted group.
+    /// Whether the group's topology record still exists. Its tombstone is the last record written
+    /// when the group is deleted.
     var hasTrailingRecords: Bool { topology != nil }
 
     func watches(_ topic: String) -> Bool { requiredTopics.contains(topic) }

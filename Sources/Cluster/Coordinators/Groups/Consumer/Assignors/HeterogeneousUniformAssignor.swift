@@ -10,8 +10,8 @@ import KafkaWire
 /// Both steps use water-filling: each member's load from other topics is fixed, and the topic's
 /// partitions fill the lowest loads first.
 struct HeterogeneousUniformAssignor {
-    /// The round limit. Moves in one topic can unbalance another; each round roughly halves the
-    /// remaining imbalance.
+    /// The maximum number of balancing passes over all topics. Moves in one topic can unbalance
+    /// another; each pass roughly halves the remaining imbalance.
     private static let maxRounds = 16
 
     private var board: PartitionOwners
@@ -86,16 +86,16 @@ struct HeterogeneousUniformAssignor {
     }
 }
 
-/// A water-filling solver, which distributes units over columns of different heights so that they
-/// end up level.
+/// A water-filling solver, which distributes a topic's partitions (units) over its subscribers
+/// (columns) so that their total loads (heights) end up as even as possible.
 private struct WaterFillingSolver {
-    /// The initial height of each column.
+    /// Each subscriber's load before the distribution, in partitions.
     let fixed: [Int]
-    /// The units that each column currently holds. Leftover units go first to columns that already
-    /// hold them.
+    /// The number of the topic's partitions that each subscriber owns now. After an even split,
+    /// leftover partitions go first to subscribers that can keep one instead of losing it.
     let held: [Int]?
 
-    /// Returns the number of `units` that each column receives.
+    /// Distributes `units` partitions and returns the number that each subscriber receives.
     func distribute(_ units: Int) -> [Int] {
         guard units > 0 else { return Array(repeating: 0, count: fixed.count) }
         let (level, odd) = level(units)
@@ -109,8 +109,8 @@ private struct WaterFillingSolver {
 
     private func holds(_ column: Int, more count: Int) -> Bool { (held?[column] ?? 0) > count }
 
-    /// Returns the height that the filled columns reach, and the number of columns that get one
-    /// extra unit.
+    /// Returns the load to which `units` partitions raise the least loaded subscribers, and the
+    /// number of subscribers that get one extra partition.
     private func level(_ units: Int) -> (level: Int, odd: Int) {
         let heights = fixed.sorted()
         var rest = units

@@ -5,16 +5,17 @@ import KafkaWire
 struct PartitionOwners {
     private static let unowned: Int32 = -1
 
-    /// All topics of the task, ascending.
+    /// The ids of all topics to assign, sorted.
     let topics: [KafkaUUID]
-    /// The members that are subscribed to each topic, ascending.
+    /// The indexes of the members that subscribe to each topic, in ascending order.
     let subscribers: [[Int]]
     /// The owner of each partition of each topic, or -1 for none.
     private var owners: [[Int32]]
     /// The number of partitions that each member owns.
     private(set) var loads: [Int]
 
-    /// Creates a board on which each member owns the previous partitions that it can keep.
+    /// Creates the initial ownership, in which each member keeps those partitions of its previous
+    /// assignment that still exist and whose topics it still subscribes to.
     init(_ task: AssignmentTask) {
         topics = task.partitionCounts.keys.sorted()
         let positions = Dictionary(uniqueKeysWithValues: zip(topics, topics.indices))
@@ -40,7 +41,7 @@ struct PartitionOwners {
         self.subscribers = subscribers
     }
 
-    /// The number of partitions on the board.
+    /// The total number of partitions to assign.
     var partitionTotal: Int { owners.reduce(0) { $0 + $1.count } }
 
     func partitionCount(of topic: Int) -> Int { owners[topic].count }

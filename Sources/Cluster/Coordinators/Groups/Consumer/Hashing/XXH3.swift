@@ -1,7 +1,6 @@
 /// 64-bit XXH3 with no seed and the default secret, following its specification
 /// (github.com/Cyan4973/xxHash, doc/xxhash_spec.md).
 enum XXH3 {
-    /// The hash of `bytes`.
     static func hash(_ bytes: [UInt8]) -> UInt64 {
         let input = LittleEndianBytes(bytes)
         switch bytes.count {
@@ -99,7 +98,8 @@ enum XXH3 {
         var lanes = [
             prime32.three, prime1, prime2, prime3, prime4, prime32.two, prime5, prime32.one,
         ]
-        // The last stripe is aligned to the end of the input and is processed separately.
+        // Count all 64-byte stripes but the last, which is aligned to the end of the input and is
+        // processed separately.
         let stripes = (input.count - 1) / stripe
         for number in 0..<stripes {
             let position = number % stripesPerBlock
@@ -175,12 +175,12 @@ private struct LittleEndianBytes {
 
     var count: Int { bytes.count }
     func byte(_ offset: Int) -> UInt64 { UInt64(bytes[offset]) }
-    /// Reads four bytes.
+    /// Returns the four bytes at `offset` as a little-endian number.
     func half(_ offset: Int) -> UInt64 {
         var value: UInt64 = 0
         for index in 0..<4 { value |= UInt64(bytes[offset + index]) << UInt64(index * 8) }
         return value
     }
-    /// Reads eight bytes.
+    /// Returns the eight bytes at `offset` as a little-endian number.
     func word(_ offset: Int) -> UInt64 { half(offset) | half(offset + 4) << 32 }
 }

@@ -132,7 +132,8 @@ extension ConsumerGroupHeartbeatRequest: GroupHeartbeatRequest {
         } ?? false
     }
 
-    /// Whether this is a full request, which a member sends when a response may have been lost.
+    /// Whether the heartbeat includes the rebalance timeout, subscription and owned partitions. A
+    /// member sends all of them when a response may have been lost.
     var isFull: Bool {
         rebalanceTimeoutMs != -1 && topicPartitions != nil
             && (subscribedTopicNames != nil || subscribedTopicRegex != nil)

@@ -31,7 +31,8 @@ extension GroupMachine {
         return try update(before, to: member, from: client, in: &draft, now: now)
     }
 
-    /// Writes the changes to a member and resolves patterns if needed.
+    /// Writes a member's changed metadata, and matches the group's regex subscriptions against the
+    /// topics again if needed.
     func update(
         _ before: ConsumerGroupMember, to member: ConsumerGroupMember, from client: GroupClient,
         in draft: inout ConsumerGroupDraft, now: Moment
@@ -83,8 +84,8 @@ extension GroupMachine {
         }
     }
 
-    /// Resolves all patterns again if topics were created or the refresh interval has passed.
-    /// Returns whether any result changed.
+    /// Matches all of the group's regex subscriptions against the topics again if topics were
+    /// created or the refresh interval has passed. Returns whether any set of matches changed.
     private func refreshPatterns(
         of draft: inout ConsumerGroupDraft, for client: GroupClient, now: Moment
     ) -> Bool {
@@ -96,9 +97,11 @@ extension GroupMachine {
         return resolve(patterns, for: client, in: &draft, now: now)
     }
 
-    /// Returns whether a subscribed pattern is unresolved, or the resolutions are out of date.
+    /// Returns whether a subscribed regex has no stored list of matching topics, or the stored
+    /// lists are out of date.
     private func arePatternsStale(in state: ConsumerGroupState, now: Moment) -> Bool {
-        // Martlet 0.1.0 stored one resolution for all canonically equivalent patterns.
+        // A regex can lack its list of matching topics, because Martlet 0.1.0 stored one list for
+        // all Unicode-equivalent regexes.
         if state.details.patternMembers.contains(where: { state.details.patterns[$0.key] == nil }) {
             return true
         }
@@ -148,7 +151,8 @@ extension GroupMachine {
         let hash = topicSubscriptions.metadataHash(
             of: draft.state.details.subscribers.keys, environment.metadata)
         if mustBump || hash != draft.state.metadataHash { bumpEpoch(of: &draft) }
-        // Kafka before 4.1 stored the partition metadata instead of its hash.
+        // Delete the partition metadata record, which Kafka before 4.1 stored instead of the
+        // metadata hash.
         if draft.state.details.hasPartitionMetadata {
             draft.write(.partitionMetadata(.init(groupID: draft.groupID), nil))
         }

@@ -22,8 +22,8 @@ extension GroupMachine {
             ids[name] = id
             counts[id] = count
         }
-        // Members usually have the same subscription. Sharing one array makes their comparison
-        // trivial.
+        // Reuse the previous member's topic list if the subscription is the same, as it usually is.
+        // Arrays that share storage compare in constant time.
         var last: (names: [String], pattern: String, topics: [KafkaUUID])?
         let members = state.members.valuesSortedByKey().map { member in
             let topics: [KafkaUUID]

@@ -21,7 +21,8 @@ struct ConsumerMemberDetails: MemberDetails {
 
     var usesClassicProtocol: Bool { classic != nil }
 
-    /// The protocols that a classic member offers. `==` of members does not compare their bytes.
+    /// The names of the protocols that a classic member supports. Compare them separately for byte
+    /// equality, because `==` on members treats Unicode-equivalent names as equal.
     var classicProtocolNames: [String] { classic?.supportedProtocols.map(\.name) ?? [] }
 
     func resetAssignmentEpochs(of assigned: inout EpochsByTopic) {
@@ -45,8 +46,8 @@ extension ConsumerGroupMember {
         details.topicRegex = value.subscribedTopicRegex ?? ""
         rebalanceTimeoutMs = value.rebalanceTimeoutMs
         details.assignor = value.serverAssignor
-        // The field's default is an empty value instead of null. It means that the member is not
-        // classic.
+        // Treat empty classic metadata as absent: the field defaults to an empty value instead of
+        // null for a member that does not use the classic protocol.
         details.classic = value.classicMemberMetadata.flatMap { $0 == .init() ? nil : $0 }
     }
 
@@ -60,6 +61,8 @@ extension ConsumerGroupMember {
             value.partitionsPendingRevocation, otherwise: value.memberEpoch)
     }
 
+    /// Returns the epoch at which each partition in a current assignment record was assigned.
+    ///
     /// - Parameter epoch: The epoch to use if an older version wrote no assignment epochs.
     private static func epochs(
         _ topics: [ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions],

@@ -8,8 +8,8 @@ struct PartitionReconciler: Reconciler {
 
     let targetEpoch: Int32
     let target: PartitionsByTopic
-    /// The member's current subscription. It neither keeps nor receives other topics, even if an
-    /// older target has them.
+    /// The topics that the member now subscribes to. It neither keeps nor receives partitions of
+    /// other topics, even if an older target assignment has them.
     let subscribed: Set<KafkaUUID>
     let hasSubscriptionChanged: Bool
     /// The partitions that the member reports owning, or `nil` if not reported.
@@ -66,7 +66,7 @@ struct PartitionReconciler: Reconciler {
         var revoked: EpochsByTopic = [:]
         /// The partitions that can be assigned immediately.
         var free: PartitionsByTopic = [:]
-        /// Whether other members still own part of the target.
+        /// Whether other members still own partitions of this member's target assignment.
         var isWaiting = false
     }
 

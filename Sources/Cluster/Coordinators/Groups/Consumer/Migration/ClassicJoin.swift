@@ -40,7 +40,8 @@ extension GroupMachine {
                 errorCode: KafkaError.memberIDRequired.rawValue, memberID: memberID)
         }
         var draft = ConsumerGroupDraft(state)
-        // The replaced static member may be the last one that uses the consumer protocol.
+        // Downgrade to a classic group if this member replaces a static member that was the last
+        // one to use the consumer protocol.
         let replaced = state.staticMember(request.groupInstanceID)
         let shouldDowngrade =
             replaced.map {

@@ -18,8 +18,8 @@ extension GroupMachine {
                 throw GroupError(
                     .inconsistentGroupProtocol, "The protocol differs from the member's.")
             }
-            // A member that is revoking partitions has already rejoined, and must finish revoking
-            // first.
+            // Make the member rejoin if there is a newer target assignment, unless it is revoking
+            // partitions: it has then already rejoined, and must finish revoking first.
             if group.state.assignmentEpoch > member.epoch, member.state != .unrevoked {
                 scheduleJoinTimeout(member, in: group.groupID, now)
                 throw GroupError(.rebalanceInProgress, "The target assignment has changed.")
@@ -58,8 +58,8 @@ extension GroupMachine {
         }
     }
 
-    /// Returns whether there is a new target, the member must revoke partitions, or those it awaits
-    /// are free.
+    /// Returns whether a classic protocol member must rejoin: there is a new target assignment, it
+    /// must revoke partitions, or other members have released the partitions that it waits for.
     private func mustJoin(_ member: ConsumerGroupMember, _ state: ConsumerGroupState) -> Bool {
         if member.epoch < state.assignmentEpoch { return true }
         switch member.state {
@@ -106,7 +106,8 @@ extension GroupMachine {
             let member: ConsumerGroupMember?
             if let instanceID = identity.groupInstanceID {
                 member = group.state.staticMember(instanceID)
-                // An administrator provides only the instance id.
+                // Check the member id only if there is one: an administrator who removes a static
+                // member provides only the instance id.
                 if let member, !identity.memberID.isEmpty,
                     !member.id.hasSameBytes(as: identity.memberID)
                 {

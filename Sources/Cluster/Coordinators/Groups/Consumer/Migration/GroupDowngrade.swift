@@ -32,8 +32,8 @@ extension GroupMachine {
         }
         classic.resumeAfterDowngrade(generation: next.groupEpoch, now)
         let tombstones = former.tombstones()
-        // Keep this object instead of replaying the record, which does not hold all of the members'
-        // protocols.
+        // Keep the in-memory classic group instead of rebuilding it from its record, which stores
+        // only the selected protocol of each member.
         writeWithoutReplay(tombstones + [classic.record])
         for tombstone in tombstones { replay(tombstone, of: ConsumerGroupDetails.self) }
         groups[former.groupID] = .classic(classic)

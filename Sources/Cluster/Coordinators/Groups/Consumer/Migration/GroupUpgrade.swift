@@ -42,8 +42,9 @@ extension GroupMachine {
         return draft
     }
 
-    /// The assignor whose user data is safe to drop: in librdkafka, it only repeats the assigned
-    /// partitions.
+    /// The only client-side assignor whose user data does not block an upgrade to the consumer
+    /// protocol. In librdkafka, that data only repeats the assigned partitions, so it can be
+    /// dropped.
     private static let stickyAssignor = "cooperative-sticky"
 
     private func checkUpgrade(of group: ClassicGroup) throws(GroupError) {

@@ -68,7 +68,8 @@ public struct TopicMatcher {
         return number
     }
 
-    /// Returns the instructions that are reachable without consuming a character.
+    /// Returns the regex program's instructions that are reachable from `state` without consuming a
+    /// character (the epsilon closure).
     private func closure(_ state: State, next: UInt8?) -> Set<Int> {
         var reached: Set<Int> = []
         var open = state.places

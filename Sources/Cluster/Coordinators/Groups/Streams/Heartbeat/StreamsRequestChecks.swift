@@ -93,7 +93,8 @@ extension StreamsGroupMember {
         let endpoint = request.userEndpoint.map {
             StreamsMemberDetails.Endpoint(host: $0.host, port: $0.port)
         }
-        // A join request is complete, so a missing endpoint means that there is none.
+        // A joining heartbeat has all fields, so a missing endpoint means that the member has none.
+        // In later heartbeats, it means that the endpoint is unchanged.
         member.details.userEndpoint = endpoint ?? (request.isJoining ? nil : details.userEndpoint)
         return member
     }

@@ -25,7 +25,8 @@ extension GroupMachine {
             acceptableRecoveryLag: config.acceptableLag)
         guard case .streams(let group) = groups[request.groupID] else { return response }
         let hasChanged = before.assigned != member.assigned
-        // A member that reports different tasks may have missed the response that assigned these.
+        // Resend the assignment to a member that reports different tasks, because it may have
+        // missed the earlier response.
         let isBehind = request.reportedTasks.map { $0 != member.assigned } ?? false
         if request.isJoining || hasChanged || isBehind {
             response.activeTasks = member.assigned.active.lists()
@@ -60,7 +61,8 @@ extension GroupMachine {
                     + "shutdown for the entire application.")
         }
         let missing = config.tags.filter { member.details.clientTags[$0] == nil }
-        // Version 0 clients do not know this status and would shut down.
+        // Report missing client tags only from version 1: a version 0 client does not know this
+        // status and would shut down.
         if !missing.isEmpty, client.apiVersion >= 1 {
             statuses.add(
                 .missingClientTags,
@@ -129,7 +131,8 @@ extension GroupMachine {
         var found: UTF8Dictionary<[Int32]> = [:]
         for task in tasks.sorted() {
             for topic in topics.parts[task.subtopology]?.sources ?? [] {
-                // A topic that is joined with a larger one has no partitions for the last tasks.
+                // Skip partitions that do not exist: a subtopology has as many tasks as its largest
+                // source topic has partitions, and its other source topics may have fewer.
                 let id = environment.metadata.topicID(of: topic)
                 let count = id.flatMap { environment.metadata.partitionCount(of: $0) } ?? 0
                 if task.partition < count { found[topic, default: []].append(task.partition) }

@@ -25,7 +25,7 @@ struct TaskReconciler: Reconciler {
         var revoked: Set<StreamsTask>
         /// The tasks that can be assigned immediately.
         var free: Set<StreamsTask>
-        /// Whether other members still own part of the target.
+        /// Whether other members still hold tasks of this member's target assignment.
         var isWaiting: Bool
 
         init(
@@ -49,7 +49,8 @@ struct TaskReconciler: Reconciler {
     func reassign(_ member: inout StreamsGroupMember) -> MemberState {
         let held = member.assigned
         let process = member.details.processID
-        // A task held by another member of the same process uses the same disk.
+        // A task is unavailable while another member of the same process has it as a standby or
+        // warm-up task, because both would use the same state directory.
         func isCopied(_ task: StreamsTask, besides own: StreamsTasks) -> Bool {
             holders.isStandby(task, in: process) && !own.standby.contains(task)
                 || holders.isWarmup(task, in: process) && !own.warmup.contains(task)

@@ -41,7 +41,8 @@ struct StickyTaskAssignor {
         var members: Int
         var share: Int { members == 0 ? 0 : (tasks + members - 1) / members }
 
-        /// Records that a member now has `count` tasks.
+        /// Records that a member now has `count` tasks. If that fills its quota, the remaining
+        /// tasks are shared among the other members.
         mutating func record(_ count: Int) {
             guard count == share else { return }
             members -= 1
@@ -49,6 +50,8 @@ struct StickyTaskAssignor {
         }
     }
 
+    /// Prepares an assignment of the subtopologies' tasks to `members`.
+    ///
     /// - Parameter standbys: The number of standby replicas of each stateful task.
     init(_ parts: UTF8Dictionary<StreamsTopics.Part>, standbys: Int, _ members: [Member]) {
         self.parts = parts

@@ -10,7 +10,8 @@ struct StreamsTopics {
     /// A subtopology, which is connected to others only through topics.
     struct Part {
         var taskCount: Int32
-        /// Whether it has state that standbys can copy.
+        /// Whether the subtopology has changelog topics, from which standby tasks can restore its
+        /// state.
         var isStateful: Bool
         /// The topics that the subtopology reads.
         var sources: [String]
@@ -225,7 +226,7 @@ private struct TopicSizes {
 }
 
 extension Array {
-    /// Returns `nil` if an index from a message is out of bounds.
+    /// Returns the element at an index taken from a request, or `nil` if it is out of bounds.
     fileprivate subscript(safe index: Int16) -> Element? {
         indices.contains(Int(index)) ? self[Int(index)] : nil
     }
