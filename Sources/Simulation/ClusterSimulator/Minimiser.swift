@@ -4,16 +4,18 @@
 /// Each removal changes all later random draws, so the result fails, but not necessarily for the
 /// original reason. It is usually short enough to read.
 public struct Minimiser {
-    /// Runs a world.
+    /// Runs one simulation with the given options.
     private let run: (SimulationOptions) -> Simulation.Outcome
     /// The remaining budget of runs.
     private var runsLeft: Int
-    /// The outcome of the smallest failing world so far.
+    /// The outcome of the smallest failing simulation so far.
     private var least: Simulation.Outcome
 
-    /// - Parameters:
-    ///   - run: runs a world, with a planted bug if needed.
-    /// - Returns: the smallest failing world found; `nil` if the initial one passes.
+    /// Shrinks a failing simulation, running it at most `runs` more times.
+    ///
+    /// - Parameter run: Runs one simulation, with a planted bug if needed.
+    /// - Returns: The outcome of the smallest failing simulation found; `nil` if the initial one
+    ///   passes.
     public static func minimise(
         _ options: SimulationOptions, runs: Int = 400,
         run: @escaping (SimulationOptions) -> Simulation.Outcome
@@ -35,7 +37,8 @@ public struct Minimiser {
         self.least = least
     }
 
-    /// Runs the world and returns whether it fails; if so, it becomes `least`.
+    /// Runs the simulation and returns whether it fails; if so, it becomes the smallest known
+    /// failure. Returns `false` once the budget of runs is spent.
     private mutating func fails(_ options: SimulationOptions) -> Bool {
         guard runsLeft > 0 else { return false }
         runsLeft -= 1

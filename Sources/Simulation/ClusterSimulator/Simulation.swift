@@ -17,13 +17,14 @@ public struct Simulation {
         /// Virtual time in ns.
         public var virtualTime: Int64
         public var options: SimulationOptions
-        /// How often rare paths were taken; empty in builds that do not count it.
+        /// How often each instrumented rare code path was taken; empty in builds that do not count
+        /// it.
         package var marks: [Mark: Int] = [:]
     }
 
-    /// Returns the virtual seconds within which all work must finish after healing: a minute plus
-    /// the session timeout of a member that died unnoticed. A killed counter's open transaction
-    /// times out by wall clocks, which may be two minutes apart.
+    /// Returns the virtual seconds within which all work must finish after the faults end: a minute
+    /// plus the session timeout of a group member that died unnoticed. With clock skew, a killed
+    /// streams instance's open transaction may take two more minutes to time out.
     private static func settleSeconds(of options: SimulationOptions) -> Int64 {
         let skew: Int64 = options.skewMs > 0 && options.clients.counters > 0 ? 120 : 0
         let session = options.groupSessionMs * (1000 + options.changes.driftPermille) / 1_000_000
@@ -33,7 +34,8 @@ public struct Simulation {
     static let checkIntervalNs: Int64 = 20_000_000
 
     #if DEBUG || PLANTED_BUGS
-        /// Runs a world with a planted bug.
+        /// Runs one simulation with a deliberate bug enabled, which the checks are expected to
+        /// detect.
         package static func run(
             _ options: SimulationOptions, planted bug: PlantedBug, print: ((String) -> Void)? = nil
         ) -> Outcome {
@@ -41,11 +43,11 @@ public struct Simulation {
         }
     #endif
 
-    /// Runs a world.
+    /// Runs one simulation and returns its outcome.
     ///
     /// - Parameters:
-    ///   - dump: a partition (`log-0`) whose replicas are printed at the end.
-    ///   - print: receives a line for each notable event.
+    ///   - dump: A partition (`log-0`) whose replicas are printed at the end.
+    ///   - print: Receives a line for each notable event.
     public static func run(
         _ options: SimulationOptions, dump: String? = nil, print: ((String) -> Void)? = nil
     ) -> Outcome {

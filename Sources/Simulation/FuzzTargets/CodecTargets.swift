@@ -6,7 +6,8 @@ let codecTargets =
         FuzzTarget("decompress-\(type.name)") { fuzzDecompress($0, type) }
     } + [FuzzTarget("compress", fuzzCompress)]
 
-/// The first two bytes set the output limit; the rest is the compressed input.
+/// Fuzzes a decompressor. The first two input bytes set the output limit; the rest is the
+/// compressed data.
 private func fuzzDecompress(_ bytes: RawSpan, _ type: CompressionType) {
     guard bytes.byteCount >= 2 else { return }
     let limit = (Int(bytes.byte(0)) << 8 | Int(bytes.byte(1))) * 4

@@ -14,7 +14,8 @@ private func fuzzConverter(_ bytes: RawSpan, _ properties: [String: String]) {
         return require(false, "cannot create the JSON converter")
     }
     guard let data = try? converter.toConnect(topic: "t", bytes.toArray()) else { return }
-    // A default value with the wrong scale, or a date out of range, is detected only on writing.
+    // Writing may legitimately fail: a default value with the wrong scale, or a date out of range,
+    // is detected only then.
     guard let written = try? converter.fromConnect(topic: "t", data) else { return }
     let again = try? converter.toConnect(topic: "t", written)
     require(again != nil, "the JSON converter cannot read its own output")

@@ -19,7 +19,8 @@ let coordinatorTargets = [
     FuzzTarget("topic-pattern", fuzzPattern),
 ]
 
-/// The input is a length-prefixed key followed by a value.
+/// Checks that a coordinator record survives a round trip. The input is a length-prefixed key
+/// followed by a value.
 private func fuzzRecord<Item: CoordinatorRecord>(_ bytes: RawSpan, _: Item.Type) {
     var input = FuzzInput(bytes)
     let key = input.piece()

@@ -64,7 +64,8 @@ private func fuzzEpochCheckpoint(_ bytes: RawSpan) {
     }
 }
 
-/// The first byte selects whether to repair the checksum, which a fuzzer would never get right.
+/// Checks that a producer snapshot survives a round trip. The first input byte selects whether to
+/// repair the checksum, which a fuzzer would never get right.
 private func fuzzProducerSnapshot(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     let isRepaired = input.byte() & 1 == 1
@@ -90,7 +91,8 @@ private func fuzzCleanShutdown(_ bytes: RawSpan) {
     )
 }
 
-/// The input is segment file names and partition directory names, one per line.
+/// Checks that segment file names and partition directory names survive a round trip. The input has
+/// one name per line.
 private func fuzzDirectoryNames(_ bytes: RawSpan) {
     for line in bytes.toArray().split(separator: 10) {
         let name = String(decoding: line, as: UTF8.self)

@@ -38,7 +38,8 @@ private func fuzzFollower(_ bytes: RawSpan) {
                     divergingEpoch: diverging, endOffset: Offset(input.number())))
         case 5: cut(replica, at: Offset(max(0, input.number())))
         case 6:
-            // The leader's log start offset; a negative one is not a valid response.
+            // Restart the log at the leader's log start offset, clamped to 0 because no valid
+            // response has a negative one.
             try? replica.truncateFullyAndStart(at: Offset(max(0, input.number())))
         default: try? replica.log.flush()
         }
@@ -75,7 +76,8 @@ private func append(
     let end = replica.log.logEndOffset
     let start = replica.log.logStartOffset
     batches.withSpan { _ = try? replica.appendAsFollower($0, epoch: epoch) }
-    // An empty log may start in the middle of a batch.
+    // An append may lower the log end offset only if the log was empty: it then restarts at the
+    // base offset of a batch that spans its start.
     require(
         replica.log.logEndOffset >= end || start == end, "an append shortened the log")
 }
@@ -85,8 +87,8 @@ private func cut(_ replica: PartitionReplica, at end: Offset) {
     guard (try? replica.prepareTruncation(to: end)) != nil else { return }
     let onDisk = replica.log.flushedOffset
     guard (try? replica.truncate(to: end)) != nil else { return }
-    // Truncating inside a batch removes the whole batch, so the log ends before the requested
-    // offset.
+    // Check against the actual log end, which can be below the requested offset: truncating inside
+    // a batch removes the whole batch.
     require(onDisk <= replica.log.logEndOffset, "truncated records are still counted as flushed")
 }
 

@@ -10,7 +10,7 @@ let messageTargets = [
     FuzzTarget("schema", fuzzSchema),
 ]
 
-/// The input is a request frame: API key, version, the rest of the header, and the body.
+/// Fuzzes the decoding of a request frame: API key, version, the rest of the header, and the body.
 private func fuzzFrame(_ frame: RawSpan) {
     do throws(WireError) {
         var peek = WireReader(frame)
@@ -30,7 +30,8 @@ private func fuzzFrame(_ frame: RawSpan) {
     }
 }
 
-/// The first two bytes select the API and version; the rest is the body.
+/// Checks that a request or response survives a round trip. The first two input bytes select the
+/// API and version; the rest is the body.
 private func fuzzMessage(_ bytes: RawSpan, _ type: (APIKey) -> any KafkaMessage.Type) {
     guard bytes.byteCount >= 2 else { return }
     let keys = APIKey.allCases
@@ -51,7 +52,8 @@ private func fuzzMetadataRecord(_ bytes: RawSpan) {
     }
 }
 
-/// Two bytes select one of the structures that have a schema, and a third selects the version.
+/// Checks that any structure with a protocol schema survives a round trip. Two input bytes select
+/// the structure, and a third its version.
 private func fuzzSchema(_ bytes: RawSpan) {
     guard bytes.byteCount >= 3 else { return }
     let types = MessageCatalog.all

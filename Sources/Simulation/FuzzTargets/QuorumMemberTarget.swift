@@ -31,7 +31,8 @@ private struct MemberRun {
     private var tickets: UInt64 = 0
     private var epoch = LeaderEpoch(0)
     private var highWatermark = Offset.zero
-    /// The candidate granted the vote in each epoch, and the vote request of each ticket.
+    /// The candidate that got the member's vote in each epoch, and each Vote request that it
+    /// received, by request ticket.
     private var votes: [Int32: Int32] = [:]
     private var asked: [QuorumTicket: VoteRequest.PartitionData] = [:]
     private var committedEnd = Offset.zero
@@ -128,7 +129,8 @@ private struct MemberRun {
         } catch {
             require(false, "a quorum member cannot start after a power cut: \(error)")
         }
-        // After a restart, the member relearns the committed offset from a leader.
+        // Reset the expected high watermark and committed offset, because a restarted member
+        // relearns them from a leader.
         highWatermark = member.highWatermark
         committedEnd = .zero
     }

@@ -24,7 +24,8 @@ private func fuzzQuorumState(_ bytes: RawSpan) {
         "the vote of a quorum state changed in a round trip: \(state.text)")
 }
 
-/// The first byte selects whether checksums are repaired.
+/// Checks that a metadata snapshot survives a round trip and replays consistently. The first input
+/// byte selects whether checksums are repaired.
 private func fuzzSnapshot(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     let isRepaired = input.byte() & 1 == 1
@@ -43,7 +44,8 @@ private func fuzzSnapshot(_ bytes: RawSpan) {
     apply(contents.records)
 }
 
-/// The input is a sequence of length-prefixed metadata records.
+/// Fuzzes the replay of metadata records into an image. The input is a sequence of length-prefixed
+/// records.
 private func fuzzImage(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     var records: [MetadataRecord] = []

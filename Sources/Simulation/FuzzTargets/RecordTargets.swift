@@ -10,7 +10,8 @@ let recordTargets = [
 private let unpackedLimit = 1 << 20
 private let now: Int64 = 1_700_000_000_000
 
-/// The input is a sequence of batches of any format, as in a log or a fetch response.
+/// Fuzzes the reading and validation of record batches. The input is a sequence of batches of any
+/// format, as in a log or a fetch response.
 private func fuzzBatches(_ bytes: RawSpan) {
     var batches = BatchIterator(bytes)
     do throws(BatchError) {

@@ -37,13 +37,15 @@ let schemaTargets = [
         let pattern = String(decoding: first, as: UTF8.self)
         let text = String(decoding: data, as: UTF8.self)
         guard let found = search(text, for: pattern) else { return }
-        // An empty lookahead changes no result, but selects the backtracking matcher.
+        // Search again with an empty lookahead prepended, which changes no result but selects the
+        // backtracking matcher, and compare.
         let backtracked = search(text, for: "(?=)" + pattern)
         require(backtracked == nil || backtracked == found, "the two pattern matchers disagree")
     },
 ]
 
-/// A fixed allowance so small that work outside the budget stands out as a timeout.
+/// Returns a fixed budget of steps and memory for schema operations. It is so small that work which
+/// the budget fails to count stands out as a fuzzer timeout.
 private func smallBudget() -> SchemaBudget { SchemaBudget(steps: 5000, memory: 1 << 20) }
 
 private func splitAtZero(_ input: RawSpan) -> (ArraySlice<UInt8>, [UInt8]) {
@@ -65,7 +67,8 @@ private func fuzzSchemas(
     var texts = schemas.split(separator: 1, maxSplits: 3, omittingEmptySubsequences: false)
         .map { String(decoding: $0, as: UTF8.self) }
     guard var text = texts.popLast() else { return }
-    // Mutations reach further into a descriptor as bytes than in base64.
+    // For Protobuf without schema text, use the raw data as a Base64-encoded descriptor. Mutating
+    // raw bytes explores more of the descriptor than mutating Base64 would.
     if language == .protobuf, text.isEmpty { text = Base64.encode(data) }
     let others = texts.enumerated().map { SchemaImport(name: "\($0)", text: $1) }
     var parsed: ParsedSchema?
@@ -73,7 +76,8 @@ private func fuzzSchemas(
         parsed = try? ParsedSchema(language, text, imports: imports, budget: smallBudget())
         if let parsed { checkTexts(of: parsed, imports) }
     }
-    // Stored schemas get fewer checks, so every operation must cope with those too.
+    // If validation rejects the schema, parse it with structural checks only, as stored schemas
+    // are. Every operation must cope with such schemas too.
     parsed =
         parsed
         ?? (try? ParsedSchema(
@@ -105,7 +109,8 @@ private func checkTexts(of schema: ParsedSchema, _ imports: [SchemaImport]) {
         "a schema's canonical text changed in a round trip")
     let normalized = schema.normalized.canonicalText
     let twice = try? ParsedSchema(schema.language, normalized, imports: imports).normalized
-    // Normalizing merges Protobuf options by one level only, and stored ids depend on that text.
+    // Exempt Protobuf schemas with options from the idempotence check. Normalization merges options
+    // by only one level, which cannot change because stored schema ids depend on it.
     let hasOptions =
         schema.language == .protobuf && (canonical.contains("option ") || canonical.contains("["))
     require(

@@ -8,7 +8,8 @@ let securityTargets = [
     FuzzTarget("security-properties", fuzzSecurityProperties),
 ]
 
-/// The first byte selects the mechanism; each piece is the server's next message.
+/// Fuzzes the client side of a SASL exchange. The first input byte selects the mechanism; each
+/// following byte string is the server's next message.
 private func fuzzSasl(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     let password = "pencil"
@@ -56,7 +57,8 @@ private struct OneUser: SaslAccounts {
     }
 }
 
-/// The first byte selects the mechanism; each piece is the client's next message.
+/// Fuzzes the server side of a SASL exchange. The first input byte selects the mechanism; each
+/// following byte string is the client's next message.
 private func fuzzSaslServer(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     var nonces = Nonces(secret: [1])
@@ -66,7 +68,7 @@ private func fuzzSaslServer(_ bytes: RawSpan) {
         let message = input.piece()
         guard var step = try? server.take(message, OneUser()) else { return }
         if case .check = step {
-            // The external check rejects all credentials from the input.
+            // Simulate an external credential check that rejects everything the input supplies.
             guard let next = try? server.take(.refused(reason: "")) else { return }
             step = next
         }

@@ -32,7 +32,8 @@ struct TransactionState {
     var readFrom: [Int: Int] = [:]
 
     var isCommitted: Bool { if case .ended(true) = end { true } else { false } }
-    /// Whether its records may be visible.
+    /// Whether a commit was requested, so that `read_committed` readers may see the transaction's
+    /// records.
     var mayBeVisible: Bool {
         switch end {
         case .open, .asked(false), .ended(false): false
@@ -53,7 +54,7 @@ struct ReaderSession {
     var place: HistoryEvent.Place
     var isCommitted: Bool
     var start: Int64
-    /// Every offset below this was either delivered or absent.
+    /// The reader's position: every offset below it was either delivered or absent.
     var position: Int64
     var positionLine: Int
     /// The line at which the reader learned that the log ends at `position`.

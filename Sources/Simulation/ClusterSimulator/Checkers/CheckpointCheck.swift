@@ -5,7 +5,8 @@ extension ClusterChecker {
     /// Checks, when a process ends, that the checkpoints in its log directories are consistent with
     /// its logs, because recovery and the next process rely on them.
     func ends(_ process: NodeProcess, on node: SimulatedNode) {
-        // If a checkpoint could not be written, nothing that depends on it was done.
+        // Skip a node with an injected disk failure. If it could not write a checkpoint, it did
+        // nothing that depends on that checkpoint.
         guard !node.hasBadDisk else { return }
         var starts = CheckpointFiles(.logStartOffset, node.disk)
         var points = CheckpointFiles(.recoveryPoint, node.disk)
@@ -15,8 +16,9 @@ extension ClusterChecker {
             }
             if isCancelled { continue }
             let (name, directory) = (cell.topicPartition, cell.logDirectory)
-            // Data below the log start offset is never read. A log may start inside a batch, which
-            // recovery checks unless the whole batch is below the recovery point.
+            // The recovery point may be as high as the log start offset, because data below that is
+            // never read. A log may start inside a batch, which recovery checks unless the whole
+            // batch is below the recovery point.
             let held = max(flushed, start)
             if let recorded = points.offset(of: name, in: directory), recorded > held {
                 world.violation(

@@ -192,7 +192,8 @@ final class ClusterChecker {
     /// leader and all of its replicas in sync.
     var isConverged: Bool {
         guard world.nodes.count > 1 else { return true }
-        // The check is too expensive to run for every event.
+        // Reuse the last result within the check interval, because checking convergence is too
+        // expensive to do for every event.
         guard world.scheduler.now >= lastChecked + Self.intervalMs * 1_000_000 else {
             return wasConverged
         }
@@ -259,7 +260,8 @@ final class ClusterChecker {
         else {
             return world.violation("\(topic.name)-\(partition.id): a replica is missing")
         }
-        // Each replica is compacted independently, so the bytes may differ.
+        // Skip compacted partitions: each replica is compacted independently, so their bytes may
+        // differ.
         guard !leader.1.locked({ $0.log.config.compact }) else { return }
         let start = cells.map { $0.1.locked { $0.log.logStartOffset } }.max() ?? .zero
         let end = leader.1.locked { $0.highWatermark }

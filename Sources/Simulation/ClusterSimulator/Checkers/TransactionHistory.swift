@@ -22,9 +22,11 @@ final class TransactionHistory {
         transactions[id] = Transaction(id: id, partitions: partitions, outcome: outcome)
     }
 
+    /// Compares the transactions' outcomes with the final read, and returns the violations.
+    ///
     /// - Parameters:
-    ///   - found: the records that a `read_committed` consumer finds in each partition, in order.
-    ///   - offsets: the final offset of each producer's group, -1 for none.
+    ///   - found: The records that a `read_committed` consumer finds in each partition, in order.
+    ///   - offsets: The final offset of each producer's group, -1 for none.
     func check(_ found: [Int32: [RecordID]], offsets: [UInt16: Int64]) -> [String] {
         var violations: [String] = []
         var visible: [RecordID: Set<Int32>] = [:]

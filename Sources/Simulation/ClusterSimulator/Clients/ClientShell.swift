@@ -8,18 +8,20 @@ final class ClientShell<Machine: ClientMachine> {
     private let notify: (Machine.Output) -> Void
     private var connections: [ConnectionID: SimulatedConnection] = [:]
     private var frames: [ConnectionID: FrameSplitter] = [:]
-    /// The time of the next scheduled advance, in ns.
+    /// The virtual time at which the client core is next scheduled to run, in ns.
     private var wake = Int64.max
     private(set) var isStopped = false
 
-    /// - Parameter notify: receives the core's outputs in order; it may call `enter`.
+    /// Wraps a client core for the simulation.
+    ///
+    /// - Parameter notify: Receives the core's outputs in order. It may call `enter`.
     init(_ world: SimulatedWorld, _ machine: Machine, notify: @escaping (Machine.Output) -> Void) {
         self.world = world
         self.machine = machine
         self.notify = notify
     }
 
-    /// The brokers of the world, for `bootstrap.servers`.
+    /// Returns the addresses of all simulated brokers, for `bootstrap.servers`.
     static func bootstrap(_ world: SimulatedWorld) -> [BrokerAddress] {
         world.options.topology.brokers.map {
             BrokerAddress(host: "node-\($0)", port: NodeProcess.brokerPort)
@@ -28,7 +30,7 @@ final class ClientShell<Machine: ClientMachine> {
 
     private var now: ClientInstant { ClientInstant(nanoseconds: world.scheduler.now) }
 
-    /// Runs `body` on the core and schedules an advance.
+    /// Runs `body` on the client core, and schedules the core to run at the current virtual time.
     @discardableResult
     func enter<Result>(_ body: (inout Machine, ClientInstant) -> Result) -> Result {
         defer { advance(at: world.scheduler.now) }

@@ -29,7 +29,7 @@ final class SimulatedClient {
     /// The newest known leader epoch of each partition. Metadata with an older epoch is ignored
     /// (KIP-320).
     private var leaderEpochs: [PartitionKey: Int32] = [:]
-    /// Requests that wait for a route, by destination, in order.
+    /// The requests that wait for a leader or coordinator lookup, by destination, in order.
     private var lookups: [Destination: [(Int32?) -> Void]] = [:]
     private var nextCorrelation: Int32 = 1
     /// The number of in-flight requests across all connections.
@@ -82,7 +82,8 @@ final class SimulatedClient {
     private func route(_ destination: Destination, _ then: @escaping (Int32?) -> Void) {
         if case .anyone = destination { return then(world.pick(world.options.topology.brokers)) }
         if case .node(let id) = destination { return then(id) }
-        // Requests must not overtake those waiting for a lookup.
+        // Use the cached leader or coordinator only if no lookup is pending, so that this request
+        // does not overtake those that wait for it.
         if lookups[destination] == nil, let node = routes[destination] { return then(node) }
         let isFirst = lookups[destination] == nil
         lookups[destination, default: []].append(then)

@@ -1,4 +1,5 @@
-/// Runs the administrative changes chosen for this world, concurrently with the clients.
+/// Runs the reassignments, voter changes, config changes and log directory moves chosen for this
+/// simulation, concurrently with the clients.
 final class ChangeScenario: Scenario {
     private let reassignments: ReassignmentWorkload?
     private let voters: VoterWorkload?

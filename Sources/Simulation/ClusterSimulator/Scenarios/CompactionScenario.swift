@@ -65,7 +65,8 @@ final class CompactionScenario: Scenario {
             for record in records { take(record) }
             position = next
             if position < data.highWatermark { return readAll() }
-            // A new leader's high watermark may lag behind its predecessor's.
+            // Fetch again until the reader reaches the offset known to be committed, because a new
+            // leader's high watermark may lag behind its predecessor's.
             guard position >= world.checker.committed(key) else {
                 world.scheduler.after(100_000_000) { [self] in readAll() }
                 return

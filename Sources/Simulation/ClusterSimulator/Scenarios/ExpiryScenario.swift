@@ -65,7 +65,8 @@ final class ExpiryScenario: Scenario {
     private var obstacle: String? {
         if readers.isEmpty { return "the topic for the retention check does not exist" }
         if !producer.isDone { return producer.state }
-        // The active segment is never deleted.
+        // Allow two segments above `retention.bytes`, because retention deletes only whole segments
+        // and never the active one.
         let maximum = retentionBytes + 2 * segmentBytes
         return logs.first { $0.size > maximum }.map { "\($0.name) has \($0.size) bytes" }
     }

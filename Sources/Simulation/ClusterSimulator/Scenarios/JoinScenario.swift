@@ -34,7 +34,8 @@ final class JoinScenario: Scenario {
             if notes.contains("\(topic.name):growing") {
                 return "the replication factor of \(topic.name) is still being increased"
             }
-            // An operator has chosen the replicas.
+            // Skip a topic whose replicas an operator has chosen: the controller does not add any
+            // to it.
             if notes.contains("\(topic.name):manual-replicas") { continue }
             let factor = Int(world.options.topology.replicationFactor)
             if let small = found.partitions.first(where: { $0.replicas.count < factor }) {

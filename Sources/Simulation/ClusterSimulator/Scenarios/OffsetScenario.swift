@@ -1,4 +1,4 @@
-/// Groups without members that commit offsets.
+/// Runs clients that commit offsets for groups without members, and checks the final offsets.
 final class OffsetScenario: Scenario {
     private let groups: [OffsetWorkload]
     private var checked = 0
@@ -12,7 +12,7 @@ final class OffsetScenario: Scenario {
     }
 
     func start() { for group in groups { group.start() } }
-    /// Always true; the final read is the only check.
+    /// Always `true`: this scenario has no work to wait for before the final read.
     var isSettled: Bool { true }
     var state: String { "" }
     func readAll() {

@@ -10,7 +10,7 @@ protocol Scenario: AnyObject {
     var isChecked: Bool { get }
 }
 
-/// Runs all scenarios of a world concurrently.
+/// Runs all scenarios of a simulation concurrently.
 final class Scenarios: Scenario {
     private let all: [any Scenario]
     private let coordinatorLogs: CoordinatorLogs?

@@ -15,7 +15,8 @@ final class SwiftClientScenario: Scenario {
     private var unchecked: Set<PartitionKey> = []
     private(set) var isChecked = false
 
-    /// Enough rounds to outlast a request timeout plus a transaction timeout under clock skew.
+    /// The maximum number of times that the counts are reread, 2 s apart. It is enough to outlast a
+    /// request timeout plus a transaction timeout under clock skew.
     private static let maxCountRounds = 80
     private static let source = "swift"
     private static let copy = "swift-copy"
@@ -135,8 +136,8 @@ final class SwiftClientScenario: Scenario {
     private func checkCounts(_ partition: Int32, _ counted: [UInt16: Int]) {
         guard partition < world.options.clients.partitions else {
             if counted != expected, countRounds < Self.maxCountRounds {
-                // A counter that seemed idle may be waiting on a dead connection or an open
-                // transaction.
+                // Read the counts again later: an application instance that seemed idle may be
+                // waiting on a dead connection or an open transaction.
                 countRounds += 1
                 return world.scheduler.after(2_000_000_000) { [self] in checkCounts(0, [:]) }
             }

@@ -37,13 +37,14 @@ final class AdminWorkload {
         }
     }
 
-    /// Creates and deletes topics until the world heals.
+    /// Creates and deletes topics until fault injection ends.
     func churn() {
         world.repeating(1200) { [self] in
             churned += 1
             let name = "churn-\(world.draw(0...3))"
             if world.chance(50) {
-                // The new topic's only in-sync replica could be the one whose disk was lost.
+                // Create no topic while a lost disk is being re-replicated, because the topic's
+                // only in-sync replica could be on that node.
                 guard !world.isDiskMissing else { return }
                 client.call(
                     CreateTopicsRequest(

@@ -1,8 +1,8 @@
 import KafkaProtocol
 import KafkaWire
 
-/// Configures the group and transaction logs, once they exist, for continuous compaction with tiny
-/// segments.
+/// Configures `__consumer_offsets` and `__transaction_state`, once they exist, for continuous
+/// compaction with tiny segments.
 final class CoordinatorLogs {
     private let world: SimulatedWorld
     private let client: SimulatedClient

@@ -131,8 +131,8 @@ final class GroupMember {
     private var sendsAllFields = false
     private var sendsOwned = false
     private var isGone = false
-    /// The number of times that the member has dropped all its state. Responses to earlier requests
-    /// are ignored.
+    /// The number of times that the member has dropped its partitions and epoch. Responses to
+    /// heartbeats from before the last time are ignored.
     private var life = 0
     /// The send time of the last successful heartbeat.
     private var heardOf: Int64 = 0
@@ -220,14 +220,16 @@ final class GroupMember {
                     + "\(message.memberEpoch), "
                     + "\(message.assignment?.topicPartitions.map(\.partitions) ?? [])")
             switch error {
-            // The coordinator may have evicted the member in the meantime.
+            // Drop all partitions if the response arrives after the session timeout, because the
+            // coordinator may have evicted the member in the meantime.
             case .none where world.scheduler.now >= sentAt + session: dropAll()
             case .none:
                 workload.heard(name, of: response?.node ?? -1)
                 take(message, sentAt)
             case .notCoordinator, .coordinatorLoadInProgress, .coordinatorNotAvailable,
                 .requestTimedOut:
-                // The heartbeat may have been processed and its assignment recorded.
+                // Send all fields in the next heartbeat, because the coordinator may have processed
+                // this one and recorded its assignment.
                 sendsAllFields = true
                 client.forgetRoutes()
             case .unknownMemberID, .fencedMemberEpoch, .groupIDNotFound:
@@ -241,7 +243,8 @@ final class GroupMember {
     private func take(_ message: ConsumerGroupHeartbeatResponse, _ sentAt: Int64) {
         heardOf = sentAt
         world.scheduler.at(sentAt + session) { [self] in
-            // By now the coordinator may have evicted the member.
+            // Drop all partitions if no later heartbeat has succeeded within the session timeout,
+            // because the coordinator may have evicted the member.
             if heardOf == sentAt { dropAll() }
         }
         epoch = message.memberEpoch

@@ -102,8 +102,8 @@ final class KeyedWorkload {
                 remaining -= 1
                 world.history.countOperation()
                 next()
-            // A replaced leader that is not yet aware of it lacks the records written by its
-            // successors.
+            // Retry without reporting a violation if the sequence error is from a former leader
+            // that does not know it was replaced: it lacks the records written by its successors.
             case .outOfOrderSequenceNumber? where response?.node != world.checker.leader(of: key):
                 client.forgetRoutes()
                 again { [self] in send(recordKey, number) }

@@ -17,7 +17,9 @@ final class OffsetWorkload {
     private var unanswered: Set<Int64> = []
     private(set) var isChecked = false
 
-    /// - Parameter pauseMs: the maximum time between two requests.
+    /// Creates a client that commits offsets for `group`.
+    ///
+    /// - Parameter pauseMs: The maximum time between two requests.
     init(_ world: SimulatedWorld, _ group: String, pauseMs: Int64) {
         self.world = world
         self.group = group
@@ -63,9 +65,10 @@ final class OffsetWorkload {
         }
     }
 
-    /// Fetches the offset, retrying until that succeeds, and checks it.
+    /// Fetches the group's committed offset, retrying until that succeeds, and checks it.
     ///
-    /// - Parameter isSettled: only one coordinator remains.
+    /// - Parameter isSettled: Whether all faults have ended, so that no former coordinator can
+    ///   respond with a stale offset.
     func read(isSettled: Bool = false, _ done: @escaping () -> Void) {
         let known = (acknowledged, acknowledgedBy)
         let request = OffsetFetchRequest(

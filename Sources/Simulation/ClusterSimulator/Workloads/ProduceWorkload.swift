@@ -34,7 +34,8 @@ final class ProduceWorkload {
     private var queues: [Int32: [Batch]] = [:]
     /// The end offset of each acknowledged batch, by partition and sequence.
     private var ends: [Int32: [Int32: Int64]] = [:]
-    /// After a failure, nothing is sent until all in-flight requests have completed.
+    /// Whether a produce request has failed. If so, nothing is sent until all in-flight requests
+    /// have completed.
     private var isRecovering = false
     private var isWaiting = false
 

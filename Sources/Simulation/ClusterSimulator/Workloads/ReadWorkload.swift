@@ -177,7 +177,8 @@ final class ReadWorkload {
                 return again()
             }
             if found.offset <= position {
-                // A new leader may not know of the deletion yet.
+                // Retry if the records were deleted on request, because a new leader may not know
+                // of the deletion yet.
                 if world.history.mayBeDeleted(before: position + 1, of: key) { return again() }
                 world.violation(
                     "\(key): offset \(position) existed earlier but is now out of range")

@@ -8,13 +8,15 @@ import KafkaWire
 /// At the end, each partition's replicas must match the last accepted plan.
 final class ReassignmentWorkload {
     private struct Expectation {
-        /// The possible replica sets after the last response.
+        /// The replica sets that the partition may end up with, given the last reassignment
+        /// response.
         var expected: Set<[Int32]>
         /// The replica sets to which a cancellation may revert.
         var earlier: Set<[Int32]>
-        /// Plans without a response, which may still take effect.
+        /// The replica sets of reassignment requests without a response, which may still take
+        /// effect.
         var late: Set<[Int32]> = []
-        /// Whether a plan was, or may have been, cancelled.
+        /// Whether a reassignment was, or may have been, cancelled.
         var isCancelled = false
 
         var all: Set<[Int32]> { earlier.union(expected).union(late) }
@@ -96,12 +98,13 @@ final class ReassignmentWorkload {
             belief.expected = plan.map { [$0.sorted()] } ?? all
             belief.isCancelled = plan == nil || (belief.isCancelled && !belief.late.isEmpty)
         case .unknownTopicOrPartition?: break
-        // A cancellation that is forwarded again after a lost response finds no reassignment in
-        // progress.
+        // The cancellation may have succeeded: if it is forwarded again after a lost response, it
+        // finds no reassignment in progress.
         case .noReassignmentInProgress?:
             belief.late.formUnion(all)
             belief.isCancelled = true
-        // Reverting may require a leader that lacks records.
+        // The controller may reject a cancellation, because reverting can require an unclean leader
+        // election.
         case .invalidReplicaAssignment? where plan == nil: break
         case .invalidReplicaAssignment?, .invalidRequest?:
             world.violation("\(key): a reassignment to registered brokers was rejected")
@@ -114,8 +117,8 @@ final class ReassignmentWorkload {
 
     // MARK: Final checks
 
-    /// Returns whether the controller may have added replicas to a partition for which no plan is
-    /// known to be in effect.
+    /// Returns whether the controller may have added replicas to a partition of an internal topic
+    /// as brokers joined, because no reassignment is known to be in effect for it.
     private func mayHaveGrown(_ key: PartitionKey, _ belief: Expectation) -> Bool {
         world.options.changes.joinMs > 0 && InternalTopic(named: key.topic) != nil
             && (belief.earlier == belief.expected || !belief.late.isEmpty || belief.isCancelled)

@@ -81,7 +81,8 @@ final class SwiftCopyWorkload {
             guard let self, generation == self.generation else { return }
             take(output)
         }
-        // Consumption must not resume before the previous instance's transactions have ended.
+        // Subscribe only after InitProducerId has completed, because consumption must not resume
+        // before the previous instance's transactions have ended.
         call {
             $0.prepareTransactions(waiter: $1, now: $2)
         } then: { [unowned self] error in
@@ -119,7 +120,8 @@ final class SwiftCopyWorkload {
         switch output {
         case .transaction(let waiter, let error), .resumed(let waiter, let error):
             calls.removeValue(forKey: waiter)?(error)
-        // The commit reports any failure.
+        // Ignore the results of individual sends, because the transaction's commit reports any
+        // failure.
         case .failed, .delivered, .flushed: break
         }
     }
@@ -149,7 +151,7 @@ final class SwiftCopyWorkload {
         }
     }
 
-    /// Copies the next chunk, in one transaction.
+    /// Copies the next fetched chunk of records to the output topic, in one transaction.
     private func copyNext() {
         consumer.takeErrors("Swift copier \(number)")
         guard let chunk = consumer.enter({ core, _ in core.takeChunk() }) else { return }

@@ -39,7 +39,8 @@ final class SwiftCountWorkload {
         topology = Self.topology(source)
         var settings = ConsumerSettings.simulated(world, "swift-counter-\(number)")
         settings.isolation = .readCommitted
-        // With one transaction per few records, a run on a slow disk would never finish.
+        // Fetch at least 2,000 bytes per partition. With only a few records per transaction, a run
+        // on a slow disk would never finish.
         settings.partitionMaxBytes = max(settings.partitionMaxBytes, 2000)
         self.settings = settings
     }
@@ -467,7 +468,8 @@ final class SwiftCountWorkload {
         switch output {
         case .transaction(let waiter, let error), .resumed(let waiter, let error):
             calls.removeValue(forKey: waiter)?(error)
-        // The commit reports any failure.
+        // Ignore the results of individual sends, because the transaction's commit reports any
+        // failure.
         case .failed, .delivered, .flushed: break
         }
     }

@@ -15,7 +15,7 @@ final class SwiftGroupWorkload {
     private var started = 0
     /// The offset up to which any member has read each partition.
     private var read: [Int32: Int64] = [:]
-    /// The committed offset of each partition, as last fetched after healing.
+    /// The committed offset of each partition, as last fetched after fault injection ended.
     private var committed: [Int32: Int64] = [:]
     private let client: SimulatedClient
 
@@ -31,8 +31,8 @@ final class SwiftGroupWorkload {
         fetchCommitted()
     }
 
-    /// Polls the committed offsets after healing, because the last member to commit may have been
-    /// killed before it received the response.
+    /// Polls the group's committed offsets once fault injection has ended, because the last member
+    /// to commit may have been killed before it received the response.
     private func fetchCommitted() {
         world.scheduler.after(500_000_000) { [weak self] in
             guard let self else { return }

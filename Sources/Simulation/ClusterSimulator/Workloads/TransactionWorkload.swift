@@ -22,7 +22,7 @@ final class TransactionWorkload {
     /// The most recently started transaction.
     private var current: Current?
     private(set) var isDone = false
-    /// Whether the world has healed and the remaining transactions have been capped.
+    /// Whether fault injection has ended and the number of remaining transactions has been capped.
     private var isEnding = false
 
     /// A transaction in progress.
@@ -33,7 +33,8 @@ final class TransactionWorkload {
     }
 
     static let topic = "txn"
-    /// The maximum number of transactions started after healing; there is no time for more.
+    /// The maximum number of transactions started after fault injection ends, so that the workload
+    /// finishes in time.
     private static let lastOnes = 10
 
     init(
@@ -98,8 +99,8 @@ final class TransactionWorkload {
             epoch = message.producerEpoch
             sequences = [:]
             log("got producer id \(producerID), epoch \(epoch)")
-            // The previous instance may still have an EndTxn request in flight, which must have no
-            // effect.
+            // Check that the new instance has a different producer id or epoch. The previous
+            // instance may still have an EndTxn request in flight, which must have no effect.
             guard old != (producerID, epoch) else {
                 return world.violation(
                     "txn \(number) got producer id \(producerID) with epoch \(epoch) twice")
@@ -155,8 +156,8 @@ final class TransactionWorkload {
         if isVersion2 { return produce(batch, to: 0) { _ in } }
         client.call(addition(of: current.partitions), version: 3, to: coordinator) {
             [self] response in
-            // A write before the partitions are added would belong to the transaction that is still
-            // being committed.
+            // Write only if AddPartitionsToTxn succeeded. Otherwise the write would belong to the
+            // previous transaction, which may still be committing.
             guard Self.error(in: response?.message) == KafkaError.none else { return }
             produce(batch, to: 0) { _ in }
         }

@@ -8,7 +8,7 @@ import MetadataQuorum
 /// An acknowledged change must hold in every later epoch. At the end, every controller must be a
 /// voter.
 final class VoterWorkload {
-    /// An acknowledged change, and the newest epoch at that time.
+    /// An acknowledged addition or removal of a voter, and the newest quorum epoch at that time.
     private struct Expectation {
         var votes: Bool
         var epoch: Int32
@@ -16,8 +16,8 @@ final class VoterWorkload {
     private let world: SimulatedWorld
     private let client: SimulatedClient
     private var expectations: [MemberKey: Expectation] = [:]
-    /// Changes without a response, as whether the member is a voter after each. The network may
-    /// deliver one at any time, even long after its sender is gone.
+    /// The voter changes that got no response, by member: `true` for an addition, `false` for a
+    /// removal. The network may deliver one at any time, even long after its sender is gone.
     private var inDoubt: [MemberKey: [Bool]] = [:]
     /// Whether all controllers were voters in the leader's last response.
     private(set) var isSettled = false
@@ -38,7 +38,7 @@ final class VoterWorkload {
         if world.isHealed { again(ms: 100...400) } else { again(ms: mean / 4...mean * 2) }
     }
 
-    /// Describes the quorum and chooses the next change.
+    /// Sends DescribeQuorum, checks the voters, and chooses the next voter change.
     private func look() {
         let request = DescribeQuorumRequest(
             topics: [
@@ -122,7 +122,8 @@ final class VoterWorkload {
         let isOpen = error == nil || error == .requestTimedOut
         world.isChangingVoters = isOpen
         world.trace.record(world.scheduler.now, "voter \(key.id): \(error?.name ?? "-")")
-        // With auto-join, or without a successful response, there is no guarantee to check.
+        // Expect the change to hold only if it was acknowledged and auto-join, which also changes
+        // the voters, is disabled.
         if case KafkaError.none? = error, !world.options.changes.autoJoins {
             world.history.countOperation()
             let epochs = world.nodes.compactMap { $0.process?.controller.quorumPromises }

@@ -1,7 +1,7 @@
 import KafkaWire
 
-/// A world's administrative changes, and other features added after the first seeds were run. Uses
-/// its own random stream, so that worlds without it are unchanged.
+/// The administrative changes of a simulation, and other features added after the first seeds were
+/// run. It uses its own random stream, so that runs without it are unchanged.
 public struct ChangePlan: Sendable {
     /// The number of log directories per broker; the first holds the metadata log.
     var directories = 1
@@ -20,7 +20,8 @@ public struct ChangePlan: Sendable {
     var voterMs: Int64 = 0
     var configMs: Int64 = 0
     var moveMs: Int64 = 0
-    /// Mean virtual time between two `LeaderRelay` faults, in ms; 0 for none.
+    /// Mean virtual time between two faults that move a partition's leadership to another replica
+    /// and back (`LeaderRelay`), in ms; 0 for none.
     var relayMs: Int64 = 0
     /// Mean virtual time between two delayed ISR change requests, in ms; 0 for none.
     var lateProposalMs: Int64 = 0
@@ -35,7 +36,6 @@ public struct ChangePlan: Sendable {
     /// start. If nonzero, the replication factor of internal topics is not configured.
     var joinMs: Int64 = 0
 
-    /// Creates a plan without changes.
     init() {}
 
     /// Derives a random plan from the seed.
@@ -49,7 +49,7 @@ public struct ChangePlan: Sendable {
         if topology.nodes.count > 1, more.chance(40) { lateProposalMs = 5000 }
         let joins = Draws(seed: seed ^ 0x701E_D1A7)
         if topology.brokers.count > 1, joins.chance(20) { joinMs = joins.draw(500...10_000) }
-        // Leave some worlds without further changes.
+        // For 30% of the seeds, choose none of the changes below.
         if draws.chance(30) { return }
         directories = drawn(1, 1, 2, 3)
         driftPermille = drawn(0, 0, 1, 100)
@@ -65,7 +65,8 @@ public struct ChangePlan: Sendable {
             autoJoins = draws.chance(25)
             if topology.controllers.count > 1 { voterMs = drawn(2000, 5000) }
         }
-        // No acknowledged record may depend on the wiped replica alone.
+        // Wipe disks only if `min.insync.replicas` is above 1, so that no acknowledged record
+        // depends on the wiped replica alone.
         if minInSync > 1 { wipeMs = drawn(0, 4000, 10_000) }
     }
 

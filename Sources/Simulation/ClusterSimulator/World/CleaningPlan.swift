@@ -8,16 +8,16 @@ struct CleaningPlan: Sendable {
     /// Time between two rounds of the cleaner, and between two checkpoints of recovery points.
     var roundMs: Int64
     var checkpointMs: Int64
-    /// The maximum pause between two steps of a round, as if throttled. Logs that the round has yet
-    /// to clean grow in the meantime.
+    /// The maximum pause between two steps of a log cleaner pass, in microseconds, as if it were
+    /// throttled. Logs that the pass has yet to clean grow in the meantime.
     var pauseUs: Int64
-    /// Mean virtual time between two kills during a round.
+    /// Mean virtual time between two kills of a node during log compaction, in ms.
     var killMs: Int64
     /// `delete.retention.ms`. As in Kafka, a replica that is offline for longer misses tombstones
     /// and markers, so none expire in worlds with followers.
     var tombstoneMs: Int64
-    /// The number of records for a compacted topic that only worlds with this plan have: about ten
-    /// segments, or thirty without replication.
+    /// The range of the number of records written to the compacted topic that these settings add:
+    /// about ten segments, or thirty without replication.
     var keyedRecords: ClosedRange<Int64>
 
     /// Configs applied to every node.

@@ -23,7 +23,6 @@ public struct ClientPlan: Sendable {
     var counters = 0
     var counterMs: Int64 = 0
 
-    /// Creates a plan without clients.
     init() {}
 
     /// Derives a random plan from the seed.

@@ -114,7 +114,8 @@ struct Faults {
         let generation = node.generation
         after(ms: 100...4000) {
             guard node.generation == generation, !world.isHealed else { return }
-            // The state after a failed sync is undefined.
+            // Crash the node instead of stopping it cleanly, because the state after a failed sync
+            // is undefined.
             world.crash(node)
             after(ms: 1...500) { node.start() }
         }

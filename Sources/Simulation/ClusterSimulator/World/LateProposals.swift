@@ -48,14 +48,16 @@ final class LateProposals {
     private func fallBehindAgain(_ attempt: Attempt, _ endStall: @escaping () -> Void) {
         world.network.block([attempt.fetches])
         wait(attempt, isInSync: false) { [self] _ in
-            // The follower misses the records written from now on.
+            // Deliver the stale AlterPartition request before the follower can fetch again, so that
+            // it lacks the records written from now on.
             world.scheduleOperatorAction(ms: 10...2000) { [self] in end(endStall) }
             world.scheduleOperatorAction(ms: 2000...3000) { [self] in unblock(attempt) }
         }
     }
 
     private func unblock(_ attempt: Attempt) {
-        // Healing has already unblocked the network.
+        // Do nothing once fault injection has ended, because that has already unblocked the
+        // network.
         guard !world.isHealed else { return }
         world.network.unblock([attempt.fetches])
     }

@@ -10,7 +10,7 @@ final class LeaderRelay {
         var key: PartitionKey
         var from: Int32
         var to: Int32
-        /// The epoch that `from` leads.
+        /// The leader epoch of the original leader, `from`.
         var epoch: Int32
     }
     private let world: SimulatedWorld
@@ -38,8 +38,8 @@ final class LeaderRelay {
         guard let relay = world.operators.pick(relays) else { return }
         world.fault("leadership of \(relay.key) moves from \(relay.from) to \(relay.to) and back")
         let isBack = world.operators.chance(50)
-        // The delay is long enough for a checkpoint to cover the records that the old leader will
-        // truncate.
+        // Delay the traffic between the two replicas, long enough for a checkpoint to cover the
+        // records that the old leader will truncate.
         let delayMs = world.operators.draw(isBack ? 100...1500 : 1500...2500)
         for way in ways(relay) { world.network.clog(way, by: delayMs * 1_000_000) }
         world.scheduleOperatorAction(ms: delayMs / 2...delayMs) { [self] in

@@ -331,7 +331,7 @@ final class NodeProcess {
         }
     }
 
-    /// Ends the process after a fatal error. The world restarts it later.
+    /// Ends the process after a fatal error. The simulation restarts it later.
     private func fail(_ reason: String) {
         world.nodeFailed(node, reason)
     }
@@ -394,8 +394,8 @@ final class NodeProcess {
     }
 
     private func sync(_ cell: PartitionCell, _ ticket: FlushTicket) {
-        // In production, retiring a log's directory waits for a flush in progress; the simulation
-        // cannot block.
+        // Skip a log that was deleted or replaced. In production, that waits for a flush in
+        // progress, but the simulation cannot block.
         if cell.locked({ $0.log.isRetired }) { return }
         do throws(FileError) {
             wake(

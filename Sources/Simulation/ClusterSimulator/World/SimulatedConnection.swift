@@ -19,7 +19,8 @@ final class SimulatedConnection {
 
     /// The callbacks of the connecting side.
     struct ClientEnd {
-        /// The owning node process, which may be paused or end; `nil` for a client.
+        /// The node process that opened the connection, which may be paused or end; `nil` for a
+        /// client.
         var process: (node: SimulatedNode, generation: Int)?
         var opened: () -> Void = {}
         var received: ([UInt8]) -> Void
@@ -45,7 +46,8 @@ final class SimulatedConnection {
         let goesToServer: Bool
         var lastArrival: Int64 = 0
         var held: [Item] = []
-        /// The number of items in flight, excluding held ones.
+        /// The number of opens, byte fragments and closes in transit in this direction, excluding
+        /// those held by a blocked link.
         var underWay = 0
 
         init(way: SimulatedNetwork.Way, goesToServer: Bool) {
@@ -195,7 +197,8 @@ final class SimulatedConnection {
         forgetIfDone()
     }
 
-    /// Delivers held items if the lane is open again. Later items queue behind them.
+    /// Delivers the traffic that was held in each direction, if the link is open again. Later
+    /// traffic queues behind it.
     func release() {
         for lane in [ask, response] where !lane.held.isEmpty {
             guard isOpen(lane) else { continue }

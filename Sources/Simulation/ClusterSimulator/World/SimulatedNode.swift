@@ -21,7 +21,7 @@ final class SimulatedNode {
     /// Identifies the current process, so that events of an earlier one are dropped.
     private(set) var generation = 0
     private(set) var process: NodeProcess?
-    /// The offset of the machine's wall clock from the world's, in ms.
+    /// The offset of the machine's wall clock from the simulation's, in ms.
     var wallSkewMs: Int64 = 0
     /// The reading of the machine's monotonic clock at the start of the simulation, in ns.
     private let monotonicOffset: Int64
@@ -53,7 +53,8 @@ final class SimulatedNode {
         return elapsed + elapsed / 1000 * driftPermille + monotonicOffset
     }
 
-    /// Returns the time until the machine's clock reaches `instant`, in ns of world time.
+    /// Returns the time until the machine's monotonic clock reaches `instant`, in ns of virtual
+    /// time.
     func timeUntil(_ instant: Int64) -> Int64 {
         let left = max(0, instant - monotonicNow)
         guard driftPermille != 0 else { return left }
@@ -145,8 +146,8 @@ final class SimulatedNode {
         death = (calls, cause)
     }
 
-    /// Runs part of a cleaner round. Returns false if the process ended during it; the disk then
-    /// reflects the work up to that call, and the rest has no effect.
+    /// Runs part of a log cleaner pass. Returns `false` if an injected kill ended the process
+    /// during it; the disk then reflects the work up to that disk call, and the rest has no effect.
     func cleaning(_ work: () -> Void) -> Bool {
         guard let death, !hasBadDisk, !world.isHealed, !world.isDiskMissing else {
             work()

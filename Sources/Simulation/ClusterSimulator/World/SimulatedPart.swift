@@ -1,16 +1,17 @@
-/// A part that can be removed from a world, to check whether a failure still reproduces.
+/// A kind of fault or a workload that can be removed from a simulation, to check whether a failure
+/// still reproduces.
 public enum SimulatedPart: String, CaseIterable, Sendable {
     // Kinds of faults
     case crash, reset, disk, partition, halt, clog, skew, split
-    /// The whole `CleaningPlan`. Without it, a world is the same as before that plan was
-    /// introduced.
+    /// The settings that stress compaction (`CleaningPlan`). Without them, a seed runs as it did
+    /// before they were introduced.
     case cleaning
     // Workloads
     case group, offsets, transactions, compaction, churn, deletion, readers, copiers
 }
 
 extension SimulationOptions {
-    /// Removes a part from the world.
+    /// Removes a kind of fault or a workload from the simulation.
     public mutating func exclude(_ part: SimulatedPart) {
         guard has(part) else { return }
         switch part {
@@ -35,7 +36,7 @@ extension SimulationOptions {
         excluded.append(part)
     }
 
-    /// Whether the world has that part.
+    /// Returns whether the simulation includes this kind of fault or workload.
     public func has(_ part: SimulatedPart) -> Bool {
         switch part {
         case .crash: crashMs > 0
@@ -58,7 +59,7 @@ extension SimulationOptions {
         }
     }
 
-    /// The command-line arguments that reproduce this world.
+    /// The command-line arguments that reproduce this simulation.
     public var arguments: String {
         var words = "--seed \(seed)"
         switch shape {
@@ -81,7 +82,7 @@ extension SimulationOptions {
         return words
     }
 
-    /// Creates the world that `arguments` describes; `nil` if they cannot be parsed.
+    /// Creates the options from command-line arguments; `nil` if they cannot be parsed.
     public init?(arguments: String) {
         var shape = SimulatedShape.any
         var hasOperators = false
@@ -124,7 +125,8 @@ extension SimulationOptions {
 }
 
 extension SimulatedPart {
-    /// Parses comma-separated part names.
+    /// Parses the comma-separated fault kinds and workloads of `--without`; `nil` if one is
+    /// unknown.
     public static func list(_ text: String) -> [SimulatedPart]? {
         let words = text.split(separator: ",")
         let parts = words.compactMap { SimulatedPart(rawValue: String($0)) }

@@ -65,12 +65,12 @@ final class SimulatedWorld {
     /// The clients' wall clock, in ms since 1970.
     var wallMs: Int64 { SimulatedNode.startWallMs + scheduler.now / 1_000_000 }
 
-    /// Returns the pause between two steps of a workload, in ns. In paced worlds, the steps are
-    /// spread over the fault period.
+    /// Returns the pause between two steps of a workload, in ns: 0, unless the options spread the
+    /// workload over the fault period.
     func pause(of steps: Int) -> Int64 { options.isPaced ? spread(steps) : 0 }
 
-    /// Returns a pause that spreads `steps` steps over the fault period, whether or not the world
-    /// is paced.
+    /// Returns a random pause in ns that spreads `steps` workload steps over the fault period, or 0
+    /// once that period has ended.
     func spread(_ steps: Int) -> Int64 {
         guard !isHealed else { return 0 }
         let mean = options.seconds * 800_000_000 / Int64(max(1, steps))
@@ -128,7 +128,8 @@ final class SimulatedWorld {
         scheduler.after(draw(100...2000) * 1_000_000) { node.start() }
     }
 
-    /// Ends a process in the harshest way that the durability setting must tolerate.
+    /// Crashes a node: cuts its power if acknowledged records are flushed to disk, or else only
+    /// kills its process.
     func crash(_ node: SimulatedNode) {
         if options.isFlushed {
             node.cutPower(seed: random.next())
@@ -147,7 +148,8 @@ final class SimulatedWorld {
     /// for which the disk stalls beforehand.
     func cutSoon(_ node: SimulatedNode, then action: @escaping () -> Void) -> Int64 {
         let generation = node.generation
-        // More unsynced data accumulates while the disk stalls.
+        // In half of the cases, stall the disk before the power cut, so that more unsynced data
+        // accumulates.
         let stallUs = operators.chance(50) ? operators.draw(0...20_000) : 0
         let delayUs = stallUs > 0 ? stallUs : operators.draw(0...2 * options.syncUs)
         scheduler.after(delayUs * 1000) { [self] in
@@ -158,7 +160,7 @@ final class SimulatedWorld {
         return stallUs
     }
 
-    /// Calls `action` at random intervals around `meanMs` until everything heals.
+    /// Calls `action` at random intervals around `meanMs` until fault injection ends.
     func repeating(_ meanMs: Int64, _ action: @escaping () -> Void) {
         guard meanMs > 0 else { return }
         scheduler.after(draw(meanMs / 4...meanMs * 2) * 1_000_000) { [self] in
@@ -168,8 +170,8 @@ final class SimulatedWorld {
         }
     }
 
-    /// Like `repeating`, for an action that injects a fault. Each occurrence is numbered, so that
-    /// it can be skipped.
+    /// Calls a fault-injecting `action` at random intervals around `meanMs` until fault injection
+    /// ends. Each occurrence is numbered, so that a rerun can skip it.
     func repeatingFault(_ meanMs: Int64, _ action: @escaping () -> Void) {
         repeating(meanMs) { [self] in
             dueFaults += 1
@@ -179,12 +181,13 @@ final class SimulatedWorld {
         }
     }
 
-    /// Calls `action` after a delay drawn from the `operators` stream.
+    /// Calls `action` after a delay drawn from the random stream for administrative actions.
     func scheduleOperatorAction(ms: ClosedRange<Int64>, _ action: @escaping () -> Void) {
         scheduler.after(operators.draw(ms) * 1_000_000, action)
     }
 
-    /// Like `repeating`, with intervals drawn from the `operators` stream.
+    /// Calls `action` at intervals around `meanMs` until fault injection ends, drawing them from
+    /// the random stream for administrative actions.
     func operating(_ meanMs: Int64, _ action: @escaping () -> Void) {
         guard meanMs > 0 else { return }
         scheduleOperatorAction(ms: meanMs / 4...meanMs * 2) { [self] in

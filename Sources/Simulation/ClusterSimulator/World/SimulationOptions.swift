@@ -1,27 +1,28 @@
 import KafkaWire
 
-/// The family of worlds that a seed selects from.
+/// The range of cluster sizes and workloads from which a seed selects its simulation.
 public enum SimulatedShape: Sendable {
     /// One to six nodes.
     case any
     /// A single node.
     case alone
     /// Three to five nodes, at least ten faults, and just enough load to expose bugs, so that many
-    /// worlds run in a short time.
+    /// seeds run in a short time.
     case short
     /// One node or three, with a stream-processing application whose instances are killed, and no
     /// other load.
     case streams
 
-    /// The minimum numbers of operations and faults in every short world.
+    /// The minimum numbers of client operations and faults in every `short` simulation.
     public static let minOperations = 500
     public static let minFaults = 10
 }
 
-/// The parameters that a seed determines: the world's shape and the severity of its faults.
+/// The parameters of one simulation, derived from its seed: the cluster, the workloads and the
+/// severity of the faults.
 public struct SimulationOptions: Sendable {
     public var seed: UInt64
-    /// Virtual seconds of faults, before everything heals.
+    /// The duration of fault injection, in virtual seconds.
     public var seconds: Int64 = 60
     public var topology = Topology.single
     var eventLoops: Int32 = 1
@@ -37,7 +38,8 @@ public struct SimulationOptions: Sendable {
     var crashMs: Int64 = 0
     var resetMs: Int64 = 0
     var diskFaultMs: Int64 = 0
-    /// Mean intervals of the faults that do not occur in single-node worlds.
+    /// Mean virtual ms between network partitions, process pauses, network delays and clock jumps;
+    /// 0 for none. A single node has none of these faults.
     var partitionMs: Int64 = 0
     var haltMs: Int64 = 0
     var clogMs: Int64 = 0
@@ -70,7 +72,7 @@ public struct SimulationOptions: Sendable {
     var isPaced = false
     /// Whether topics are repeatedly created and deleted.
     var churns = true
-    /// The shape that was requested, and the parts that were later removed.
+    /// The requested kind of simulation, and the fault kinds and workloads that were later removed.
     public private(set) var shape = SimulatedShape.any
     var excluded: [SimulatedPart] = []
     /// The faults to inject, numbered from 1 in chronological order; `nil` for all.
@@ -84,11 +86,11 @@ public struct SimulationOptions: Sendable {
     /// Node settings by Kafka's keys.
     var configs: [String: String] = [:]
 
-    /// Derives a world from a seed.
+    /// Derives the options of a simulation from a seed.
     ///
     /// - Parameters:
-    ///   - hasOperators: whether to enable administrative changes; everything else stays the same.
-    ///   - hasSwiftClients: whether workloads with the production client generate most of the load.
+    ///   - hasOperators: Whether to enable administrative changes; everything else stays the same.
+    ///   - hasSwiftClients: Whether workloads with the production client generate most of the load.
     public init(
         seed: UInt64, shape: SimulatedShape = .any, hasOperators: Bool = false,
         hasSwiftClients: Bool = false
@@ -211,7 +213,8 @@ public struct SimulationOptions: Sendable {
         transactions = 8...25
         keyedRecords = 60...140
         isPaced = true
-        // Each kind of fault occurs about once per its interval.
+        // Always enable crashes and connection resets, so that enough faults occur. Each kind
+        // occurs about once per its interval.
         if crashMs == 0 { crashMs = 10_000 }
         resetMs = resetMs == 0 ? 4000 : max(resetMs, 1000)
     }

@@ -8,9 +8,10 @@ public struct Topology: Sendable, CustomStringConvertible {
     /// A single node that is both broker and controller.
     public static let single = Topology(controllers: [1], brokers: [1])
 
-    /// - Parameters:
-    ///   - count: the number of brokers. The first `voters` of them (all by default) are also
-    ///     controllers.
+    /// Returns a topology whose controllers are also brokers.
+    ///
+    /// - Parameter count: The number of brokers. The first `voters` of them (all by default) are
+    ///   also controllers.
     static func combined(_ count: Int32, voters: Int32? = nil) -> Topology {
         Topology(controllers: Array(1...(voters ?? count)), brokers: Array(1...count))
     }
