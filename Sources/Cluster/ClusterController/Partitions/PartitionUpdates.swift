@@ -16,12 +16,27 @@ extension Controller {
     ///
     /// Scans every partition, so the cost is linear in their number.
     func partitionChanges(after event: BrokerEvent) -> [MetadataRecord] {
+        partitionChanges(after: event, where: { concerns(event, $0) })
+    }
+
+    /// Returns the changes that remove `broker` from the ISR of each partition in its failed log
+    /// directories.
+    func partitionChanges(
+        afterLossOf directories: Set<KafkaUUID>, on broker: Int32
+    ) -> [MetadataRecord] {
+        partitionChanges(
+            after: .left(broker),
+            where: { $0.directory(of: broker).map(directories.contains) ?? false })
+    }
+
+    private func partitionChanges(
+        after event: BrokerEvent, where isAffected: (PartitionImage) -> Bool
+    ) -> [MetadataRecord] {
         let rules = ElectionRules(self, mayLead: mayLead(after: event))
         var records: [MetadataRecord] = []
-        for topic in image.topics.sorted {
-            guard topic.partitions.contains(where: { concerns(event, $0) }) else { continue }
+        for topic in image.topics.sorted where topic.partitions.contains(where: isAffected) {
             let change = rules.changes(in: topic)
-            for partition in topic.partitions where concerns(event, partition) {
+            for partition in topic.partitions where isAffected(partition) {
                 var change = change(partition)
                 switch event {
                 case .left(let broker): change.isr.removeAll { $0 == broker }
@@ -30,27 +45,6 @@ extension Controller {
                     change.isr.removeAll { $0 == broker }
                     change.uncleanShutdown = [broker]
                 }
-                if let record = change.record() { records.append(.partitionChangeRecord(record)) }
-            }
-        }
-        return records
-    }
-
-    /// Returns the changes that remove `broker` from the ISR of each partition in its failed log
-    /// directories.
-    func partitionChanges(
-        afterLossOf directories: Set<KafkaUUID>, on broker: Int32
-    ) -> [MetadataRecord] {
-        let rules = ElectionRules(self, mayLead: mayLead(after: .left(broker)))
-        var records: [MetadataRecord] = []
-        for topic in image.topics.sorted {
-            let change = rules.changes(in: topic)
-            for partition in topic.partitions {
-                guard let directory = partition.directory(of: broker),
-                    directories.contains(directory)
-                else { continue }
-                var change = change(partition)
-                change.isr.removeAll { $0 == broker }
                 if let record = change.record() { records.append(.partitionChangeRecord(record)) }
             }
         }
