@@ -36,8 +36,6 @@ public struct ClientQuotaEntity: Hashable, Comparable, Sendable {
 public struct ClientQuotasImage: Equatable, Sendable {
     private var byEntity = ShardedMap<ClientQuotaEntity, [String: Double]>()
 
-    init() {}
-
     /// The quotas of one entity by key (`producer_byte_rate`, …); empty when it has none.
     public subscript(entity: ClientQuotaEntity) -> [String: Double] { byEntity[entity] ?? [:] }
 

@@ -7,8 +7,6 @@ import KafkaText
 public struct ConfigsImage: Equatable, Sendable {
     private var byResource = ShardedMap<ConfigResource, ConfigSet>()
 
-    init() {}
-
     /// The configs of a resource by key; empty when it has none.
     public subscript(resource: ConfigResource) -> ConfigSet {
         byResource[resource] ?? [:]
@@ -55,12 +53,7 @@ public struct ConfigsImage: Equatable, Sendable {
     var records: [ConfigRecord] {
         resources.flatMap { resource in
             self[resource].texts.sorted { $0.key < $1.key }.map { key, value in
-                var record = ConfigRecord()
-                record.resourceType = resource.type.rawValue
-                record.resourceName = resource.name
-                record.name = key
-                record.value = value
-                return record
+                ConfigRecord(resource, key, value)
             }
         }
     }

@@ -7,8 +7,6 @@ public struct FeaturesImage: Equatable, Sendable {
     /// The finalized levels of the enabled features other than `metadata.version`, by name.
     public private(set) var levels: [String: Int16] = [:]
 
-    init() {}
-
     /// Returns the level of `feature`, or 0 if it is disabled.
     public func level(of feature: Feature) -> Int16 { levels[feature.rawValue] ?? 0 }
 

@@ -56,8 +56,6 @@ public struct SecurityImage: Equatable, Sendable {
     /// The delegation tokens, by token id.
     public internal(set) var delegationTokens = ShardedMap<UTF8Key, DelegationTokenRecord>()
 
-    init() {}
-
     mutating func apply(_ record: AccessControlEntryRecord) { acls[record.id] = record }
 
     mutating func apply(_ record: RemoveAccessControlEntryRecord) throws(ReplayError) {

@@ -12,8 +12,6 @@ public struct TopicsImage: Equatable, Sendable {
     /// The total number of partitions.
     public private(set) var partitionCount = 0
 
-    init() {}
-
     public var count: Int { byID.count }
     /// All topic names, sorted on each access.
     public var names: [String] { ids.sortedKeys.map(\.string) }
