@@ -149,7 +149,7 @@ extension GroupMachine {
         case .stable where isSame && !group.isLeader(member.memberID):
             // An unchanged follower gets the current generation and proceeds to SyncGroup. A leader
             // that rejoins triggers a rebalance instead, because it may have seen topic changes.
-            respond(join, group, member, isFollower: true)
+            respond(join, group, member)
         case .empty, .preparingRebalance, .completingRebalance, .stable:
             group.update(member, request)
             // Fail the member's earlier JoinGroup request, which a client that retries has
@@ -160,14 +160,10 @@ extension GroupMachine {
         }
     }
 
-    private func respond(
-        _ join: JoinAttempt, _ group: ClassicGroup, _ member: ClassicMember,
-        isFollower: Bool = false
-    ) {
+    private func respond(_ join: JoinAttempt, _ group: ClassicGroup, _ member: ClassicMember) {
         respondToJoin(
             join.waiter, member.memberID,
-            group.joinResponse(
-                for: member.memberID, withMembers: !isFollower && group.isLeader(member.memberID)))
+            group.joinResponse(for: member.memberID, withMembers: group.isLeader(member.memberID)))
     }
 
     /// Handles a static member that rejoins without its member id. It gets a new member id, and

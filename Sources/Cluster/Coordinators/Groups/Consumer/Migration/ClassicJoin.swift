@@ -11,7 +11,6 @@ extension GroupMachine {
         _ group: ConsumerGroup, _ request: JoinGroupRequest, from client: GroupClient,
         _ caller: Caller, _ now: Moment
     ) {
-        let version = client.apiVersion
         var response = JoinGroupResponse()
         do throws(GroupError) {
             response = try join(group.state, request, client, now)
@@ -19,10 +18,8 @@ extension GroupMachine {
             response.errorCode = error.code.rawValue
             response.memberID = request.memberID
         }
-        let memberID = response.memberID
-        reply(to: caller, response.fitting(version)) { error in
-            JoinGroupResponse(errorCode: error.rawValue, memberID: memberID).fitting(version)
-        }
+        let waiter = ClassicMember.JoinWaiter(caller: caller, version: client.apiVersion)
+        respondToJoin(waiter, response.memberID, response)
     }
 
     private func join(
