@@ -37,7 +37,7 @@ extension GroupMachine {
     }
 
     private func hasOffset(_ group: String, _ topic: String, _ partition: Int32) -> Bool {
-        offsets.committedOffset(group, topic, partition) != nil
+        offsets.committed[group, topic, partition] != nil
             || offsets.isPending(group, topic, partition)
     }
 }

@@ -40,10 +40,6 @@ struct OffsetStore {
     /// The producers whose open transactions include an offset for each partition.
     private(set) var open = GroupPartitionMap<Set<ProducerID>>()
 
-    func committedOffset(_ group: String, _ topic: String, _ partition: Int32) -> CommittedOffset? {
-        committed[group, topic, partition]
-    }
-
     /// Returns whether an open transaction includes an offset for the partition.
     func isPending(_ group: String, _ topic: String, _ partition: Int32) -> Bool {
         open[group, topic, partition] != nil

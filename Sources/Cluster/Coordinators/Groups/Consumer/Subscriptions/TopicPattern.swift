@@ -8,8 +8,6 @@ import KafkaText
 public struct TopicPattern: Sendable {
     /// The maximum nesting depth of groups.
     public static let maxNesting = PatternParser.maxNesting
-    /// The maximum repetition count in `{n,m}`.
-    public static let maxRepeat = PatternParser.maxRE2Repeat
     /// The maximum number of instructions after repetitions are expanded.
     public static let maxInstructions = 10_000
 
