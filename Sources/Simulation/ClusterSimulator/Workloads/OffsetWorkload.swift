@@ -15,7 +15,6 @@ final class OffsetWorkload {
     private var asked: Int64 = -1
     /// Commits without a response. They may still be applied after later ones.
     private var unanswered: Set<Int64> = []
-    private(set) var isChecked = false
 
     /// Creates a client that commits offsets for `group`.
     ///
@@ -90,7 +89,6 @@ final class OffsetWorkload {
                     "\(group): fetched committed offset \(found.committedOffset), but \(minimum) "
                         + "was acknowledged and \(asked) was sent last")
             }
-            isChecked = true
             done()
         }
     }

@@ -2,8 +2,6 @@
 /// debug and release builds and regardless of the process's hash seed.
 struct Trace {
     private(set) var hash: UInt64 = 0xCBF2_9CE4_8422_2325
-    /// The most recent lines, if requested.
-    private(set) var lines: [String] = []
     /// Called with each line.
     var print: ((String) -> Void)?
 
