@@ -51,7 +51,7 @@ public struct ClientPlan: Sendable {
         return "; \(producers) Swift producers x \(records), linger \(lingerMs) ms, "
             + "partitions \(partitions), \(members) members "
             + (usesConsumerProtocol ? "(consumer)" : "(classic)")
-            + (commitsAutomatically ? "" : ", auto commit") + ", end after \(memberMs) ms"
+            + (commitsAutomatically ? "" : ", manual commit") + ", end after \(memberMs) ms"
             + ", \(copiers) copiers, end after \(copierMs) ms"
             + ", \(counters) counters, end after \(counterMs) ms"
     }
