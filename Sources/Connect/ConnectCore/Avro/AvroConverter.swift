@@ -40,13 +40,15 @@ struct AvroConverter: Converter {
         let text = try texts.value(AvroSchemaKey(schema: data.schema)) { key throws(DataError) in
             try AvroSchemaGenerator.text(key.schema)
         }
-        // Only records have a name that a subject naming strategy can use.
+        // Only Avro records (structs) have a name that a subject naming strategy can use. Other
+        // types always use the topic's subject.
         let subject =
             data.schema?.type == .struct
             ? try link.subject(topic, record: data.schema?.name ?? AvroSchemaGenerator.unnamed)
             : link.subject(ofTopic: topic)
         var bytes = MessagePrefix(schemaID: try link.target(of: text, under: subject).id).bytes
-        // Top-level bytes have no length prefix; they fill the rest of the message.
+        // A top-level `bytes` value is written without Avro's length prefix; it fills the rest of
+        // the message.
         if let schema = data.schema, schema.type == .bytes, !schema.isOptional {
             switch data.value {
             case .bytes(let data): return bytes + data

@@ -15,7 +15,7 @@ package struct AvroReader: Sendable {
         case optional(Node, nullIndex: Int)
         /// A union, read as a struct with one field per type. The null branch is nil.
         case union([Node?], ConnectSchema)
-        /// Schemaless data.
+        /// Schemaless data, stored in Confluent's `Anything` record, which has one field per type.
         case anything
 
         var schema: ConnectSchema? {
@@ -189,7 +189,8 @@ package struct AvroReader: Sendable {
                 defer { open.remove(name) }
                 var builder = SchemaBuilder(.struct)
                 builder.name = name
-                // Drop only the names that the converter generated itself.
+                // Restore an unnamed struct: drop the `ConnectDefault` name that the converter
+                // generated for it.
                 if name.hasPrefix(AvroSchemaGenerator.namespace + ".ConnectDefault") {
                     builder.name = nil
                 }
@@ -241,7 +242,8 @@ package struct AvroReader: Sendable {
             }
         }
 
-        /// Builds the schema, applying the `connect.*` properties that the converter stored.
+        /// Builds the Connect schema, restoring its name, doc, version, parameters and default from
+        /// the `connect.*` properties of the Avro schema.
         private static func finish(
             _ builder: SchemaBuilder, _ properties: JSONObject, _ isOptional: Bool,
             _ defaultValue: JSONValue?
@@ -302,7 +304,8 @@ package struct AvroReader: Sendable {
         }
     }
 
-    /// Reads elements in blocks. An empty block marks the end.
+    /// Reads the elements of an Avro array or map. They are stored in blocks that start with an
+    /// element count; a count of 0 marks the end.
     private func blocks(
         _ input: inout Input, _ element: (inout Input) throws(DataError) -> Void
     ) throws(DataError) {

@@ -7,7 +7,8 @@ package struct AvroSchemaGenerator {
     /// The name of structs that represent a union.
     static let union = namespace + ".Union"
 
-    /// The names of the records already emitted, by schema.
+    /// The full names of the Avro records already defined, by Connect schema. A later use of the
+    /// same struct refers to its record by name.
     private var written: [ConnectSchema: String] = [:]
     private var names: Set<String> = []
 
@@ -118,7 +119,8 @@ package struct AvroSchemaGenerator {
     ) throws(DataError) -> (members: JSONObject, full: String, namespace: String) {
         var full = name
         var number = 1
-        // Records that are unnamed in Connect are numbered to make their names unique.
+        // Append a number to a generated name (an unnamed struct or a map entry) that is already in
+        // use, because Avro record names must be unique.
         while full.hasPrefix(Self.namespace + "."), names.contains(full) {
             number += 1
             full = "\(name)\(number)"
@@ -179,7 +181,8 @@ package struct AvroSchemaGenerator {
         return members
     }
 
-    /// Avro maps require string keys. Other maps become arrays of entries.
+    /// Converts a map schema to an Avro map if its keys are non-optional strings, and otherwise to
+    /// an array of key-value records.
     private mutating func map(
         _ schema: ConnectSchema, in namespace: String
     ) throws(DataError) -> JSONObject {
@@ -277,7 +280,8 @@ enum AvroDefault {
         return .string(text)
     }
 
-    /// Converts a default value. Returns null if it has no simple representation.
+    /// Converts an Avro default to a Connect value. Returns null for a map, a struct, or a default
+    /// that does not match the schema.
     static func value(_ json: JSONValue, _ schema: ConnectSchema) -> ConnectValue {
         switch schema.logicalType {
         case .decimal?:

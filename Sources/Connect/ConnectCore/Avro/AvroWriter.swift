@@ -50,7 +50,8 @@ package enum AvroWriter {
         bytes.append(0)
     }
 
-    /// Avro maps and arrays of entries have the same encoding.
+    /// Writes a map as one block of keys and values. The bytes are the same whether the Avro schema
+    /// is a map or an array of key-value records.
     private static func write(
         _ map: ConnectMap, _ schema: ConnectSchema, to bytes: inout [UInt8]
     ) throws(DataError) {

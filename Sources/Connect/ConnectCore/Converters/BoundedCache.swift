@@ -1,4 +1,5 @@
-/// A bounded cache that is cleared when full, on the assumption that keys then do not recur.
+/// A cache that drops all entries when it reaches its size limit. It needs no LRU order: a workload
+/// that fills it is assumed not to repeat its keys.
 struct BoundedCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     /// The most recently used entry.
     private(set) var last: (key: Key, value: Value)?

@@ -3,23 +3,26 @@
 /// Connect has no named types, so each use of one is written out in full: a short schema in which
 /// every level uses the previous one twice grows exponentially.
 struct SchemaBudget {
-    /// Maximum size of a schema that is written out, by `ConnectSchema.expandedSize`.
+    /// Maximum size in bytes of a schema after all references to named types are expanded, as
+    /// estimated by `ConnectSchema.expandedSize`.
     static let maxSize = 8 << 20
-    /// Maximum nesting of a schema, and of a value without one.
+    /// Maximum nesting depth of a schema, and of a schemaless value.
     static let maxDepth = 200
 
     private var used = 0
 
-    /// Accounts for a schema that was just built, and returns it.
+    /// Adds the size of a newly built schema to the total for this conversion, and returns the
+    /// schema.
     ///
-    /// - Throws: `DataError` beyond `maxSize` or `maxDepth`.
+    /// - Throws: `DataError` if the total exceeds `maxSize` or the nesting exceeds `maxDepth`.
     mutating func admit(_ schema: ConnectSchema) throws(DataError) -> ConnectSchema {
         try Self.check(depth: schema.depth)
         try charge(schema.expandedSize > Self.maxSize ? schema.expandedSize : schema.ownSize)
         return schema
     }
 
-    /// Accounts for other work, in the unit of `maxSize`.
+    /// Adds `size` to the total for this conversion, and throws if it exceeds `maxSize`. Steps that
+    /// build no schema also count, which bounds the conversion's time.
     mutating func charge(_ size: Int) throws(DataError) {
         used += size
         guard used <= Self.maxSize else {
@@ -43,9 +46,9 @@ struct SchemaBudget {
 /// Absent fields, defaults and empty Avro records take no bytes, so the input's size alone does not
 /// bound the result.
 struct ValueBudget {
-    /// The values that any record may have.
+    /// The number of values that a record may decode to, regardless of its size.
     static let baseCount = 1_000_000
-    /// The additional values for each byte of the record.
+    /// The number of additional values that a record may decode to for each of its bytes.
     static let countPerByte = 16
 
     private let limit: Int
@@ -54,7 +57,7 @@ struct ValueBudget {
     /// Creates the budget for a record of `byteCount` bytes.
     init(byteCount: Int) { limit = Self.baseCount + Self.countPerByte * byteCount }
 
-    /// Accounts for values before they are created.
+    /// Counts `count` values against the record's limit. Call it before allocating them.
     ///
     /// - Throws: `DataError` beyond the limit.
     mutating func charge(_ count: Int) throws(DataError) {
@@ -68,7 +71,8 @@ struct ValueBudget {
 }
 
 extension ConnectValue {
-    /// The number of values in it, itself included. Every 64 bytes of a string count as one more.
+    /// The value's cost against the limit on decoded values: 1 for itself and for each nested
+    /// value, plus 1 for every 64 bytes of a string or byte array.
     var weight: Int {
         switch self {
         case .string(let text): 1 + text.utf8.count / 64
@@ -82,7 +86,8 @@ extension ConnectValue {
 }
 
 extension SchemaBuilder {
-    /// The approximate bytes of the schema's text, without nested schemas and its default.
+    /// The approximate size in bytes of the schema's text, excluding nested schemas and the default
+    /// value.
     var textSize: Int {
         let text = (name?.utf8.count ?? 0) + (doc?.utf8.count ?? 0)
         let ofParameters = parameters.reduce(0) {

@@ -11,7 +11,8 @@ struct JSONConverter: Converter, HeaderConverter {
     private let hasEnvelope: Bool
     private let decimalFormat: DecimalFormat
     private let fillsDefaults: Bool
-    /// The schema of all consumed messages. If set, they have no envelope.
+    /// The schema from `schema.content`. If it is set, consumed messages contain only the payload,
+    /// without the `schema` and `payload` envelope.
     private let fixedSchema: ConnectSchema?
     private var written: BoundedCache<ConnectSchema, [UInt8]>
     private var read: BoundedCache<[UInt8], ConnectSchema>
@@ -89,7 +90,7 @@ struct JSONConverter: Converter, HeaderConverter {
         return writer.bytes
     }
 
-    /// Returns the part of the envelope that precedes the payload.
+    /// Returns the start of a message, `{"schema":…,"payload":`, which is cached per schema.
     private mutating func opening(_ schema: ConnectSchema?) throws(DataError) -> [UInt8] {
         guard let schema else { return Array("{\"schema\":null,\"payload\":".utf8) }
         if let text = written[schema] { return text }
@@ -156,7 +157,8 @@ struct JSONConverter: Converter, HeaderConverter {
     ) throws(DataError) -> ConnectSchema? {
         _ = reader.peek()
         if let (text, schema) = read.last, reader.starts(with: text) {
-            // A prefix match is sufficient, because a JSON object is self-delimiting.
+            // Reuse the previous message's schema. Matching its text as a prefix of the input is
+            // sufficient, because a JSON object ends at its closing brace.
             reader.position += text.count
             return schema
         }

@@ -1,7 +1,8 @@
 import KafkaSecurity
 import KafkaText
 
-/// The setting and the budget for reading one value by its schema.
+/// The state for decoding one JSON value: whether nulls are replaced with defaults, and how many
+/// more values the record may decode to.
 private struct PayloadOptions {
     let fillsDefaults: Bool
     var budget: ValueBudget
@@ -102,7 +103,8 @@ extension JSONReader {
     private func absent(
         _ schema: ConnectSchema, _ options: inout PayloadOptions
     ) throws(DataError) -> ConnectValue {
-        // Charge even if the value stays null, since reading the struct substitutes the default.
+        // Count the default against the record's limit on decoded values even if the field stays
+        // null, since a later read of the struct substitutes the default.
         try options.budget.charge(schema.defaultWeight)
         if options.fillsDefaults, !schema.defaultValue.isNull { return schema.defaultValue }
         guard schema.isOptional else {
@@ -124,7 +126,8 @@ extension JSONReader {
         return value
     }
 
-    /// Reads NaN or an infinity, which are encoded as strings. Returns nil if no string follows.
+    /// Reads NaN or an infinity, which are encoded as JSON strings. Returns nil if the next token
+    /// is not a string.
     private mutating func notFinite<Value: BinaryFloatingPoint>() throws(DataError) -> Value? {
         guard peek() == .quote else { return nil }
         switch try string() {

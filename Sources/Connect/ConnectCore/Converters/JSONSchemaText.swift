@@ -72,10 +72,12 @@ extension JSONWriter {
 }
 
 extension JSONReader {
-    /// Maximum nesting depth of a schema. Nested content is scanned once per enclosing level.
+    /// Maximum nesting depth of a schema. It bounds the parsing time, because nested JSON is
+    /// scanned once per enclosing level.
     static let maxSchemaDepth = 100
 
-    /// The setting and the budget for reading one schema.
+    /// The state for parsing one schema: whether nulls in default values are replaced with
+    /// defaults, and the schema's size so far, which is limited.
     private struct SchemaContext {
         let fillsDefaults: Bool
         var budget = SchemaBudget()

@@ -27,7 +27,8 @@ public enum PlainJSON {
         do throws(DataError) { return try parse(bytes) } catch { return nil }
     }
 
-    /// Parses JSON. Empty input yields null. Integers become int64, other numbers float64.
+    /// Parses JSON. Empty input yields null. Integers become int64, or decimals if they overflow;
+    /// other numbers become float64.
     ///
     /// - Throws: `DataError` with the position of the syntax error.
     public static func parse(_ bytes: [UInt8]) throws(DataError) -> ConnectValue {

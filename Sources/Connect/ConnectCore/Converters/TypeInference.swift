@@ -24,7 +24,7 @@ struct TypeInference {
             let found = try inference.value(depth: 0) ?? .null
             if inference.tokens.isAtEnd { return found }
         } catch {
-            // Fall back to a string.
+            // The text is not a valid literal, so it is returned as a string below.
         }
         return SchemaAndValue(.string, .string(text))
     }
@@ -50,14 +50,16 @@ struct TypeInference {
         throw NotACollection()
     }
 
-    /// Parses a string up to the closing quote. Returns a date if the string contains one.
+    /// Parses a quoted string up to its closing quote. Returns a date value if the whole string is
+    /// an ISO 8601 date, time or timestamp.
     private mutating func quoted() -> SchemaAndValue {
         var text = ""
         while !tokens.isAtEnd, !tokens.take("\"", skipsBlanks: false) { text += tokens.next() }
         return Self.temporal(text) ?? SchemaAndValue(.string, .string(text))
     }
 
-    /// Parses a date or time. Colons separate tokens, so a time spans up to five of them.
+    /// Parses an ISO 8601 date, time or timestamp that starts with `token`. The tokenizer splits at
+    /// colons, so a time such as `12:30:00.000Z` spans five tokens.
     private mutating func temporal(from token: String) -> SchemaAndValue? {
         let start = tokens
         var text = token

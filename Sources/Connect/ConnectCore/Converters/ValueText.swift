@@ -3,7 +3,7 @@ import KafkaText
 
 /// Formats values as strings, like Connect's `Values` for headers and like Java's `toString`.
 extension ConnectValue {
-    /// The value formatted for a header. Null is the empty string.
+    /// The value as `SimpleHeaderConverter` writes it in a record header. Null is the empty string.
     ///
     /// Java formats dates before 1970 as times of day; here they remain dates.
     var headerText: String {

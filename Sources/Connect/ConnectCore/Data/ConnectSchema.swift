@@ -89,13 +89,15 @@ public final class ConnectSchema: Sendable {
     public let logicalType: LogicalType?
     /// Whether any field has a default value.
     let hasFieldDefaults: Bool
-    /// The `weight` of the default value; 0 without one.
+    /// The cost of the default value against a record's limit on decoded values
+    /// (`ConnectValue.weight`), or 0 if there is no default.
     let defaultWeight: Int
-    /// The approximate bytes of the schema's text, without nested schemas.
+    /// The approximate size in bytes of the schema's text, excluding nested schemas.
     let ownSize: Int
-    /// The same with every nested schema, counted once for each use. It saturates at 2^31.
+    /// The approximate size in bytes of the schema's text, including each nested schema once for
+    /// each use. It saturates at 2^31.
     let expandedSize: Int
-    /// The levels of nesting; 1 for a primitive.
+    /// The schema's nesting depth; 1 for a primitive.
     let depth: Int
 
     /// Field indexes by name. Empty for schemas with few fields, where a linear search is faster.

@@ -43,7 +43,7 @@ extension ConnectDecimal {
             self.init(isNegative ? -magnitude : magnitude, scale: scale)
             return
         }
-        // Least significant first.
+        // Convert the decimal digits to 32-bit words, least significant first.
         var limbs: [UInt32] = []
         for digit in digits {
             var carry = UInt64(digit)
@@ -135,7 +135,8 @@ extension ConnectDecimal {
         let digits = digits
         let whole = digits.prefix(max(0, digits.count - Int(scale)))
         var value = whole.reduce(UInt64(0)) { $0 &* 10 &+ UInt64($1 - UInt8(ascii: "0")) }
-        // 10^64 is a multiple of 2^64, so further multiplications leave zero.
+        // Apply a negative scale by multiplying by 10, at most 64 times: 10^64 is a multiple of
+        // 2^64, so the low 64 bits are zero from then on.
         for _ in 0..<min(64, max(0, -Int(scale))) { value = value &* 10 }
         return Int64(bitPattern: isNegative ? 0 &- value : value)
     }

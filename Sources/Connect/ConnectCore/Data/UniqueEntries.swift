@@ -1,7 +1,8 @@
 /// Collects map entries with unique keys. Switches from linear search to a hash index as it grows.
 package struct UniqueEntries {
     package private(set) var entries: [ConnectMap.Entry] = []
-    /// The hashes of the first `few` keys, which avoid most key comparisons.
+    /// The hashes of the first 16 keys. The linear search for a duplicate compares these before it
+    /// compares keys.
     private var hashes: [UInt32] = []
     private var indexes: [ConnectValue: Int] = [:]
     private static let few = 16

@@ -28,7 +28,8 @@ struct EventField: Sendable {
     /// The envelope field that contains the field, or nil for a top-level field.
     private let parent: String?
 
-    /// Returns nil if `text` has more than one colon or no name.
+    /// Parses one entry of `add.fields` or `add.headers`. Returns nil if it has no field name, more
+    /// than one colon, or a path of more than two names.
     init?(_ text: String, prefix: String) {
         let parts = text.split(separator: ":").map(String.init)
         let path = parts.first?.split(separator: ".").map(String.init) ?? []

@@ -4,7 +4,8 @@ import KafkaConfig
 /// Debezium's transform for the outbox pattern. Each row inserted into the outbox table becomes a
 /// message in the topic that the row selects.
 struct EventRouter: Transformation {
-    /// An additional column and its destination.
+    /// An entry of `table.fields.additional.placement`: an outbox column, and whether it becomes a
+    /// header, a field of the value, or the partition number.
     private struct Placement {
         enum Target: String { case header, envelope, partition }
         let column: String
@@ -132,7 +133,7 @@ struct EventRouter: Transformation {
         return .keep
     }
 
-    /// Returns the column that a config key names.
+    /// Returns the outbox row's value in the column that the config key `key` names.
     private func column(
         _ row: ConnectStruct, _ key: String
     ) throws(DataError) -> SchemaAndValue {
@@ -144,7 +145,8 @@ struct EventRouter: Transformation {
         return SchemaAndValue(field.schema, row.value(of: field))
     }
 
-    /// Returns the timestamp in milliseconds since 1970, converting from the column's unit.
+    /// Returns the record timestamp in milliseconds since 1970: the value of the configured outbox
+    /// column, converted from its unit, or else the change event's `ts_ms`.
     private func timestamp(_ row: ConnectStruct, _ event: ChangeEvent) throws(DataError) -> Int64? {
         let ofEvent = event.envelope["ts_ms"]?.integer
         let key = "table.field.event.timestamp"
@@ -160,8 +162,8 @@ struct EventRouter: Transformation {
         }
     }
 
-    /// Copies additional columns to the headers and partition. Returns those that belong in the
-    /// value.
+    /// Applies `table.fields.additional.placement`: copies outbox columns to the record's headers
+    /// and partition, and returns the columns to add to its value.
     private func place(
         _ row: ConnectStruct, in record: inout ConnectRecord
     ) throws(DataError) -> [(name: String, data: SchemaAndValue)] {
@@ -184,7 +186,8 @@ struct EventRouter: Transformation {
         return placed
     }
 
-    /// Returns the payload, wrapped in a struct if there are additional envelope columns.
+    /// Returns the record's value: the outbox payload, wrapped in a struct if additional columns
+    /// have the placement `envelope`. An empty payload becomes a tombstone if so configured.
     private func value(
         _ payload: SchemaAndValue, _ placed: [(name: String, data: SchemaAndValue)],
         _ row: ConnectSchema, _ route: String

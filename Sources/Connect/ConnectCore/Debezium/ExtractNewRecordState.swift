@@ -11,7 +11,7 @@ struct ExtractNewRecordState: Transformation {
         var rewrites: Bool { self == .rewrite || self == .rewriteWithTombstone }
     }
 
-    /// The cache key: the schemas that determine the output schema.
+    /// The key of the output schema cache: the schemas of the row and of its change event.
     private struct RowKind: Hashable {
         let row: ConnectSchema
         let envelope: ConnectSchema
@@ -108,7 +108,7 @@ struct ExtractNewRecordState: Transformation {
         let after = event.row("after")
         let isDelete = after.value.isNull
         let row = isDelete ? event.row("before") : after
-        // A truncate event has no row.
+        // Drop an event that has neither a `before` nor an `after` row, such as a truncate.
         guard case .struct(let state) = row.value else { return .drop }
         if !topicField.isEmpty, let field = state.schema.field(topicField),
             let topic = state.values[field.index].string

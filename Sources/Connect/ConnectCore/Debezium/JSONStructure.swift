@@ -53,7 +53,8 @@ struct JSONStructure {
                 let schema = schema(entry.value, name.isEmpty ? field : "\(name).\(field)")
             else { continue }
             if let place = places[field] {
-                // Bytes was only a placeholder for an earlier null.
+                // If the field was null in an earlier object, it got the type bytes; replace that
+                // with the type found here.
                 if builder.fields[place].schema.type == .bytes {
                     builder.fields[place].schema = schema
                 }

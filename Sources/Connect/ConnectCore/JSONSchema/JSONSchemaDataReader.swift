@@ -150,8 +150,8 @@ struct JSONSchemaDataReader {
         return ConnectStruct(schema, values)
     }
 
-    /// Reads a union. Picks the first matching simple type, or else the struct with the most
-    /// matching members.
+    /// Reads a `oneOf` value. Picks the first non-struct branch whose type matches the JSON, or
+    /// else the struct branch with the most field names in common with it.
     private mutating func union(
         _ json: JSONValue, _ schema: ConnectSchema
     ) throws(DataError) -> ConnectStruct {
@@ -187,7 +187,8 @@ struct JSONSchemaDataReader {
         _ json: JSONValue, _ schema: ConnectSchema
     ) throws(DataError) -> Int {
         guard schema.type == .struct, let object = json.object else { return 0 }
-        // A lookup is cheaper than a value, and allocates nothing.
+        // Count only 1 per 16 fields against the record's limit on decoded values: matching member
+        // names is cheaper than decoding, and allocates nothing.
         try budget.charge(schema.fields.count / 16)
         var count = 0
         for field in schema.fields {

@@ -65,7 +65,7 @@ struct JSONSchemaDataWriter {
         var isFirst = true
         for field in value.schema.fields {
             let member = member(value, field)
-            // Omit a null in a required field.
+            // Omit a required field whose value is null, instead of writing `null`.
             if member.isNull, !field.schema.isOptional { continue }
             if !isFirst { writer.append(",") }
             isFirst = false

@@ -109,7 +109,8 @@ struct JSONSchemaGenerator {
         return members
     }
 
-    /// Maps with string keys become objects. Other maps become arrays of entries.
+    /// Converts a map schema to a JSON object if its keys are non-optional strings, and otherwise
+    /// to an array of objects with `key` and `value`.
     private func map(_ schema: ConnectSchema) throws(DataError) -> (type: Members, rest: Members) {
         let (keys, values) = (schema.keySchema ?? .string, schema.valueSchema ?? .string)
         if keys.type == .string, !keys.isOptional {

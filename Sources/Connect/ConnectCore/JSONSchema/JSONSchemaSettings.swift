@@ -3,17 +3,18 @@ import KafkaConfig
 /// The settings of Confluent's converter that control the mapping between Connect types and JSON
 /// Schema.
 struct JSONSchemaSettings: Sendable {
-    /// `generalized.sum.type.support`
+    /// `generalized.sum.type.support`: enums and unions are marked with the schema parameters that
+    /// all formats share.
     let hasSumTypes: Bool
-    /// `ignore.default.for.nullables`
+    /// `ignore.default.for.nullables`: a null field is written as null instead of its default.
     let ignoresDefaults: Bool
-    /// `object.additional.properties`
+    /// `object.additional.properties`: generated object schemas allow undeclared properties.
     let allowsOthers: Bool
-    /// `use.optional.for.nonrequired`
+    /// `use.optional.for.nonrequired`: properties that are not required become optional fields.
     let hasOptionals: Bool
-    /// `flatten.singleton.unions`
+    /// `flatten.singleton.unions`: a union with a single type is converted to that type.
     let flattensUnions: Bool
-    /// `decimal.format`
+    /// `decimal.format`: whether decimals are written as Base64 strings or as JSON numbers.
     let decimalFormat: DecimalFormat
 
     static let keys: [PluginKey] =
@@ -55,7 +56,7 @@ enum JSONSchemaNames {
     static let enumeration = namespace + ".Enum"
     /// The name of structs that represent a union.
     static let union = namespace + ".OneOf"
-    /// A null among the values of an enum.
+    /// The name that represents a JSON `null` among the values of an enum.
     static let null = "<NULL>"
 
     static func isUnion(_ schema: ConnectSchema) -> Bool {
@@ -65,7 +66,7 @@ enum JSONSchemaNames {
 }
 
 extension JavaHashOrder {
-    /// Returns name-value pairs in the map's iteration order.
+    /// Returns name-value pairs in the order in which a Java `HashMap` would iterate over them.
     func sorted<Value>(_ members: [(name: String, value: Value)]) -> [(name: String, value: Value)]
     {
         let entries = members.enumerated().map {

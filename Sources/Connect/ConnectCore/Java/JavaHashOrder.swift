@@ -15,8 +15,8 @@ struct JavaHashOrder {
         JavaHashOrder(buckets: powerOfTwo(atLeast: count))
     }
 
-    /// Returns the order of a copy of a map with `count` entries. Since Java 19, copies with 3, 6,
-    /// 12, … entries have half as many buckets.
+    /// Returns the order of a `HashMap` copied from a map with `count` entries, as before Java 19.
+    /// In later versions, copies with 3, 6, 12, … entries have half as many buckets.
     static func copied(_ count: Int) -> JavaHashOrder {
         count == 0 ? filled : sized(count * 4 / 3 + 1)
     }

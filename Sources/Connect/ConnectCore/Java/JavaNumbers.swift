@@ -100,7 +100,7 @@ private struct ShortestDecimal {
         point += exponent * exponentSign
     }
 
-    /// Drops zeros at both ends.
+    /// Drops the leading and trailing zeros of the digits, and adjusts the decimal point.
     mutating func trim() {
         let leading = digits.prefix { $0 == 0 }.count
         digits.removeFirst(leading)
@@ -108,8 +108,8 @@ private struct ShortestDecimal {
         while digits.count > 1, digits.last == 0 { digits.removeLast() }
     }
 
-    /// Rounds to the nearest two digits, the minimum that Java prints. This matters only for small
-    /// multiples of the least subnormal; otherwise the second digit is zero.
+    /// Recomputes a subnormal number that has one significant digit with two, the minimum that Java
+    /// prints (`4.9E-324`, not `5E-324`). For other numbers the second digit is zero.
     mutating func refine<Value: BinaryFloatingPoint>(_ value: Value) {
         guard digits.count == 1 else { return }
         let isDouble = Value.exponentBitCount == 11

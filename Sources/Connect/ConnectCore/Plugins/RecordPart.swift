@@ -24,7 +24,7 @@ protocol PartTransformation: Transformation {
 }
 
 extension PluginKey {
-    /// A key shared by many transforms.
+    /// The config key `replace.null.with.default`, which many transforms share.
     static let replacesNull = PluginKey(
         "replace.null.with.default", .boolean, default: "true",
         "Whether to replace a null field with the default value of its schema, if it has one.")
@@ -64,7 +64,8 @@ extension SchemaAndValue {
 }
 
 extension ConnectMap {
-    /// Returns a modified copy in `HashMap` order, as Java's transforms do.
+    /// Returns a copy of the map with `change` applied. Its entries are in Java's `HashMap` order,
+    /// as Kafka's transforms would produce them.
     func changed(_ change: (inout ConnectMap) throws(DataError) -> Void) throws(DataError)
         -> ConnectMap
     {

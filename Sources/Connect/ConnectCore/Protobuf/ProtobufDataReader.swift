@@ -19,7 +19,8 @@ struct ProtobufDataReader: Sendable {
     }
 }
 
-/// Decodes one record.
+/// Decodes the Protobuf messages of one Kafka record, and limits the number of values that they
+/// expand to.
 private struct MessageDecoder {
     let fillsMessages: Bool
     var budget: ValueBudget
@@ -28,7 +29,8 @@ private struct MessageDecoder {
 
     // MARK: Messages
 
-    /// Decodes a message. Multiple occurrences, given by `ranges`, are merged.
+    /// Decodes a message from the byte `ranges`. If a message field occurs more than once on the
+    /// wire, its occurrences are concatenated, which merges them as Protobuf specifies.
     mutating func message(
         _ bytes: [UInt8], _ ranges: [Range<Int>], _ node: ProtobufStructs.Node,
         _ schema: ConnectSchema, _ depth: Int

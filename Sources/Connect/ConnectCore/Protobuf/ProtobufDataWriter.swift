@@ -22,7 +22,8 @@ struct ProtobufDataWriter {
             }
             try write(value, parts, to: &writer)
         case (.wrapped(let scalar), _):
-            // Unsigned 32-bit integers also use the signed wrapper's encoding.
+            // Encode the value of a `UInt32Value` wrapper as a signed int32, like that of
+            // `Int32Value`.
             let (value, plain) = Self.signed(value, scalar)
             let part = ProtobufPlan.Part(number: 1, plan: .scalar(plain), hasPresence: false)
             try write(value, schema, part, to: &writer)

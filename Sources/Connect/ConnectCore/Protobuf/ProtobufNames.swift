@@ -6,11 +6,13 @@ enum ProtobufNames {
     private static let namespace = "io.confluent.connect.protobuf"
     static let enumeration = namespace + ".Enum"
     static let union = namespace + ".Union"
-    /// A field's number.
+    /// The schema parameter that stores a Protobuf field number.
     static let tag = namespace + ".Tag"
-    /// Marks a member of a union that is a message such as `google.protobuf.StringValue`.
+    /// The schema parameter that marks a oneof member whose type is a wrapper message, such as
+    /// `google.protobuf.StringValue`.
     static let wrapper = namespace + ".Wrapper"
-    /// A number's original Protobuf type, since Connect has fewer numeric types.
+    /// The schema parameter that stores a number's original Protobuf type, such as `sint32`, since
+    /// Connect has fewer numeric types.
     static let type = namespace + ".Type"
 
     static let decimal = "confluent.type.Decimal"
@@ -50,7 +52,8 @@ enum ProtobufNames {
             let scalar = Unicode.Scalar(byte)
             switch byte {
             case 48...57, 65...90, 97...122, UInt8(ascii: "_"): text.unicodeScalars.append(scalar)
-            // The characters that URL form encoding leaves unchanged or writes as a plus.
+            // Space, `*`, `-` and `.` become a plain underscore instead of a hex escape. URL form
+            // encoding does not escape them either.
             case UInt8(ascii: " "), UInt8(ascii: "*"), UInt8(ascii: "-"), UInt8(ascii: "."):
                 text += "_"
             default: text += "_" + Hex.encode([byte], uppercase: true)

@@ -9,7 +9,7 @@ indirect enum ProtobufPlan: Sendable {
     case enumeration([String: Int])
     case decimal, date, time, timestamp
     case message(Parts)
-    /// Entries are messages of a key and a value.
+    /// A map, encoded as one message per entry with a key field and a value field.
     case map(Parts)
     case list(ProtobufPlan)
     /// A oneof in the enclosing message.
@@ -26,7 +26,8 @@ indirect enum ProtobufPlan: Sendable {
     /// The fields of a message, one per field of the struct.
     struct Parts: Sendable {
         let parts: [Part]
-        /// Whether the parts are already in field number order, in which Protobuf writes them.
+        /// Whether the struct's fields are in ascending field number order and include no oneof. If
+        /// not, the writer sorts the encoded fields by number.
         let isOrdered: Bool
 
         init(_ parts: [Part]) {

@@ -79,8 +79,8 @@ struct ProtobufSchemaGenerator {
         file.imports = imports
         file.messages = [message]
         let text = file.canonicalText
-        // Validate here, so that a schema that a registry would reject is reported with the
-        // struct's name.
+        // Parse the generated `.proto` text, so that an invalid one fails here with the struct's
+        // name instead of being rejected by the registry.
         do throws(DataError) { _ = try ProtobufSchema(text) } catch {
             throw DataError("cannot convert the schema \(schema) to a Protobuf message: \(error)")
         }
@@ -279,7 +279,8 @@ struct ProtobufSchemaGenerator {
         _ schema: ConnectSchema, _ field: String, in message: inout ProtobufMessage
     ) throws(DataError) -> Typed {
         var name = try typeName(schema)
-        // A message's fields and nested types share one namespace.
+        // Rename a nested type that has the same name as its field: in Protobuf, a message's fields
+        // and nested types share one namespace.
         if name == field { name += "Message" }
         var inner = ProtobufMessage(name)
         guard name != message.name else {

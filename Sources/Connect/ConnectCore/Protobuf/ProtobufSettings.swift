@@ -3,29 +3,31 @@ import KafkaConfig
 /// The settings of Confluent's converter that control the mapping between Connect types and
 /// Protobuf.
 struct ProtobufSettings: Sendable {
-    /// `generalized.sum.type.support`
+    /// `generalized.sum.type.support`: enums and unions are marked with the schema parameters that
+    /// all formats share.
     let hasSumTypes: Bool
-    /// `ignore.default.for.nullables`
+    /// `ignore.default.for.nullables`: a null field is omitted instead of written with its default.
     let ignoresDefaults: Bool
     /// `enhanced.protobuf.schema.support`: struct names include their package.
     let keepsPackages: Bool
-    /// `scrub.invalid.names`
+    /// `scrub.invalid.names`: characters that are not valid in Protobuf names are replaced.
     let scrubsNames: Bool
-    /// `int.for.enums`
+    /// `int.for.enums`: enum values are read as their numbers instead of their names.
     let hasIntegerEnums: Bool
-    /// `optional.for.nullables`
+    /// `optional.for.nullables`: nullable fields are declared with the `optional` keyword.
     let hasOptionals: Bool
-    /// `optional.for.proto2`
+    /// `optional.for.proto2`: unset optional proto2 fields are read as null instead of their
+    /// default.
     let hasOptionalsOfProto2: Bool
     /// `wrapper.for.nullables`: nullable fields are `google.protobuf.StringValue` and the like.
     let hasWrappers: Bool
     /// `wrapper.for.raw.primitives`: a top-level wrapper message is read as its value.
     let unwrapsRoot: Bool
-    /// `generate.struct.for.nulls`
+    /// `generate.struct.for.nulls`: unset messages are read as structs of default values.
     let fillsMessages: Bool
     /// `generate.index.for.unions`: a union's field name ends in its index, such as `_0`.
     let numbersUnions: Bool
-    /// `flatten.unions`
+    /// `flatten.unions`: the members of a oneof become fields of the enclosing struct.
     let flattensUnions: Bool
 
     static let keys: [PluginKey] =
@@ -89,7 +91,8 @@ struct ProtobufSettings: Sendable {
     }
 }
 
-/// Parameters that mean the same in all schema languages.
+/// The schema parameters that mark enums and unions in all formats, with
+/// `generalized.sum.type.support`.
 enum SumTypes {
     static let enumeration = "org.apache.kafka.connect.data.Enum"
     static let union = "org.apache.kafka.connect.data.Union"

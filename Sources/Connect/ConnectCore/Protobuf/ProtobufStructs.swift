@@ -1,6 +1,6 @@
 import SchemaLanguages
 
-/// How messages of one type are read as structs.
+/// The mapping from the fields of one Protobuf message type to those of a Connect struct.
 final class ProtobufStructs: Sendable {
     /// The type of a field's value.
     indirect enum Node: Sendable {
@@ -25,7 +25,8 @@ final class ProtobufStructs: Sendable {
         /// Whether an unset field is read as null instead of its default.
         let isNullable: Bool
         let defaultValue: ConnectValue
-        /// Identifies the oneof that contains the field.
+        /// The index of the oneof that contains the field, or nil for none. With `flatten.unions`
+        /// it is stored as `-1 - index`.
         let union: Int?
     }
 
@@ -42,7 +43,8 @@ final class ProtobufStructs: Sendable {
 }
 
 extension ProtobufStructs.Node {
-    /// The `SchemaLanguages` kind for decoding packed values, or nil if the type cannot be packed.
+    /// The element type for decoding a packed repeated field, or nil if Protobuf cannot pack this
+    /// type (strings, bytes and messages).
     var packedKind: ProtobufLayout.Kind? {
         switch self {
         case .scalar(.string), .scalar(.bytes): nil

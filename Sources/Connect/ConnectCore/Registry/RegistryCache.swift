@@ -4,7 +4,7 @@ import SchemaLanguages
 
 /// Tracks a converter's schema registry lookups and caches their results.
 struct RegistryCache: Sendable {
-    /// The schema to write data with.
+    /// The registered schema that records are serialized with.
     struct Target: Sendable {
         let id: Int32
         /// The subject's latest schema, or nil if the converter's own schema is used.
@@ -31,7 +31,8 @@ struct RegistryCache: Sendable {
     private var targets = BoundedCache<NewSchema, Target>(limit: limit)
     private var latestSchemas = BoundedCache<UTF8Key, ParsedSchema>(limit: limit)
     private var lookup: SchemaLookup?
-    /// The schema whose write triggered the pending lookup of the latest schema.
+    /// The converter's own schema for the record that is waiting for its subject's latest schema
+    /// (`use.latest.version`). Nil if the pending lookup is for deserialization.
     private var wanted: NewSchema?
     /// The capacity of each cache. A full cache is cleared.
     static let limit = 1000
@@ -76,7 +77,8 @@ struct RegistryCache: Sendable {
 
     // MARK: Queries
 
-    /// Returns the id to write data of a schema with. Throws until the lookup has completed.
+    /// Returns the registry id to serialize records of this schema with. On a cache miss, requests
+    /// a registry lookup and throws; the caller retries after the lookup.
     mutating func target(of text: String, under subject: String) throws(DataError) -> Target {
         let new = NewSchema(
             subject: subject, text: text, language: language.rawValue, isRegistered: registers,
@@ -89,7 +91,8 @@ struct RegistryCache: Sendable {
         throw requestLookup(.id(new))
     }
 
-    /// Returns a subject's latest schema. Throws until the lookup has completed.
+    /// Returns a subject's latest schema. On a cache miss, requests a registry lookup and throws;
+    /// the caller retries after the lookup.
     mutating func latest(under subject: String) throws(DataError) -> ParsedSchema {
         if let schema = latestSchemas[UTF8Key(subject)] { return schema }
         wanted = nil

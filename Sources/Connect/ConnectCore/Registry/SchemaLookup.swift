@@ -36,8 +36,8 @@ public struct SchemaLookup: Sendable, Hashable {
         }
     }
 
-    /// The registry's connection properties: the converter's `schema.registry.*` and
-    /// `basic.auth.*`.
+    /// The registry's connection properties: the converter's `schema.registry.*`, `basic.auth.*`
+    /// and `bearer.auth.*`.
     public let registry: [String: String]
     public let query: Query
 }

@@ -112,7 +112,8 @@ struct TimestampConverter: PartTransformation {
             let values = try convert(value)
             builder.defaultValue = .struct(ConnectStruct(try builder.build(), values))
         }
-        // Skip validation: the default value's schema differs, since it has no default itself.
+        // Build the schema without validation, which would reject the converted default: that
+        // struct was created with a copy of the schema that has no default, so the two differ.
         let new = builder.unchecked
         schemas[schema] = new
         return new
@@ -155,7 +156,8 @@ struct TimestampConverter: PartTransformation {
         switch target {
         case .string: return .string(format?.string(instant) ?? "")
         case .unix: return .int64(toUnix(instant))
-        // The start of the earliest representable day underflows, so wrap instead of trapping.
+        // Truncate to midnight UTC. Use wrapping subtraction, because the start of the earliest
+        // representable day underflows `Int64`.
         case .date: return .date(instant &- ofDay)
         case .time: return .date(ofDay)
         case .timestamp: return .date(instant)
@@ -205,7 +207,8 @@ extension Int64 {
 }
 
 extension DatePattern {
-    /// Returns the error of a pattern in a config, or nil for a valid one.
+    /// Validates a config value as a `SimpleDateFormat` pattern. Returns the error, or nil if it is
+    /// valid.
     static func check(_ value: ConfigValue) -> String? {
         do throws(DataError) {
             _ = try DatePattern(value.text ?? "")

@@ -3,7 +3,7 @@ import KafkaText
 
 /// Regular expressions for topics in the configs of transforms and predicates.
 extension JavaPattern {
-    /// Compiles the value of a key.
+    /// Compiles the regular expression that is the value of the config key `key`.
     ///
     /// - Throws: `ConfigError` that names the key.
     package init(_ text: String, of key: String) throws(ConfigError) {
@@ -13,7 +13,7 @@ extension JavaPattern {
         }
     }
 
-    /// Returns the error of a pattern in a config, or nil for a valid one.
+    /// Validates a config value as a regular expression. Returns the error, or nil if it is valid.
     static func check(_ value: ConfigValue) -> String? {
         problem(in: value.text ?? "").map { "Invalid regular expression: \($0)" }
     }

@@ -90,7 +90,8 @@ extension ConnectValue {
         }
     }
 
-    /// The value as a boolean: a nonzero number or the string `true`, ignoring case.
+    /// The value as a boolean: true for a number whose integer part is not zero, and for the string
+    /// `true` in any case.
     private var truth: Bool {
         get throws(DataError) {
             if case .string(let text) = self { return text.lowercased() == "true" }
@@ -102,7 +103,8 @@ extension ConnectValue {
 /// Returns the integer part, clamped to the type's range. NaN becomes 0.
 private func saturated<Number: FixedWidthInteger>(_ value: Double, _: Number.Type) -> Number {
     if value.isNaN { return 0 }
-    // `Double` may not represent `max` exactly, but it does represent `max + 1`.
+    // Compare with `-min`, which equals `max + 1`: `Double` represents it exactly, but may round
+    // `max`.
     if value >= -Double(Number.min) { return .max }
     return value <= Double(Number.min) ? .min : Number(value)
 }

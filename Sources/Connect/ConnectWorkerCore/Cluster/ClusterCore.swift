@@ -12,12 +12,13 @@ public struct ClusterCore: Sendable {
     public enum Effect: Sendable, Equatable {
         /// Write to the status topic.
         case write(StatusRecord)
-        /// Report to the group that everything revoked by the assignment has stopped.
+        /// Notify the group member that the connectors and tasks revoked by the assignment with
+        /// this number have stopped, so that it may rejoin.
         case released(UInt64)
         /// Pass the current connectors, tasks and config topic offset to the group member.
         case updateCatalog(ClusterCatalog)
-        /// Publish a connector's task configs through the leader, retrying while start `number`
-        /// still awaits them.
+        /// Write a connector's task configs to the config topic through the leader. Retry until
+        /// they are applied, or the connector start `number` that generated them is superseded.
         case publish(String, [[String: String]], number: UInt64)
         /// Change the level of a logger.
         case setLevel(String, level: String)
@@ -32,7 +33,8 @@ public struct ClusterCore: Sendable {
     package private(set) var assignment: GroupAssignment?
     /// The last generation in which the worker was a member.
     private var lastGeneration: Int32 = 0
-    /// The assignment that is waiting for the config topic to catch up.
+    /// The newest assignment, held back until this worker has read the config topic up to the
+    /// leader's offset.
     private var next: GroupAssignment?
     private var releasing: UInt64?
     private var isStopping = false
@@ -42,7 +44,7 @@ public struct ClusterCore: Sendable {
     /// The target states, including those of connectors whose config has not been read yet.
     private var targets = UTF8Dictionary<TargetState>()
     private var isLive = false
-    /// The catalog last passed to the group member.
+    /// The connectors, tasks and config topic offset that were last passed to the group member.
     private var lastCatalog: ClusterCatalog?
     private var writtenConnectors = UTF8Dictionary<RunStatus>()
     private var writtenTasks: [TaskID: RunStatus] = [:]
@@ -104,8 +106,8 @@ public struct ClusterCore: Sendable {
             setTasks(name, count)
             worker.apply(.tasks(name, configs))
         } else {
-            // Compaction left an incomplete set, so the connector's owner must rewrite all task
-            // configs.
+            // Log compaction removed some of the committed task configs. Drop all tasks and restart
+            // the connector, so that its owner writes them again.
             setTasks(name, 0)
             worker.apply(.tasks(name, []))
             worker.apply(.connector(name, config: config))
@@ -117,8 +119,8 @@ public struct ClusterCore: Sendable {
         for number in 0..<count { catalog.all.tasks.insert(TaskID(name, number)) }
     }
 
-    /// Returns the fencing that the leader must do before an exactly-once source's tasks may start,
-    /// or nil if none is needed.
+    /// Returns which producers of earlier tasks the leader must fence before an exactly-once
+    /// source's tasks may start, or nil if no fencing is pending.
     public func fencing(of name: String) -> FencingRound? {
         fencings.round(for: name, tasks: catalog.all.tasks.count { $0.belongs(to: name) })
     }
@@ -152,7 +154,8 @@ public struct ClusterCore: Sendable {
     /// Accepts a new assignment, which `update` applies.
     package mutating func assigned(_ new: GroupAssignment) { if !isStopping { next = new } }
 
-    /// Stops everything permanently. A `released` effect with `number` follows.
+    /// Stops all connectors and tasks for shutdown, and ignores later assignments. A `released`
+    /// effect with `number` follows once they have stopped.
     public mutating func stop(number: UInt64) {
         isStopping = true
         next = GroupAssignment(number: number, share: WorkSet(), generation: -1)
@@ -160,7 +163,8 @@ public struct ClusterCore: Sendable {
 
     // MARK: Status reporting
 
-    /// Publishes the changed task configs of a connector that has started.
+    /// Requests that the new task configs of a connector that has just started be written to the
+    /// config topic.
     public mutating func publish(_ change: ConfigChange, number: UInt64) {
         if case .tasks(let name, let configs) = change {
             effects.append(.publish(name, configs, number: number))
@@ -200,7 +204,8 @@ public struct ClusterCore: Sendable {
         return effects
     }
 
-    /// Deletes stale statuses, and marks the work that is waiting for a lost worker as unassigned.
+    /// As the leader, deletes the statuses of removed connectors and tasks, and marks as UNASSIGNED
+    /// those that are waiting for a departed worker to return.
     private mutating func lead(_ leadership: WorkerGroup.Leadership, _ new: GroupAssignment) {
         effects += statuses.leftovers(of: catalog.all).map { .write($0) }
         let trace =

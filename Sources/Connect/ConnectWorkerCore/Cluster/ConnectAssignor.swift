@@ -18,15 +18,16 @@ struct ConnectAssignor {
     struct Plan {
         var given: [String: WorkSet] = [:]
         var revoked: [String: WorkSet] = [:]
-        /// The work left unassigned until its worker returns or the delay expires.
+        /// The connectors and tasks of departed workers. They stay unassigned until their worker
+        /// returns or `scheduled.rebalance.max.delay.ms` expires.
         var waiting = WorkSet()
         var delay = Duration.zero
     }
 
     let maxDelay: Duration
-    /// The workers and their assignments after the last plan.
+    /// The workers and their assignments after the last rebalance that this leader computed.
     private(set) var workers: [Worker] = []
-    /// The assignments of lost workers, by URL.
+    /// The connectors and tasks of workers that have left the group, by the worker's URL.
     private var lost: [String: WorkSet] = [:]
     private var waitsUntil: ClientInstant?
 
@@ -63,7 +64,7 @@ struct ConnectAssignor {
         return plan
     }
 
-    /// Returns the work that more than one worker claims.
+    /// Returns the connectors and tasks that more than one worker reports as its own.
     private func doubles(_ members: [Worker]) -> WorkSet {
         var seen = WorkSet()
         return members.reduce(into: WorkSet()) { doubles, member in
@@ -123,7 +124,8 @@ struct ConnectAssignor {
         }
     }
 
-    /// Revokes work from workers that have more than their fair share.
+    /// Revokes connectors and tasks from workers that run more than an even share. The next
+    /// rebalance assigns them to other workers.
     private func balance(_ next: inout [Worker], held: [Worker], _ plan: inout Plan) {
         let old = Dictionary(held.map { ($0.id, $0.share) }, uniquingKeysWith: { $1 })
         for (index, count) in surplus(next.map(\.share.connectors.count)) {

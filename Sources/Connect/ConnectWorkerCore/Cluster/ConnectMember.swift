@@ -3,11 +3,11 @@ import KafkaProtocol
 internal import KafkaWire
 
 /// A worker's group membership (KIP-415). It joins the group, computes assignments when it is the
-/// leader, and reports its own assignment to its owner.
+/// leader, and outputs this worker's assignment.
 ///
-/// It rejoins only after the owner has stopped the revoked work (`released`), so no other worker
-/// starts that work early. A worker that cannot reach its coordinator for a session timeout revokes
-/// everything, since others may then run it.
+/// It rejoins only after the worker has stopped the revoked connectors and tasks (`released`), so
+/// no other worker starts them early. A worker that cannot reach its coordinator for a session
+/// timeout revokes everything, since others may then run it.
 package struct ConnectMember: MemberMachine {
     package struct Settings: Sendable {
         package var group: WorkerGroup.Settings
@@ -33,7 +33,8 @@ package struct ConnectMember: MemberMachine {
     }
 
     package enum Output: Sendable {
-        /// A new assignment. Call `released` with its number once all other work has stopped.
+        /// A new assignment. Call `released` with its number once all connectors and tasks that it
+        /// does not include have stopped.
         case assigned(GroupAssignment)
         case left
         /// A fatal error, which a retry would not fix.
@@ -48,7 +49,8 @@ package struct ConnectMember: MemberMachine {
     private var group: WorkerGroup
     package var outputs: [Output] = []
     private var lastNumber: UInt64 = 0
-    /// The number of the assignment whose revoked work has not stopped yet.
+    /// The number of the assignment whose revoked connectors and tasks are still stopping. The
+    /// member does not rejoin while it is set.
     private var releasing: UInt64?
     /// The time of the scheduled rebalance that reassigns a lost worker's work.
     private var reassignmentTime: ClientInstant?
@@ -133,14 +135,16 @@ package struct ConnectMember: MemberMachine {
         }
     }
 
-    /// When the session expires unless the coordinator receives another request.
+    /// When the coordinator may expire this worker's session, so that it must stop its connectors
+    /// and tasks. Nil during a rebalance, or if it has none.
     private var lostAt: ClientInstant? {
         guard member.isStable, !group.share.isEmpty else { return nil }
         return lastContact.map { $0 + settings.sessionTimeout }
     }
 
     private mutating func join(_ now: ClientInstant) throws(ClientError) {
-        // Do not rejoin before reading the config topic up to the assignment's offset.
+        // If the leader assigned nothing because it was behind in the config topic, do not rejoin
+        // before this worker has read up to the offset that the leader reported.
         if let assignment = group.assignment, assignment.isOutdated,
             group.catalog.offset < assignment.configOffset
         {

@@ -27,7 +27,7 @@ package struct WorkerGroup: Sendable {
         /// The URL of each connector's owner.
         package var connectors = UTF8Dictionary<String>()
         package var tasks: [TaskID: String] = [:]
-        /// The work that is waiting for a lost worker to return.
+        /// The connectors and tasks that stay unassigned while their departed worker may return.
         package var waiting = WorkSet()
     }
 
@@ -62,7 +62,8 @@ package struct WorkerGroup: Sendable {
         }
     }
 
-    /// Clears the worker's share, because all of its work has stopped or is about to.
+    /// Clears the worker's assignment, because all of its connectors and tasks have stopped or are
+    /// about to.
     package mutating func releaseAll() { share = WorkSet() }
 
     /// Records that another worker is the leader.
@@ -135,8 +136,9 @@ package struct WorkerGroup: Sendable {
         share = kind == .eager ? new.given : share.subtracting(new.revoked).union(new.given)
     }
 
-    /// Whether a rebalance is needed, because the leader's assignment missed connectors or tasks,
-    /// or revoked work that others must take over.
+    /// Whether the worker must rejoin the group: the set of connectors and tasks changed after the
+    /// leader's assignment, the assignment revoked work that others must take over, or the leader
+    /// was behind in the config topic.
     package var isOutdated: Bool {
         guard let assignment else { return true }
         return catalog.changedAt > assignment.configOffset || !assignment.revoked.isEmpty

@@ -62,7 +62,7 @@ package struct WorkerAssignment: Sendable, Equatable {
     }
 
     package init(_ bytes: [UInt8]) throws(WireError) {
-        // Bytes have no padding.
+        // Viewing the array as raw bytes is safe, because `UInt8` has no padding.
         var reader = unsafe WireReader(bytes.span.bytes)
         let version = try reader.readInt16()
         guard version >= 0 else { throw .unsupportedVersion(version) }
@@ -70,7 +70,7 @@ package struct WorkerAssignment: Sendable, Equatable {
         leaderID = try reader.readString(compact: false)
         leaderURL = try reader.readString(compact: false)
         configOffset = try reader.readInt64()
-        // Later fields may be missing.
+        // The remaining fields are optional: the eager protocol has no revoked list and no delay.
         if reader.remaining > 0 { given = try reader.readShare() }
         if reader.remaining > 0 { revoked = try reader.readShare() }
         if reader.remaining >= 4 { delayMs = try reader.readInt32() }
@@ -106,7 +106,7 @@ package struct WorkerMetadata: Sendable, Equatable {
     }
 
     package init(_ bytes: [UInt8]) throws(WireError) {
-        // Bytes have no padding.
+        // Viewing the array as raw bytes is safe, because `UInt8` has no padding.
         var reader = unsafe WireReader(bytes.span.bytes)
         let version = try reader.readInt16()
         guard version >= 0 else { throw .unsupportedVersion(version) }
@@ -118,7 +118,7 @@ package struct WorkerMetadata: Sendable, Equatable {
     }
 }
 
-/// The task number that denotes the connector itself.
+/// The task number that stands for the connector itself in an encoded assignment.
 private let connectorNumber: Int32 = -1
 
 extension WireWriter {

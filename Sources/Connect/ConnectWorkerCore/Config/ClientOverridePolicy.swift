@@ -9,7 +9,7 @@ public struct ClientOverridePolicy: Sendable {
     private static let allowlistKey = "connector.client.config.override.allowlist"
     private static let prefixes = ["producer.override.", "consumer.override.", "admin.override."]
 
-    /// The worker's keys for the policy.
+    /// The worker config keys that select the policy and its allowlist.
     static let keys: [PluginKey] = [
         .init(
             policyKey, .string, default: "All",
@@ -62,7 +62,8 @@ public struct ClientOverridePolicy: Sendable {
         }
     }
 
-    /// Checks a config that may have been stored under another policy.
+    /// Checks a connector's client overrides against the policy. A stored config needs this too,
+    /// since the policy may have changed after it was validated.
     ///
     /// - Throws: `ConfigError` for the first forbidden override.
     public func enforce(on config: [String: String]) throws(ConfigError) {

@@ -113,7 +113,8 @@ extension WorkerSettings.Mode {
 /// An internal topic that stores state shared by a group's workers.
 public struct StorageTopic: Sendable, Equatable {
     public var name: String
-    /// Nil for the broker's default, as with `replicationFactor`.
+    /// The partition count, or nil for the broker's default. The same applies to
+    /// `replicationFactor`.
     public let partitions: Int32?
     public let replicationFactor: Int16?
     /// The topic configs to create it with.

@@ -28,8 +28,8 @@ public struct ConfigCheck: Sendable {
     /// The keys that no component reads, usually misspellings.
     public private(set) var unknown: [String] = []
 
-    /// A connector's validation of individually valid values. Returns each offending key with its
-    /// error.
+    /// A connector's own check of its whole config, which runs after each value has passed its
+    /// individual check. Returns each offending key with its error.
     public typealias ConnectorValidation = ([String: String]) -> [(key: String, error: String)]
 
     /// Validates a config.
@@ -71,7 +71,8 @@ public struct ConfigCheck: Sendable {
         ConnectorKeys(catalog: catalog, worker: [:]).keys(kind)
     }
 
-    /// Returns whether a key's prefix assigns it to a client or to topic creation.
+    /// Returns whether a key is a client override or a `topic.creation.*` setting. Such keys are
+    /// not reported as unknown.
     private static func isDelegatedKey(_ name: String) -> Bool {
         ["producer.override.", "consumer.override.", "admin.override.", "topic.creation."]
             .contains { name.hasPrefix($0) }
@@ -130,7 +131,8 @@ public struct ConfigCheck: Sendable {
         }
     }
 
-    /// Replaces resolved values with their variables, also in error messages.
+    /// Hides the values that came from config providers, which may be secrets: shows the `${…}`
+    /// variable instead, also in error messages.
     private mutating func hideResolved(_ config: [String: String?], _ resolved: [String: String]) {
         for index in entries.indices {
             let name = entries[index].name

@@ -43,7 +43,8 @@ struct PluginKeys {
         }
     }
 
-    /// The errors that involve more than one key.
+    /// The errors of transforms that set `negate` without a predicate, or that name a predicate
+    /// missing from `predicates`.
     var errors: [(key: String, error: String)] {
         aliases("transforms").flatMap { alias -> [(key: String, error: String)] in
             let prefix = "transforms.\(alias)."

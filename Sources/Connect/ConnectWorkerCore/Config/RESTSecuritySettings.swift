@@ -4,7 +4,7 @@ public import KafkaText
 
 /// The worker's keys that protect its REST API.
 extension WorkerSettings {
-    /// The definitions of those keys.
+    /// The worker config keys for REST authentication, admin listeners and response headers.
     static let restSecurityKeys: [PluginKey] = [
         .init(
             "rest.extension.classes", .list, default: "", check: checkExtensions,
@@ -50,8 +50,9 @@ extension WorkerSettings {
     /// keys, as in Kafka.
     public var adminSecurity: [String: String] { tlsProperties(under: "admin.listeners.https.") }
 
-    /// Rejects Basic authentication for workers that do not sign their internal requests. Those
-    /// carry no password, so their endpoints would have to stay open.
+    /// Rejects a config that enables Basic authentication without `connect.protocol=sessioned`.
+    /// Requests between workers carry no password, so without signatures their endpoints would have
+    /// to stay unauthenticated.
     func checkInternalRequestsAreSigned() throws(ConfigError) {
         guard usesBasicAuth, !signsRequests else { return }
         throw .invalidValue(

@@ -14,7 +14,8 @@ public struct Secrets: Sendable {
             guard let value = resolved[name], value.count > 2 else { continue }
             if value != given {
                 values.append((value, given))
-                // The secret may be only part of the value, and may appear in a message on its own.
+                // Also redact the variable's own value: it may be only part of the config value,
+                // and may appear in a message on its own.
                 let parts = given.secretParts(in: value)
                 values += parts.filter { $0.secret.count > 2 }
             } else if Self.isPassword(name) {

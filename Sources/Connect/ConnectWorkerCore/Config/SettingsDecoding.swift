@@ -37,7 +37,8 @@ struct ShapeDecoder: Decoder {
         let shape: SettingsShape
         var allKeys: [Key] { [] }
 
-        /// Called only for optional properties.
+        /// Records the property as optional: a synthesized `init(from:)` calls `contains` only for
+        /// optional properties.
         func contains(_ key: Key) -> Bool {
             shape.note(key.stringValue) { $0.isOptional = true }
             return true

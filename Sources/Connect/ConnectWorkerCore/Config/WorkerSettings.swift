@@ -69,7 +69,8 @@ public struct WorkerSettings: Sendable {
             "topic.tracking.allow.reset", .boolean, default: "true",
             "Whether a connector's tracked topics can be reset through the REST API."),
     ]
-    /// Kafka keys that are accepted but have no effect in these settings.
+    /// Worker keys that are not reported as unknown, although they have no definition here. They
+    /// are ignored or read elsewhere.
     private static let idle: Set<String> = [
         "plugin.path", "plugin.discovery", "client.dns.lookup", "metric.reporters",
         "metrics.num.samples", "metrics.recording.level", "metrics.sample.window.ms",

@@ -6,12 +6,14 @@ import KafkaText
 /// leader fences as many producers as the last task count record lists, then records the new count.
 /// Only then do the tasks start.
 ///
-/// The records outlive their connector, so one that is recreated with the same name is also fenced.
+/// Task count records are kept when their connector is deleted, so its tasks are also fenced if it
+/// is recreated with the same name.
 struct FencingLedger: Sendable {
     private struct Entry {
         /// The number of tasks whose producers may have started, from the last task count record.
         var recorded: Int?
-        /// Whether new task configs were committed after that record.
+        /// Whether new task configs were committed after the last task count record, so that the
+        /// earlier tasks must be fenced.
         var isDue = false
         /// The number of task config commits.
         var generation = 0
@@ -34,7 +36,8 @@ struct FencingLedger: Sendable {
     func round(for connector: String, tasks: Int) -> FencingRound? {
         guard let entry = entries[connector], entry.isDue else { return nil }
         let earlier = entry.recorded ?? 0
-        // A single task that replaces a single task fences it implicitly.
+        // The leader fences nothing if one task replaces one task: the new producer has the same
+        // transactional id, and so fences the old one itself.
         return FencingRound(
             fenced: earlier == 1 && tasks == 1 ? 0 : earlier, recorded: tasks,
             generation: entry.generation)
@@ -45,7 +48,7 @@ struct FencingLedger: Sendable {
 public struct FencingRound: Sendable, Equatable {
     /// The number of producers to fence, starting with that of task 0.
     public var fenced: Int
-    /// The task count to record afterwards.
+    /// The new task count, which the leader writes to the config topic after fencing.
     public var recorded: Int
     /// The generation of the task configs. If it changes during fencing, the round is void.
     public var generation: Int

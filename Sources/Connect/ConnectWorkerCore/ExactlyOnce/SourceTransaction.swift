@@ -4,7 +4,8 @@ package import ClientCore
 package enum TransactionBoundary: Sendable, Equatable {
     /// After each batch from the source.
     case poll
-    /// This long after the transaction's first record, but never within a batch.
+    /// Commits this long after the transaction's first record, but never in the middle of a batch
+    /// from the source.
     case interval(Duration)
 
     /// Reads the boundary from a validated config.

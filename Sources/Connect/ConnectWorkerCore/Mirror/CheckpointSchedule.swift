@@ -12,7 +12,8 @@ package struct CheckpointSchedule: Sendable {
         syncs = syncInterval.map { ($0, $0) }
     }
 
-    /// The job that is due first. At a tie, checkpoints go first, because a sync commits them.
+    /// The job that is due first. At a tie, checkpoints are emitted first, because the group offset
+    /// sync commits the offsets from the latest checkpoints.
     package var next: (job: Job, due: Duration) {
         guard let syncs, syncs.due < checkpoints.due else {
             return (.emitCheckpoints, checkpoints.due)
@@ -20,7 +21,8 @@ package struct CheckpointSchedule: Sendable {
         return (.syncGroupOffsets, syncs.due)
     }
 
-    /// Records that a job starts at `now`, and schedules its next run. Missed runs are skipped.
+    /// Records that a job starts at `now`, and schedules its next run one interval after this one
+    /// was due, but not before `now`. Missed runs do not accumulate.
     package mutating func start(_ job: Job, now: Duration) {
         switch job {
         case .emitCheckpoints: checkpoints.due = max(checkpoints.due + checkpoints.interval, now)

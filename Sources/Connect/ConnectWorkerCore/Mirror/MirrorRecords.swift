@@ -27,7 +27,7 @@ public struct OffsetSync: Sendable, Equatable {
     }
 
     public init(key: [UInt8], value: [UInt8]) throws(WireError) {
-        // Bytes have no padding.
+        // Viewing the arrays as raw bytes is safe, because `UInt8` has no padding.
         var keys = unsafe WireReader(key.span.bytes)
         let topic = try keys.readString(compact: false)
         partition = TopicPartition(topic: topic, partition: try keys.readInt32())

@@ -17,7 +17,8 @@ public struct OffsetSyncWriter: Sendable {
     /// - Parameter maxLag: `offset.lag.max`, in records.
     public init(maxLag: Int64) { self.maxLag = maxLag }
 
-    /// Records that a record was written to the target cluster.
+    /// Tracks the source and target offsets of a replicated record, and queues them as an offset
+    /// sync if one is due.
     public mutating func note(_ sync: OffsetSync) {
         let known = partitions[sync.partition]
         var isDue = true
@@ -54,8 +55,8 @@ public struct OffsetSyncWriter: Sendable {
 /// Translates a source cluster offset to a target cluster offset from which a consumer misses no
 /// records.
 ///
-/// Consecutive syncs without gaps form a run, within which translation is exact. For each partition
-/// it keeps the newest run, and increasingly sparse older ones.
+/// Syncs whose source and target offsets both increase by one form a run, within which translation
+/// is exact. For each partition it keeps the newest run, and increasingly sparse older ones.
 public struct OffsetTranslation: Sendable {
     private struct Run {
         var first: OffsetSync
@@ -66,7 +67,7 @@ public struct OffsetTranslation: Sendable {
         var downstreamEnd: Int64 { first.downstream + more }
     }
 
-    /// The runs of each partition, newest first.
+    /// Each partition's runs (ranges of consecutive source and target offsets), newest first.
     private var runs: [TopicPartition: [Run]] = [:]
 
     public init() {}
@@ -74,7 +75,9 @@ public struct OffsetTranslation: Sendable {
     /// Applies a sync. Syncs must be applied in the order in which they were written.
     public mutating func read(_ sync: OffsetSync) {
         guard let newest = runs[sync.partition]?.first, newest.upstreamEnd < sync.upstream else {
-            // The topic was recreated, or replication restarted from an earlier offset.
+            // Start the partition's history with this sync. Either it is the first, or the source
+            // offset did not advance because the topic was recreated or replication restarted
+            // earlier.
             runs[sync.partition] = [Run(first: sync)]
             return
         }
@@ -86,8 +89,8 @@ public struct OffsetTranslation: Sendable {
         thin(sync.partition)
     }
 
-    /// Drops each run whose removal leaves a gap no larger than the gap's distance from the newest
-    /// run.
+    /// Bounds memory by dropping older offset ranges (runs). A run is dropped if the resulting gap
+    /// in source offsets is no larger than the gap's distance from the newest run.
     private mutating func thin(_ partition: TopicPartition) {
         let old = runs[partition] ?? []
         guard let newest = old.first else { return }
@@ -110,7 +113,8 @@ public struct OffsetTranslation: Sendable {
             return nil
         }
         if offset <= run.upstreamEnd { return run.first.downstream + offset - run.first.upstream }
-        // Either side may have gaps after the run, so only the next offset is safe.
+        // The offset is past the last known mapping, and either partition may have offset gaps
+        // after it. Only the next target offset is sure not to skip records.
         return run.downstreamEnd + 1
     }
 }

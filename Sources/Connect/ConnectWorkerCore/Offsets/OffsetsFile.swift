@@ -91,7 +91,8 @@ private struct JavaWriter {
         bytes.append(TypeCode.array)
         if hasBytesClass {
             bytes.append(TypeCode.reference)
-            // The first two handles are the map's class and the map.
+            // Refer back to the `byte[]` class descriptor, which has the third handle, after the
+            // `HashMap` class and the map itself.
             number(OffsetsFile.firstHandle + 2)
         } else {
             beginClass(OffsetsFile.bytesClass, OffsetsFile.bytesVersion, flags: 2, fields: 0)

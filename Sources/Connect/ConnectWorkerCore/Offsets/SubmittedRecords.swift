@@ -14,11 +14,12 @@ public struct SubmittedRecords<Partition: Hashable & Sendable, Position: Sendabl
         let partition: Partition
         var positions: [Position] = []
         var isAcknowledged: [Bool] = []
-        /// The number of entries at the front that have been dequeued.
+        /// The number of acknowledged entries at the front of the arrays that have not been removed
+        /// yet.
         var taken = 0
         /// The ticket number of the arrays' first entry.
         var first: UInt64 = 0
-        /// The last dequeued offset that `takeCommittable` has not returned yet.
+        /// The offset at the end of the acknowledged prefix, until `takeCommittable` returns it.
         var committable: Position?
 
         /// Dequeues the acknowledged prefix to bound memory, since commits may be minutes apart.
@@ -27,7 +28,8 @@ public struct SubmittedRecords<Partition: Hashable & Sendable, Position: Sendabl
                 committable = positions[taken]
                 taken += 1
             }
-            // Compact only when at least half is dequeued, which amortizes the copy.
+            // Remove the acknowledged prefix only once it is at least half of the arrays, which
+            // amortizes the copy.
             if taken * 2 >= positions.count {
                 positions.removeFirst(taken)
                 isAcknowledged.removeFirst(taken)
@@ -39,7 +41,8 @@ public struct SubmittedRecords<Partition: Hashable & Sendable, Position: Sendabl
 
     private var queues: [Queue] = []
     private var places: [Partition: Int] = [:]
-    /// The queue of the last record. It avoids hashing, since most sources have one partition.
+    /// The source partition of the last submitted record, and the index of its queue. It saves a
+    /// hash lookup per record, since most sources have one partition.
     private var last: (partition: Partition, queue: Int)?
     /// The number of records that Kafka has not acknowledged.
     public private(set) var unacknowledged = 0

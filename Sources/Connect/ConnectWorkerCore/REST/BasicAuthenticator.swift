@@ -34,7 +34,8 @@ public struct BasicAuthenticator: Sendable {
         guard !modules.isEmpty else {
             throw Self.invalid("The JAAS file \(path) has no KafkaConnect entry: add one")
         }
-        // Control flags make no difference: JAAS ignores this module when it rejects a user.
+        // Accept the users of all listed modules, whatever their control flags (`required`, …): in
+        // Kafka, JAAS ignores a `PropertyFileLoginModule` that rejects a user.
         for module in modules {
             guard module.className.hasSameBytes(as: Self.loginModule) else {
                 throw Self.invalid(
@@ -48,7 +49,8 @@ public struct BasicAuthenticator: Sendable {
         }
     }
 
-    /// Returns whether an `Authorization` header has the exact bytes of a user and its password.
+    /// Returns whether an `Authorization` header holds the Basic credentials of a known user. The
+    /// name and password are compared byte for byte.
     public func accepts(_ authorization: String?) -> Bool {
         guard let header = authorization?.utf8,
             String(decoding: header.prefix(6), as: UTF8.self).lowercased() == "basic "
@@ -68,7 +70,8 @@ public struct BasicAuthenticator: Sendable {
         do throws(PropertiesError) { entries = try PropertiesFile.parse(text) } catch {
             throw invalid("The credentials file \(path) is malformed in line \(error.line)")
         }
-        // The first colon of a header ends the user name, so a name with a colon never matches.
+        // Skip user names that are empty or contain a colon. In Basic credentials the first colon
+        // ends the name, so the latter could never authenticate.
         let users = UTF8Dictionary(entries.map { ($0.key, $0.value) })
             .filter { !$0.key.isEmpty && !$0.key.utf8.contains(UInt8(ascii: ":")) }
         guard !users.isEmpty else {

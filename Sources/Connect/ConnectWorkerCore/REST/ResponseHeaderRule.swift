@@ -3,7 +3,7 @@ import KafkaText
 
 /// One rule of `response.http.headers.config` (KIP-577), such as `add X-Frame-Options: DENY`.
 public struct ResponseHeaderRule: Sendable, Equatable {
-    /// The worker's key for the rules.
+    /// The worker config key that lists the headers to add to REST responses.
     static let key = "response.http.headers.config"
 
     /// Whether the rule replaces earlier values of the header (`set`) or appends one (`add`).

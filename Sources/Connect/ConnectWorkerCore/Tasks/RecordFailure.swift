@@ -39,14 +39,16 @@ public struct ErrorSettings: Sendable, Equatable {
     public var maxDelay: Int64 = 60_000
     /// Whether tolerated failures are logged.
     public var logsFailures = false
-    /// Whether those log entries include the record's coordinates.
+    /// Whether the log entry for a skipped record includes its location, such as its topic,
+    /// partition and offset (`errors.log.include.messages`).
     public var logsRecords = false
 
     public init() {}
 }
 
-/// Exponential backoff that starts at 300 ms and doubles. Beyond the maximum it adds jitter, so
-/// that tasks do not all retry at once.
+/// Exponential backoff that starts at 300 ms and doubles. Once that would exceed the maximum, each
+/// delay is random between half the maximum and the maximum, so that tasks do not all retry at
+/// once.
 public struct RetryDelays: Sendable {
     private static let first: Int64 = 300
     private let longest: Int64

@@ -58,8 +58,9 @@ public struct SinkOffsets: Sendable {
         }
     }
 
-    /// Filters the offsets that a connector reports as committable. Drops those beyond the
-    /// delivered offset, and those of partitions not in `asked`.
+    /// Returns the offsets from a sink connector's `answer` that may be committed. Drops those
+    /// beyond the delivered offsets in `asked`, those not beyond the last commit, and those of
+    /// partitions that are revoked or not in `asked`.
     public func committable(
         _ answer: [TopicPartition: Int64], of asked: [TopicPartition: Int64]
     ) -> [TopicPartition: Int64] {
@@ -76,7 +77,8 @@ public struct SinkOffsets: Sendable {
         for (partition, offset) in offsets { partitionStates[partition]?.committed = offset }
     }
 
-    /// Discards the deliveries since the last commit, for when a connector fails to confirm them.
+    /// Resets each partition's delivered offset to its last commit, so that the records in between
+    /// are redelivered after the sink connector fails to flush them.
     ///
     /// - Returns: the offsets to seek to.
     public mutating func rewind() -> [TopicPartition: Int64] {

@@ -6,7 +6,8 @@ import KafkaText
 public struct TopicRules: Sendable {
     /// The settings to create a topic with.
     public struct Rule: Sendable, Equatable {
-        /// Nil for the broker's default, as with `replicationFactor`.
+        /// The partition count, or nil for the broker's default. The same applies to
+        /// `replicationFactor`.
         public var partitions: Int32?
         public var replicationFactor: Int16?
         public var configs: [String: String] = [:]

@@ -59,7 +59,8 @@ public enum ConfigRecord: Sendable, Equatable {
             PlainJSON.bytes(.map(["properties": APIBody.properties(config)]))
         case .commit(_, let count): PlainJSON.bytes(.map(["tasks": .int64(Int64(count))]))
         case .target(_, let state?):
-            // Workers before Kafka 3.5 do not support the STOPPED state.
+            // Write STOPPED as PAUSED in `state`, because workers before Kafka 3.5 do not support
+            // it. Newer workers read `state.v2`.
             PlainJSON.bytes(
                 .map([
                     "state": .string((state == .stopped ? .paused : state).rawValue),

@@ -25,7 +25,8 @@ public struct StatusStore: Sendable {
         }
     }
 
-    /// Returns whether another worker has taken over from the record's writer.
+    /// Returns whether a status record must be ignored: it is an UNASSIGNED or FAILED status from a
+    /// previous owner, and another worker has since taken over the connector or task.
     func isOutdated(_ record: StatusRecord) -> Bool {
         switch record {
         case .connector(let name, let status?): status.isLate(after: connectors[name])
@@ -87,7 +88,8 @@ extension AssignedStatus {
         guard let known, known.workerID != workerID else { return false }
         return switch status.state {
         case .unassigned: known.status.state == .running && known.generation >= generation
-        // For example, the failure of a partitioned worker whose producer was fenced.
+        // Ignore a failure from an older generation, such as that of a partitioned worker whose
+        // producer was fenced.
         case .failed: known.generation > generation
         default: false
         }

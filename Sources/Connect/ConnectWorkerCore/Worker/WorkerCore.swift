@@ -21,23 +21,23 @@ public struct WorkerCore: Sendable {
         /// Run a task. Call `taskIsRunning` once it has started and `taskEnded` when it ends, both
         /// with `run`.
         case startTask(TaskID, config: [String: String], run: UInt64, isPaused: Bool)
-        /// Pause a run's record processing until `resumeTask`.
+        /// Pause the record processing of the task instance `run` until `resumeTask`.
         case pauseTask(run: UInt64)
         case resumeTask(run: UInt64)
         case stopTask(run: UInt64)
-        /// The connector has settled: no requested operation is in progress. `failure` is its
-        /// startup error, if any.
+        /// Resume the caller `waiter`: the connector and its tasks have finished the requested
+        /// starts and stops. `failure` is the connector's startup error, if any.
         case settled(waiter: UInt64, failure: String?)
     }
 
     struct TaskState: Sendable {
         var status = RunStatus(.unassigned)
-        /// The active run, if any.
+        /// The number that identifies the task's running instance, or nil if it is not running.
         var run: UInt64?
         var isStopping = false
-        /// Whether the task should start as soon as it has no active run.
+        /// Whether the task should start as soon as its previous instance, if any, has ended.
         var isDue = true
-        /// Whether the run was last instructed to pause.
+        /// Whether the task's running instance was last instructed to pause.
         var isPaused = false
     }
 
@@ -47,10 +47,12 @@ public struct WorkerCore: Sendable {
         var status = RunStatus(.unassigned)
         /// Whether the connector should start as soon as its target state is `started`.
         var isDue = true
-        /// The number of the start in progress. Cleared when its task configs are applied.
+        /// The number that identifies the connector's start in progress, or nil if there is none.
+        /// It is cleared when the resulting task configs are applied, or the start fails.
         var start: UInt64?
         var lastStart: UInt64?
-        /// The error of the last start, kept until the waiters are notified.
+        /// The error of the connector's last start, kept until the callers that wait for it are
+        /// notified.
         var startFailure: String?
         /// The connector config that the task configs were generated from.
         var appliedConfig: [String: String]?
@@ -155,15 +157,15 @@ public struct WorkerCore: Sendable {
         }
     }
 
-    /// Whether all active runs belong to this worker's assignment.
+    /// Whether all tasks that are not assigned to this worker have stopped.
     public var hasReleasedUnassigned: Bool { runs.values.allSatisfy { owns($0) } }
 
     /// Returns whether a connector is assigned to this worker.
     public func owns(_ connector: String) -> Bool { share?.connectors.contains(connector) ?? true }
     public func owns(_ task: TaskID) -> Bool { share?.tasks.contains(task) ?? true }
 
-    /// Regenerates a connector's task configs, unless it has been restarted since start `number`.
-    /// Unchanged tasks keep running.
+    /// Regenerates the task configs of a running connector, unless it has started again since the
+    /// start identified by `number`. If the configs are unchanged, the tasks keep running.
     public mutating func refresh(_ name: String, after number: UInt64) {
         guard let connector = connectors[name], connector.lastStart == number, owns(name),
             connector.status.state == .running
@@ -172,7 +174,8 @@ public struct WorkerCore: Sendable {
         settle(name)
     }
 
-    /// Returns whether start `number` is still waiting for its task configs.
+    /// Returns whether the connector start identified by `number` is still in progress, which it is
+    /// until its task configs have been applied.
     public func awaitsTasks(_ name: String, number: UInt64) -> Bool {
         connectors[name]?.start == number
     }
@@ -195,8 +198,8 @@ public struct WorkerCore: Sendable {
         settle(name)
     }
 
-    /// Requests a `settled` effect for `waiter`. It is emitted immediately if no operation is in
-    /// progress.
+    /// Requests a `settled` effect for `waiter` once the connector and its tasks have finished the
+    /// requested starts and stops, or immediately if none is in progress.
     public mutating func whenSettled(_ name: String, waiter: UInt64) {
         guard connectors[name] != nil else {
             effects.append(.settled(waiter: waiter, failure: nil))
@@ -235,12 +238,13 @@ public struct WorkerCore: Sendable {
         return nil
     }
 
-    /// Compares by bytes: `==` would miss a change between two Unicode spellings of a path.
+    /// Returns whether two configs are equal, comparing values by bytes: `==` would miss a change
+    /// between two Unicode spellings of a path.
     private static func haveSameValues(_ a: [String: String], _ b: [String: String]) -> Bool {
         a.mapValues { UTF8Key($0) } == b.mapValues { UTF8Key($0) }
     }
 
-    /// Reports that a run is processing records or is paused.
+    /// Reports that the task instance `run` is processing records or is paused.
     public mutating func taskIsRunning(run: UInt64, isPaused: Bool) {
         guard let id = runs[run], connectors[id.connector]?.tasks[id.number].isStopping == false
         else { return }
@@ -248,7 +252,7 @@ public struct WorkerCore: Sendable {
             RunStatus(isPaused ? .paused : .running)
     }
 
-    /// Reports that a run has stopped or failed.
+    /// Reports that the task instance `run` has stopped or failed.
     public mutating func taskEnded(run: UInt64, failure: RunFailure?) {
         guard let id = runs.removeValue(forKey: run), var task = task(id) else { return }
         // Ignore a failure during shutdown, since the task is no longer wanted here.
@@ -258,7 +262,8 @@ public struct WorkerCore: Sendable {
             task.status = RunStatus(.unassigned)
         }
         task.run = nil
-        // A stopped task may have been requested again in the meantime.
+        // Let a task that the worker stopped start again, in case it was restarted or reassigned to
+        // this worker in the meantime.
         if task.isStopping { task.isDue = true }
         task.isStopping = false
         connectors[id.connector]?.tasks[id.number] = task
@@ -308,7 +313,7 @@ public struct WorkerCore: Sendable {
         effects += waiters.map { Effect.settled(waiter: $0, failure: failure) }
     }
 
-    /// Stops all of a connector's tasks. Returns whether none has an active run.
+    /// Requests that all of a connector's tasks stop. Returns whether all have already ended.
     private mutating func stopAllTasks(_ name: String) -> Bool {
         let numbers = connectors[name]?.tasks.indices ?? 0..<0
         for number in numbers { stopTask(TaskID(name, number)) }
@@ -331,7 +336,7 @@ public struct WorkerCore: Sendable {
         connectors[name]?.status = RunStatus(.stopped)
     }
 
-    /// Pauses or resumes runs to match the connector's target state.
+    /// Pauses or resumes a connector's running tasks to match its target state.
     private mutating func applyTargetState(_ name: String) {
         guard let connector = connectors[name] else { return }
         let isPaused = connector.target == .paused
@@ -345,8 +350,8 @@ public struct WorkerCore: Sendable {
         }
     }
 
-    /// Starts the tasks that are due. Returns false if one must still wait for its previous run to
-    /// end.
+    /// Starts a connector's new and restarted tasks. Returns false if one must still wait for its
+    /// previous instance to end.
     private mutating func startTasks(_ name: String) -> Bool {
         guard let connector = connectors[name] else { return true }
         var isDone = true

@@ -27,7 +27,8 @@ extension WorkerCore {
         known(name).map { $0.target == .stopped && $0.tasks.isEmpty } ?? false
     }
 
-    /// Returns whether a run should continue, according to the worker's current state.
+    /// Returns whether the task instance `run` should continue: it is still assigned to this
+    /// worker, is not stopping, and its config is not being replaced.
     public func isWanted(run: UInt64) -> Bool {
         guard let id = runs[run], owns(id), let connector = known(id.connector),
             !connector.replacesTasks, connector.tasks.indices.contains(id.number)

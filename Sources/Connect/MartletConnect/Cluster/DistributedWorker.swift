@@ -105,8 +105,8 @@ public final class DistributedWorker: Sendable {
         }
     }
 
-    /// Ensures that the group runs connectors with these configs. Only the current leader writes
-    /// them.
+    /// Creates or updates the connectors with these configs in the background, checking every 500
+    /// ms until the config topic has them. A worker writes them only while it is the leader.
     func keep(_ configs: [[String: String]]) {
         let (api, cluster) = (api, cluster)
         Task {

@@ -112,7 +112,8 @@ extension WorkerCluster {
                 "This worker is still starting up and has not been able to read a session key from "
                     + "the config topic yet")
         }
-        // Signing both values again prevents the comparison's timing from leaking the signature.
+        // Compare the HMACs of the expected and the given signature, so that the comparison's
+        // timing does not leak the expected one.
         guard key.sign(key.sign(body)) == key.sign(given) else {
             throw APIError(403, "Internal request contained invalid signature.")
         }

@@ -75,7 +75,8 @@ final class GroupMemberRunner: Sendable {
             member.leave()
             return ((), true)
         }
-        // An unreachable coordinator detects the departure when the session times out.
+        // Wait at most 5 s for LeaveGroup. If the coordinator is unreachable, it removes the worker
+        // when the session times out.
         loop.at(ClientLoop<ConnectMember>.now + .seconds(5)) { [departure] in departure.end() }
         await withCheckedContinuation { continuation in
             let isOver = departure.state.withLock { state in

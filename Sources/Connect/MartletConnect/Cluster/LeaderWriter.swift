@@ -18,7 +18,7 @@ final class LeaderWriter: Sendable {
         self.settings = settings
     }
 
-    /// Fences earlier leaders.
+    /// Fences earlier leaders by initializing a new producer with the group's transactional id.
     func claim() async throws {
         try await mutex.take {
             await drop()
@@ -41,8 +41,8 @@ final class LeaderWriter: Sendable {
 
     /// Writes the records atomically and returns their metadata.
     ///
-    /// - Throws: `ClientError`. A worker that is still the leader may retry, which claims the topic
-    ///   again.
+    /// - Throws: `ClientError`. A worker that is still the leader may retry, which creates a new
+    ///   producer and fences other writers again.
     func write(_ records: [ProducerRecord]) async throws -> [RecordMetadata] {
         try await mutex.take {
             let outcome = await result {

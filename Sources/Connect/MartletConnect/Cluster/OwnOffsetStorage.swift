@@ -86,7 +86,8 @@ final class OwnOffsetTopics: Sendable {
         var topic = settings.storageTopic("offset")
         let commonLocation = Location(topic: topic.name, servers: worker["bootstrap.servers"] ?? "")
         let given = config["offsets.storage.topic"] ?? ""
-        // A transaction cannot span clusters, so offsets go to the same cluster as the records.
+        // With exactly-once support, offsets are stored in the cluster that the connector produces
+        // to, even without `offsets.storage.topic`: a transaction cannot span clusters.
         let isElsewhere = settings.exactlyOnceSources == .enabled
         guard !given.isEmpty || isElsewhere else { return common }
         if !given.isEmpty { topic.name = given }

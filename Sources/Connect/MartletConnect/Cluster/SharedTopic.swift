@@ -14,7 +14,8 @@ final class SharedTopic: Sendable {
     private struct State {
         var waits: [UInt64: Waiter] = [:]
         var lastWait: UInt64 = 0
-        /// The offsets up to which records have been passed to `read`.
+        /// For each partition, the offset up to which records have been consumed and passed to the
+        /// `read` callback.
         var positions: [TopicPartition: Offset] = [:]
         var reading: Task<Void, Never>?
         var isClosed = false
@@ -28,7 +29,8 @@ final class SharedTopic: Sendable {
     private let log: Logger
     private let producer: Producer
     private let consumer: Consumer
-    /// Lists end offsets that include records of open transactions.
+    /// The client for listing the topic's high watermarks. The `read_committed` consumer's end
+    /// offsets would exclude open transactions.
     private let admin: Admin
     private let read: @Sendable ([ConsumerRecord]) -> Void
     private let state = Mutex(State())
@@ -94,7 +96,7 @@ final class SharedTopic: Sendable {
                         + "\(topic.replicationFactorKey) to at most the number of brokers"
                 )
             case .topicAuthorizationFailed, .clusterAuthorizationFailed:
-                // The topic may exist anyway.
+                // Continue without permission to create the topic, since it may already exist.
                 log.warning("cannot create topic \(topic.name): \(error)")
             default: throw error
             }
@@ -123,8 +125,8 @@ final class SharedTopic: Sendable {
                     read(Array(batch.records))
                     state.withLock { $0.positions[batch.partition] = batch.nextOffset }
                 }
-                // Records alone do not reach every end offset: the log may end with a transaction
-                // marker.
+                // While callers wait for end offsets, also advance to the consumer's positions: the
+                // log may end with a transaction marker, which is not returned as a record.
                 if state.withLock({ !$0.waits.isEmpty }) {
                     let positions = consumer.positions.mapValues(\.offset)
                     state.withLock { $0.positions.merge(positions) { max($0, $1) } }

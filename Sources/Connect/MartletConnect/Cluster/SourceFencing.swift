@@ -6,8 +6,8 @@ import SimpleHTTP
 /// Zombie fencing (KIP-618). Before the tasks of an exactly-once source start, the leader fences
 /// the producers of earlier tasks, which may still run on any worker.
 extension WorkerCluster {
-    /// Returns the group operations that an exactly-once source task needs, or nil if exactly-once
-    /// support is not enabled.
+    /// Returns the offset storage and the fencing steps that an exactly-once source task needs
+    /// before it writes, or nil if exactly-once support is not enabled.
     ///
     /// - Parameter config: the connector config, with its variables resolved.
     func takeover(
@@ -65,8 +65,8 @@ extension WorkerCluster {
     ///
     /// - Throws: `APIError` 409 if the task configs change again during fencing, or `ClientError`.
     func fence(_ name: String) async throws {
-        // Rounds are serialized, or a second round would fence a task that the first one allowed to
-        // start.
+        // Handle one fencing request per connector at a time, or a second request would fence a new
+        // task that the first one allowed to start.
         try await fencingMutex(of: name).take {
             try await configs.refresh()
             let round = worker.updateCluster { cluster, _ in cluster.fencing(of: name) }

@@ -42,7 +42,8 @@ final class TopicOffsetStorage: TransactionalOffsets {
     func store(
         _ connector: String, _ offsets: [(partition: ConnectMap, offset: ConnectMap?)]
     ) async throws {
-        // Do not wait to read them back: another source's open transaction may precede them.
+        // Wait only for the acknowledgement, not until this worker has consumed the offsets:
+        // another source's open transaction may block the `read_committed` consumer.
         try await topic.send(records(connector, offsets))
     }
 

@@ -26,9 +26,11 @@ final class WorkerCluster: Sendable {
     private let link: GroupMemberRunner
     /// Signals changes of the worker's assignment and of the leader.
     let assignments = AsyncCondition()
-    /// Nil if the leader writes without transactions, like any other worker.
+    /// The transactional producer with which the leader writes to the config topic. Nil if
+    /// `exactly.once.source.support` is disabled, in which case the leader uses no transactions.
     private let leader: LeaderWriter?
-    /// One mutex per connector, which serializes its fencing rounds.
+    /// One mutex per connector, so that the leader handles its zombie fencing requests one at a
+    /// time.
     private let fencings = Mutex(UTF8Dictionary<AsyncMutex>())
     private let keyRenewalTask = Mutex<Task<Void, Never>?>(nil)
     private let allStopped = AsyncStream<Void>.makeStream()
@@ -242,7 +244,8 @@ final class WorkerCluster: Sendable {
         }
     }
 
-    /// Rotates the session key before it expires, for as long as this worker is the leader.
+    /// Restarts the background task that replaces the session key when it expires, or cancels it if
+    /// this worker is no longer the leader.
     private func keepKey() {
         keyRenewalTask.withLock { keeper in
             keeper?.cancel()

@@ -36,14 +36,16 @@ struct WorkerRequest: Sendable {
             headers.append((Self.signatureHeader, Base64.encode(signature)))
             headers.append((Self.algorithmHeader, Self.algorithm))
         }
-        // Workers of earlier releases advertise IPv6 addresses without brackets.
+        // Parse and reformat the URL's host and port, because workers of earlier releases advertise
+        // IPv6 addresses without brackets.
         let start = url.firstRange(of: "://")?.upperBound ?? url.startIndex
         let path = url[start...].drop { $0 != "/" }
         let address = try HTTPListenerAddress(String(url[..<path.startIndex]), of: "listeners")
         var call = try HTTPCall(method, url: address.url + path, headers: headers, body: body)
         call.timeout = Self.timeout
         call.maxResponseBytes = Self.maxResponseBytes
-        // The context is not cached: these requests are rare, and certificate files can change.
+        // Create a TLS context for each request: these requests are rare, and certificate files can
+        // change.
         call.tls = try address.isEncrypted ? tls.makeContext() : nil
         do throws(HTTPFailure) { return try await call.send() } catch {
             throw RunFailure("the request to \(url) failed: \(error)")

@@ -60,7 +60,8 @@ public struct TaskContext: Sendable {
         skipped = SkippedRecords(id, log)
     }
 
-    /// Counts a failed record that the connector drops by its own settings.
+    /// Counts a failed record that the connector skips because of its own settings, rather than
+    /// `errors.tolerance`.
     ///
     /// - Parameter location: the record's coordinates, for the log.
     package func countSkipped(_ location: @autoclosure () -> String) { skipped.add(location()) }
@@ -176,7 +177,7 @@ extension SinkConnector {
     public func close(_ partitions: [TopicPartition]) async {}
 }
 
-/// Records of a write that the other system rejects because of their content.
+/// The records of a `write` call that the external system rejects because of their content.
 ///
 /// `errors.tolerance=all` drops them. For a failure that would hit any record, such as an outage or
 /// a missing permission, throw `RetriableError` or `RunFailure` instead.

@@ -5,8 +5,8 @@ import Foundation
 package struct TimeZoneOffsets: Sendable {
     private let zone: TimeZone
     private let isUTC: Bool
-    /// Offsets change only on quarter-hour boundaries, so one lookup serves all records in a
-    /// quarter hour.
+    /// A quarter hour in milliseconds. A zone's UTC offset changes only on such boundaries, so one
+    /// lookup serves all records in a quarter hour.
     private static let quarter: Int64 = 900_000
     private var cached: (quarter: Int64, offset: Int64)?
 
@@ -53,7 +53,8 @@ package struct TimeZoneOffsets: Sendable {
     /// from before the transition.
     package func instant(localMicroseconds local: Int64) -> Int64 {
         let second = Self.second(of: local)
-        // No offset reaches a day, so this is the offset after any transition near `local`.
+        // Look up the UTC offset one day later. Offsets are less than a day, so this is the offset
+        // after any daylight saving transition near `local`.
         let later = offset(atSecond: second + 86_400)
         return local &- offset(atSecond: second - later) * 1_000_000
     }

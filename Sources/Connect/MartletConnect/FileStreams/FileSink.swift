@@ -46,7 +46,8 @@ actor FileSink: SinkConnector {
         }
     }
 
-    /// The files that a task of this process has opened, and may be writing a line to.
+    /// The files that a task of this process has opened. Only the first task to open a file
+    /// terminates a partial last line; later, that line may be another task's write in progress.
     private static let openedPaths = Mutex(UTF8Set())
 
     /// Terminates a partial line left by a killed process, which would corrupt the next record. An

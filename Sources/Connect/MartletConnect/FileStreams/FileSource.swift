@@ -49,7 +49,8 @@ struct FileSource: SourceConnector {
             batchSize: Int(settings.batchSize), log: task.log)
     }
 
-    /// Standard input cannot be read again.
+    /// Supports exactly-once delivery for a file, but not for standard input, which cannot be read
+    /// again from an offset.
     static func deliversExactlyOnce(_ settings: Settings) -> Bool? {
         settings.file?.isEmpty == false
     }

@@ -29,7 +29,8 @@ struct FileTail {
     private var buffer = [UInt8](repeating: 0, count: 64 << 10)
     /// The unterminated last line of a rotated file.
     private var lastLine: String?
-    /// Whether a rotation was detected at the end of the old file.
+    /// Whether the path referred to a new file at the last check. The old file is read once more
+    /// before switching to the new one.
     private var isReplaced = false
     /// Whether the missing file has already been logged.
     private var isAwaited = false

@@ -47,7 +47,8 @@ struct MirrorCheckpoints: SourceConnector {
         _ settings: MirrorSettings, atMost count: Int
     ) async throws -> [[String: String]] {
         guard settings.isEnabled, settings.emitsCheckpoints, settings.emitsSyncs else { return [] }
-        // A stored config is not validated again.
+        // Check the regular expressions here too, because a config from the config topic is not
+        // validated again.
         if let invalid = settings.patternErrors.first { throw RunFailure(invalid.error) }
         let log = Logger(label: "martlet.connect.mirror")
         let groups = try await MirrorClients.with(settings, log) { source, _ in
@@ -128,7 +129,9 @@ struct MirrorCheckpoints: SourceConnector {
                 let topic = policy.remoteTopic(partition.topic, of: settings.source)
                 let remote = TopicPartition(topic: topic, partition: partition.partition)
                 let old = lastEmitted[group]?[remote]
-                // Only an older offset sync may remain; that must not rewind the group.
+                // Emit a checkpoint only if the translated offset advanced or the group itself
+                // rewound. Dropping old offset syncs can lower a translation, which must not rewind
+                // the group.
                 guard old.map({ upstream < $0.upstream || downstream > $0.downstream }) ?? true
                 else { continue }
                 let checkpoint = Checkpoint(
@@ -172,7 +175,8 @@ struct MirrorCheckpoints: SourceConnector {
         guard !new.isEmpty else { return }
         let offsets = new.mapValues { CommittedOffset(Offset($0.downstream)) }
         for reply in try await target.alterGroupOffsets(group, offsets).values {
-            // A member has joined the group in the meantime.
+            // Only log a failed commit: it is expected if a consumer has joined the group in the
+            // target cluster since the check above.
             if case .failure(let error) = reply {
                 log.info(
                     """

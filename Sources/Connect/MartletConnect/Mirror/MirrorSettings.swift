@@ -245,7 +245,8 @@ extension MirrorSettings {
         return errors + settings.patternErrors
     }
 
-    /// The patterns that cannot be compiled, and would therefore match nothing.
+    /// The errors of the topic, group and config filters whose regular expressions do not compile,
+    /// and would therefore match nothing.
     var patternErrors: [(key: String, error: String)] {
         let lists: [(key: CodingKeys, patterns: [String])] = [
             (.topics, topics), (.groups, groups), (.topicsExclude, topicsExclude),
@@ -324,7 +325,7 @@ extension String {
 }
 
 extension Duration {
-    /// Returns an interval clamped so that a task can sleep for it. Users set the maximum integer
-    /// to mean "never".
+    /// Returns an interval clamped to between 1 s and `Int32.max` s, so that sleeping for it cannot
+    /// overflow. Users set the maximum integer to mean "never".
     static func interval(seconds: Int) -> Duration { .seconds(max(1, Int32(clamping: seconds))) }
 }

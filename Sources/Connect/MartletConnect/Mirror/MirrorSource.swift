@@ -16,7 +16,8 @@ struct MirrorSource: SourceConnector {
     private let syncs: SharedTopic?
     private let pairs: PendingOffsetSyncs
 
-    /// The offset syncs that `delivered` records for the polling loop to write.
+    /// The offset syncs of acknowledged records, queued until the polling loop writes them to the
+    /// offset-syncs topic.
     fileprivate final class PendingOffsetSyncs: Sendable {
         let writer: Mutex<OffsetSyncWriter>
         init(_ maxLag: Int64) { writer = Mutex(OffsetSyncWriter(maxLag: maxLag)) }
@@ -26,7 +27,8 @@ struct MirrorSource: SourceConnector {
         MirrorSettings.check(settings)
     }
 
-    /// Exactly-once delivery requires skipping the source cluster's aborted transactions.
+    /// Supports exactly-once delivery only if the source consumer uses `read_committed`, so that it
+    /// skips the source cluster's aborted transactions.
     static func deliversExactlyOnce(_ settings: MirrorSettings) -> Bool? {
         settings.client("source", "consumer")["isolation.level"]?.lowercased() == "read_committed"
     }
@@ -43,7 +45,8 @@ struct MirrorSource: SourceConnector {
         _ settings: MirrorSettings, atMost count: Int
     ) async throws -> [[String: String]] {
         guard settings.isEnabled else { return [] }
-        // A stored config is not validated again.
+        // Check the regular expressions here too, because a config from the config topic is not
+        // validated again.
         if let invalid = settings.patternErrors.first { throw RunFailure(invalid.error) }
         let log = Logger(label: "martlet.connect.mirror")
         let partitions = try await MirrorClients.with(settings, log) { source, target in
@@ -90,8 +93,8 @@ struct MirrorSource: SourceConnector {
         return MirroredRecords(source: self)
     }
 
-    /// Returns the source partition, with keys in Java's `HashMap` order: Java looks it up by its
-    /// serialized bytes.
+    /// Returns the Connect source partition under which a topic partition's offset is stored. Its
+    /// keys are in Java's `HashMap` order, because Java workers look it up by its serialized bytes.
     private func key(_ partition: TopicPartition) -> ConnectMap {
         [
             "cluster": .string(settings.source),

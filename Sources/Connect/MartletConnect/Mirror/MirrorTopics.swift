@@ -113,8 +113,8 @@ struct MirrorTopics {
         for reply in try await target.alterConfigs(changes).values { try reply.get() }
     }
 
-    /// Copies topic ACLs. Only MirrorMaker writes to remote topics, so ALLOW ALL becomes ALLOW
-    /// READ.
+    /// Copies the ACLs of source topics to their remote topics. Only MirrorMaker writes to those,
+    /// so ALLOW WRITE is skipped and ALLOW ALL becomes ALLOW READ.
     private func syncACLs(_ topics: Set<String>) async throws {
         let rules: [AccessRule]
         do throws(ClientError) {

@@ -169,7 +169,8 @@ final class ConnectAPI: Sendable {
 
     // MARK: Actions
 
-    /// Applies a config change. In standalone mode, waits until the connector has settled.
+    /// Writes a config change to the config topic. In standalone mode, applies it directly and
+    /// waits until the resulting starts and stops have finished.
     func make(_ change: ConnectWorkerCore.ConfigChange, _ name: String) async throws(APIError) {
         if let cluster {
             try await mappingErrors { try await cluster.write(change) }

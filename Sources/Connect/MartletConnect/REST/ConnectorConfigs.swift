@@ -121,7 +121,7 @@ extension ConnectAPI {
         _ plugin: ConnectorPlugin, _ config: [String: String]
     ) -> [(key: String, error: String)] {
         guard plugin.kind == .source else { return [] }
-        // The connector's own `check` reports settings that cannot be decoded.
+        // Ignore settings that cannot be decoded here; the connector's own validation reports them.
         let delivers = try? plugin.deliversExactlyOnce(config)
         return worker.environment.settings.exactlyOnceSources.errors(
             in: config, delivers: delivers)

@@ -4,14 +4,15 @@ import Hummingbird
 import KafkaText
 import NIOCore
 
-/// Decides which requests of one listener reach the REST API, before any body is read.
+/// Routes and authenticates the requests of one REST listener before their bodies are read, and
+/// adds the configured response headers.
 struct RESTGuard: HTTPResponder {
     /// The endpoints that a listener serves.
     enum Scope {
         case all, regular, admin
     }
 
-    /// Handles the requests that pass.
+    /// Handles the requests that have a valid route and credentials.
     let api: APIResponder
     /// The endpoints of this listener.
     let scope: Scope
@@ -19,7 +20,7 @@ struct RESTGuard: HTTPResponder {
     let authenticator: BasicAuthenticator?
     /// Whether `api` verifies the signatures of internal requests, which then need no password.
     let verifiesSignatures: Bool
-    /// Applied to every response.
+    /// The headers to set on every response, from `response.http.headers.config`.
     let headerRules: [ResponseHeaderRule]
 
     func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
@@ -34,7 +35,8 @@ struct RESTGuard: HTTPResponder {
         return response
     }
 
-    /// As in Kafka, an unknown path or method gets 404 or 405 even without credentials.
+    /// Resolves the route, then checks the credentials. As in Kafka, an unknown path or method
+    /// therefore gets 404 or 405 even without credentials.
     private func response(to request: Request) async -> Response {
         let path = request.uri.path.split(separator: "/").map { part in
             part.percentDecoded ?? String(part)
@@ -59,7 +61,7 @@ struct RESTGuard: HTTPResponder {
 }
 
 extension Request {
-    /// The parameters of the URL.
+    /// The query parameters of the request's URL.
     var connectQuery: APIRoute.Query {
         APIRoute.Query(uri.queryParameters.map { (String($0.key), String($0.value)) })
     }

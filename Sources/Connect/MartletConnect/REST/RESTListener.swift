@@ -25,7 +25,7 @@ final class APIResponder: Sendable {
     /// Records that the connectors given on the command line have started.
     func setReady() { isReady.withLock { $0 = true } }
 
-    /// Handles a request that `RESTGuard` has let through.
+    /// Handles a request that `RESTGuard` has routed and authenticated.
     func response(to request: Request, _ route: APIRoute) async -> Response {
         do {
             return Self.response(try await reply(request, route), isHead: request.method == .head)
@@ -58,8 +58,8 @@ final class APIResponder: Sendable {
                     Self.header(WorkerRequest.signatureHeader, request),
                     Self.header(WorkerRequest.algorithmHeader, request), bytes)
             }
-            // As in Kafka, `forward` is absent at first, `true` after one hop and `false` after
-            // two.
+            // Limit a request to two hops between workers. As in Kafka, the query parameter
+            // `forward` is absent at first, `true` after one hop and `false` after two.
             let hops = request.connectQuery["forward"].map { $0 == "true" ? 1 : 0 } ?? 2
             if let url = try await cluster.target(of: route, hops: hops) {
                 let credentials = WorkerRequest.credentialHeaders.compactMap { name in

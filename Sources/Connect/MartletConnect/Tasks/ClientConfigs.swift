@@ -39,7 +39,8 @@ struct ClientConfigs: Sendable {
         settings.isIdempotent = true
         settings.transactionalID = transactionalID
         if properties("producer", [:])["max.block.ms"] == nil {
-            // A timeout would leave the outcome of a commit unknown.
+            // Unless `max.block.ms` is configured, block almost indefinitely: a timeout would leave
+            // the outcome of a transaction commit unknown.
             settings.maxBlock = .milliseconds(Int64(Int32.max))
         }
         return settings
@@ -77,7 +78,8 @@ struct ClientConfigs: Sendable {
         return ClientConfigs(worker: worker.merging(own) { $1 }, connector: [:], log: log)
     }
 
-    /// Returns the properties of the clients that access the workers' internal topics.
+    /// Returns the properties of a client for the workers' internal topics: `own`, plus the
+    /// worker's bootstrap servers and security settings.
     func shared(_ own: [String: String]) -> [String: String] { properties(nil, own) }
 
     /// Returns the consumer group of a sink's tasks.
@@ -85,8 +87,8 @@ struct ClientConfigs: Sendable {
         properties("consumer", [:])["group.id"] ?? "connect-\(connector)"
     }
 
-    /// Logs a failed check as a warning: configs written for Kafka's worker may contain Java-only
-    /// settings.
+    /// Logs an unsupported client setting as a warning instead of failing the task: configs written
+    /// for Kafka's worker may contain Java-only settings.
     private func warnOnFailure(_ check: () throws(ClientError) -> Void) {
         do throws(ClientError) { try check() } catch {
             log.warning("ignoring a Kafka client setting: \(error)")

@@ -5,9 +5,10 @@ import MartletClient
 struct ProduceFailure: Error, CustomStringConvertible {
     /// The cause of a failure, which decides whether `errors.tolerance` applies.
     enum Cause {
-        /// The record itself.
+        /// The record itself is at fault: it is too large.
         case record
-        /// One of the records in the same batch. A broker rejects a batch as a whole.
+        /// Some record in the same batch is invalid, not necessarily this one. A broker rejects a
+        /// batch as a whole.
         case batch
         /// The topic, the cluster, a permission or a timeout: any other record would fail too.
         case environment
@@ -25,8 +26,8 @@ struct ProduceFailure: Error, CustomStringConvertible {
         self.isTopicCreation = isTopicCreation
     }
 
-    /// The cause, judged by the error. The producer splits a batch that is too large, so that error
-    /// concerns a single record.
+    /// Classifies the producer's error. The producer splits a batch that is too large, so a size
+    /// error always concerns a single record.
     var cause: Cause {
         if isTopicCreation { return .environment }
         switch error {

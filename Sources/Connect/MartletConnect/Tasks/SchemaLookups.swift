@@ -50,7 +50,8 @@ final class SchemaLookups: Sendable {
         }
     }
 
-    /// Throws for a response that is retried, or that rejects one record's schema.
+    /// Throws a retriable error for HTTP 408, and a `SchemaRejection` if the registry reports an
+    /// unknown, incompatible or invalid schema. Other responses pass.
     private static func check(_ response: HTTPCalls.Reply, _ method: String, _ url: String) throws {
         guard [404, 408, 409, 422].contains(response.status) else { return }
         let reason = "the schema registry rejected \(method) \(url): \(response.text)"

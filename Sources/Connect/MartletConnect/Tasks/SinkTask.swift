@@ -119,11 +119,12 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
     private func handle(_ event: RebalanceEvent, _ sink: Sink) async {
         switch event {
         case .assigned(let partitions):
-            // Partitions that this task owned before were paused on revocation.
+            // Resume the partitions, since those that this task owned before were paused when they
+            // were revoked.
             try? consumer.resume(partitions)
         case .revoked(let partitions):
-            // Pause them, so that none of their records arrives between the commit and the
-            // revocation.
+            // Pause the revoked partitions, so that none of their records arrives between the
+            // offset commit and the revocation.
             try? consumer.pause(partitions)
             if case .failure(let error) = await result({ try await commit(sink, partitions) }) {
                 task.log.warning(
@@ -291,7 +292,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
             try await consumer.commit(offsets.mapValues { CommittedOffset(Offset($0)) })
             progress.withLock { $0.offsets.commit(offsets) }
         } catch {
-            // The next commit includes these offsets.
+            // Only log a failed offset commit; the next commit includes these offsets.
             task.log.warning("task \(task.id) cannot commit its offsets: \(error)")
         }
     }
@@ -306,8 +307,8 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
             return starts
         }
         for (partition, offset) in starts {
-            // The seek fails for a revoked partition, which its new owner reads from the last
-            // commit.
+            // Ignore a failed seek: the partition was revoked, and its new owner reads it from the
+            // last commit.
             try? consumer.seek(partition, to: Offset(offset))
         }
     }

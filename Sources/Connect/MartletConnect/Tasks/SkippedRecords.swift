@@ -13,7 +13,6 @@ final class SkippedRecords: Sendable {
     private let log: Logger
     private let state = Mutex<(count: Int, loggedAt: ContinuousClock.Instant?)>((0, nil))
 
-    /// Creates a counter at zero.
     init(_ id: TaskID, _ log: Logger) {
         self.id = id
         self.log = log

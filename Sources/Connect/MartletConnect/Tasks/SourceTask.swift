@@ -17,11 +17,13 @@ final class SourceTask<Source: SourceConnector>: Sendable {
     private let unstored = Mutex<[(partition: ConnectMap, offset: ConnectMap?)]>([])
     /// Serializes offset commits, so that they stay in order.
     private let storing = AsyncMutex()
-    /// After cancellation, abandons the producer on a timeout to unblock calls waiting for Kafka.
+    /// Started when the task is cancelled. After `offset.flush.timeout.ms` it closes the producer
+    /// without flushing, to unblock calls that wait for Kafka.
     private let abandonTimer = Mutex<Task<Void, Never>?>(nil)
-    /// The first failure of a record in flight that is not tolerated. It ends the run.
+    /// The first failed send that `errors.tolerance` does not skip. It ends this run of the task.
     private let failure = Mutex<ProduceFailure?>(nil)
-    /// Delivers that failure while the source is idle.
+    /// Delivers an asynchronous send failure to the task, so that it fails even while its source is
+    /// idle.
     private let failures = AsyncStream<ProduceFailure>.makeStream(
         bufferingPolicy: .bufferingOldest(1))
     /// Topics whose records are sent one at a time, so that a rejection identifies its record.
@@ -116,7 +118,8 @@ final class SourceTask<Source: SourceConnector>: Sendable {
                 }
                 if !Task.isCancelled { try await finish() }
             } catch let error as RetriableError {
-                // The source restarts from the stored offsets, so bring them up to date.
+                // Flush and store the offsets before retrying, because the source restarts from the
+                // stored offsets.
                 try await flush()
                 try await storeOffsets()
                 try await task.wait(&delays, after: error)
@@ -184,7 +187,8 @@ final class SourceTask<Source: SourceConnector>: Sendable {
         }
     }
 
-    /// Skips the record, or ends the run without storing its offset. May run on an event loop.
+    /// Handles a failed send: skips the record if the failure is tolerated, or else fails the task
+    /// without storing the record's offset. May run on an event loop.
     private func handle(
         _ error: ProduceFailure, _ record: SourceRecord, _ ticket: Ticket, of source: Source
     ) {
@@ -245,7 +249,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
     }
 
     private func storeLastOffsets() async {
-        // The producer is still open if the source never started.
+        // Close the producer, which is still open if the source connector never started.
         await producer.abandon()
         if case .failure(let error) = await result({ try await self.storeOffsets() }) {
             task.log.error("task \(task.id) cannot commit its final source offsets: \(error)")

@@ -30,7 +30,8 @@ final class TopicCreator: Sendable {
             switch error.kafkaError {
             case .topicAlreadyExists: break
             case .topicAuthorizationFailed, .clusterAuthorizationFailed:
-                // Writing to a topic that exists needs no Create ACL.
+                // Tolerate a denied CreateTopics request if the topic already exists, since writing
+                // to it needs no Create ACL.
                 guard try await admin.listTopics().contains(where: { $0.name == topic }) else {
                     throw error
                 }

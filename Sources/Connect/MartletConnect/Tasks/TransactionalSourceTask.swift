@@ -26,7 +26,8 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     private let state: Mutex<State>
     /// Serializes batch writes and commits.
     private let mutex = AsyncMutex()
-    /// During shutdown, abandons the producer on a timeout to unblock calls waiting for Kafka.
+    /// Started when the task stops. After `offset.flush.timeout.ms` it closes the producer without
+    /// flushing, to unblock calls that wait for Kafka.
     private let abandonTimer = Mutex<Task<Void, Never>?>(nil)
 
     init(_ task: TaskRun, _ takeover: TaskTakeover) throws {
@@ -62,8 +63,8 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         try outcome.get()
     }
 
-    /// Schedules abandoning the producer after `offset.flush.timeout.ms`, which bounds all waits
-    /// for Kafka.
+    /// Schedules closing the producer without flushing after `offset.flush.timeout.ms`, which
+    /// bounds all waits for Kafka during shutdown.
     private func abandonLater() {
         let (limit, producer) = (task.worker.flushTimeout, producer)
         abandonTimer.withLock { abandonTimer in
@@ -83,7 +84,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         guard try await takeover.isConfirmed() else {
             task.log.info(
                 "task \(task.id) is not starting because its assignment or config has changed")
-            // The worker is about to stop it.
+            // Idle until the worker cancels this outdated task, which it is about to do.
             while true { try await Task.sleep(for: .seconds(3600)) }
         }
     }
@@ -136,7 +137,8 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
                 }
                 if !Task.isCancelled { try await finish(source) }
             } catch let error as RetriableError {
-                // The source restarts from the stored offsets, so bring them up to date.
+                // Commit the open transaction before retrying, because the source restarts from the
+                // committed offsets.
                 try await withMutex { try await commit(source) }
                 try await task.wait(&delays, after: error)
             }
@@ -227,7 +229,8 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         guard state.withLock({ !$0.transaction.records.isEmpty }) else { return }
         if let failure = state.withLock({ $0.failure }) { throw failure }
         guard task.isCurrent() else { throw CancellationError() }
-        // Dropped records also advance the offsets, so a transaction may not be open yet.
+        // Open a transaction if all records were filtered out or skipped, since their offsets must
+        // still be committed.
         try await begin()
         let offsets = state.withLock { $0.transaction.positions }.filter { !$0.position.isEmpty }
             .map { (partition: $0.partition, offset: Optional($0.position)) }
@@ -270,7 +273,8 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     }
 }
 
-/// The group operations that an exactly-once source task needs before it writes (KIP-618).
+/// The offset storage and the zombie fencing steps that an exactly-once source task needs before it
+/// writes (KIP-618).
 struct TaskTakeover: Sendable {
     /// The storage for the task's offsets.
     let offsets: any TransactionalOffsets

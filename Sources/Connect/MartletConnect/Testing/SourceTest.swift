@@ -110,8 +110,8 @@ private struct SourceRun<Source: SourceConnector> {
             markReceived(record.record.value.value)
             unstored[Self.asStored(record.sourcePartition)] = Self.asStored(record.sourceOffset)
             task.delivered(record, at: place)
-            // A transaction ends at a batch boundary. Without transactions, offsets may be stored
-            // at any record.
+            // For an at-least-once source, also store offsets at random records. An exactly-once
+            // source commits only at batch boundaries.
             if !isExact, ConnectorTest.isDrawn(2 * test.kills, in: expected.count, &random) {
                 store(task)
             }
@@ -119,7 +119,8 @@ private struct SourceRun<Source: SourceConnector> {
         if kills < test.kills, ConnectorTest.isDrawn(test.kills, in: 2 * expected.count, &random) {
             return false
         }
-        // A source may wait for `stored` before it yields more records.
+        // Store the offsets after each batch, because a source may wait for its `stored` callback
+        // before it yields more records.
         store(task)
         return true
     }

@@ -19,7 +19,8 @@ struct ConfigVariables: Sendable {
         worker: [String: String], files: any ConfigFiles, environment: [String: String]
     ) {
         let given = worker.filter { Self.isProvider($0.key) }
-        // Restrictions such as `allowed.paths` also apply to the default providers.
+        // Without `config.providers`, use the default providers, but keep the worker's parameters
+        // for them, such as `allowed.paths`.
         providers = given[Self.key] == nil ? Self.builtIn.merging(given) { $1 } : given
         self.files = files
         self.environment = environment

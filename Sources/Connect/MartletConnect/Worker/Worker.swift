@@ -51,7 +51,8 @@ final class Worker: Sendable {
 
     // MARK: Core
 
-    /// Calls the core and enqueues the resulting effects.
+    /// Runs `body` on the worker's state machine under its lock, and enqueues the resulting
+    /// effects.
     @discardableResult
     func update<Value: Sendable>(_ body: @Sendable (inout WorkerCore) -> Value) -> Value {
         state.withLock { state in
@@ -61,7 +62,8 @@ final class Worker: Sendable {
         }
     }
 
-    /// Calls both cores of a distributed worker and enqueues the resulting effects.
+    /// Runs `body` on the group and worker state machines under their lock, and enqueues the
+    /// resulting effects. For distributed mode only.
     @discardableResult
     func updateCluster<Value: Sendable>(
         _ body: @Sendable (inout ClusterCore, inout WorkerCore) -> Value
@@ -70,8 +72,8 @@ final class Worker: Sendable {
             guard var cluster = state.cluster else {
                 preconditionFailure("a standalone worker has no cluster state")
             }
-            // Drop the second reference, so that mutation does not copy the potentially large
-            // state.
+            // Clear the stored copy of the cluster state while it is mutated, so that copy-on-write
+            // does not copy its potentially large collections.
             state.cluster = nil
             let value = body(&cluster, &state.core)
             state.cluster = cluster
@@ -87,7 +89,8 @@ final class Worker: Sendable {
         for effect in state.core.takeEffects() { effects.continuation.yield(effect) }
     }
 
-    /// Calls the core, and waits until no operation on the connector is in progress.
+    /// Runs `body` on the worker's state machine, and waits until the connector and its tasks have
+    /// finished the resulting starts and stops.
     ///
     /// - Returns: the error if the connector failed to start, otherwise nil.
     func settle(
@@ -106,7 +109,8 @@ final class Worker: Sendable {
         }
     }
 
-    /// Stops all tasks. Their configs must not be queried afterwards.
+    /// Stops all connectors and waits for their tasks to end. This discards the task configs, so
+    /// they must not be queried afterwards.
     func stop() async {
         await withTaskGroup(of: Void.self) { group in
             for name in update({ $0.names }) {
@@ -116,7 +120,8 @@ final class Worker: Sendable {
         finish()
     }
 
-    /// Gives tasks access to the worker's group.
+    /// Sets the connection to the worker's group, which source tasks use for offset topics and
+    /// zombie fencing.
     func join(_ cluster: WorkerCluster) { self.cluster.withLock { $0 = cluster } }
 
     /// Returns the offset storage of a source.
@@ -184,7 +189,8 @@ final class Worker: Sendable {
         _ id: TaskID, _ config: [String: String], _ run: UInt64, _ gate: PauseGate, _ isPaused: Bool
     ) {
         runs.withLock { runs in
-            // Start the task under the lock, so that its entry exists even if it ends immediately.
+            // Start the task while holding the lock on `runs`, so that its entry is added before
+            // the task can end and remove it.
             let work = Task {
                 let failure = await self.work(id, config, run, gate)
                 _ = self.runs.withLock { $0.removeValue(forKey: run) }
@@ -300,7 +306,8 @@ struct WorkerEnvironment: Sendable {
     }
 }
 
-/// Reports each topic only once, although `record` is called for every record.
+/// Reports a task's active topics for topic tracking. Each topic is reported only once, although
+/// `record` is called for every record.
 private final class TopicUsageReporter: Sendable {
     private let isOn: Bool
     private let seen = Mutex(UTF8Set())

@@ -80,7 +80,8 @@ enum WorkerStart {
         _ ends: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation),
         _ ready: () -> Void
     ) async {
-        // Before this point signals keep their default action, since there is little to clean up.
+        // Install the signal handlers only now. During startup, signals terminate the process,
+        // since there is little to clean up.
         let watch = TerminationWatch { ends.continuation.yield() }
         defer { watch.cancel() }
         ready()
@@ -94,7 +95,7 @@ struct RESTListeners {
     /// The addresses of the regular listeners, with their bound ports.
     private(set) var addresses: [HTTPListenerAddress] = []
 
-    /// Opens the listeners that the worker's `key` lists.
+    /// Opens the REST listeners that the worker config key `key` lists.
     fileprivate mutating func open(
         _ requested: [HTTPListenerAddress], of key: String, _ security: [String: String],
         _ responder: RESTGuard, _ log: Logger
