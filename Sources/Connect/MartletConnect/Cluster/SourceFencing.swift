@@ -1,7 +1,6 @@
 import ConnectWorkerCore
 import KafkaText
 import MartletClient
-import SimpleHTTP
 
 /// Zombie fencing (KIP-618). Before the tasks of an exactly-once source start, the leader fences
 /// the producers of earlier tasks, which may still run on any worker.
@@ -43,21 +42,9 @@ extension WorkerCluster {
     }
 
     private func requestFencing(_ name: String) async throws {
-        let (isLeader, url, key) = worker.updateCluster { cluster, _ in
-            (cluster.isLeader, cluster.leaderURL, cluster.sessionKey)
-        }
+        let isLeader = worker.updateCluster { cluster, _ in cluster.isLeader }
         if isLeader { return try await fence(name) }
-        guard let url else { throw RunFailure("the Connect group has no leader yet") }
-        let reply = try await WorkerRequest(
-            method: "PUT", url: "\(url)connectors/\(PercentEncoding.encode(name))/fence",
-            signature: key.map { $0.sign([]) }
-        ).send(tls)
-        guard reply.status < 300 else {
-            throw RunFailure(
-                "the leader at \(url) responded with an error: "
-                    + "\(String(decoding: reply.body, as: UTF8.self))"
-            )
-        }
+        try await sendToLeader("PUT", "connectors/\(PercentEncoding.encode(name))/fence")
     }
 
     /// Fences a source's earlier tasks, unless they were fenced since its task configs last

@@ -195,15 +195,25 @@ final class WorkerCluster: Sendable {
     }
 
     private func setTasks(_ name: String, _ tasks: [[String: String]]) async throws {
-        let (isLeader, url, key) = worker.updateCluster { cluster, _ in
-            (cluster.isLeader, cluster.leaderURL, cluster.sessionKey)
+        let writesItself = worker.updateCluster { cluster, _ in
+            cluster.isLeader || cluster.leaderURL == Self.noAddress
         }
-        if isLeader || url == Self.noAddress { return try await write(.tasks(name, tasks)) }
+        if writesItself { return try await write(.tasks(name, tasks)) }
+        try await sendToLeader(
+            "POST", "connectors/\(PercentEncoding.encode(name))/tasks",
+            body: PlainJSON.bytes(.array(tasks.map(APIBody.properties))))
+    }
+
+    /// Sends an internal REST request to the leader, signed with the session key (KIP-507).
+    ///
+    /// - Throws: `RunFailure` if there is no leader, or it responds with an error or not at all.
+    func sendToLeader(_ method: String, _ path: String, body: [UInt8] = []) async throws {
+        let (url, key) = worker.updateCluster { cluster, _ in
+            (cluster.leaderURL, cluster.sessionKey)
+        }
         guard let url else { throw RunFailure("the Connect group has no leader yet") }
-        let body = PlainJSON.bytes(.array(tasks.map(APIBody.properties)))
-        let path = "connectors/\(PercentEncoding.encode(name))/tasks"
         let reply = try await WorkerRequest(
-            method: "POST", url: url + path, body: body, signature: key.map { $0.sign(body) }
+            method: method, url: url + path, body: body, signature: key.map { $0.sign(body) }
         ).send(tls)
         guard reply.status < 300 else {
             throw RunFailure(
