@@ -45,18 +45,7 @@ public final class DistributedWorker: Sendable {
         build: String = "martlet", levels: LogLevels = LogLevels(),
         hasAPI: Bool = true, log: Logger = Logger(label: "martlet.connect")
     ) async throws -> DistributedWorker {
-        let variables = ConfigVariables(
-            worker: properties, files: LocalConfigFiles(),
-            environment: ProcessInfo.processInfo.environment)
-        let settings = try WorkerSettings(try variables.resolve(properties), .distributed)
-        if !settings.unused.isEmpty {
-            log.warning(
-                """
-                these worker settings have no effect and are ignored: \
-                \(settings.unused.joined(separator: ", "))
-                """
-            )
-        }
+        let (settings, variables) = try WorkerStart.settings(properties, .distributed, log)
         guard hasAPI || settings.exactlyOnceSources == .disabled else {
             throw ConfigError.invalidValue(
                 name: "exactly.once.source.support", value: settings.exactlyOnceSources.rawValue,

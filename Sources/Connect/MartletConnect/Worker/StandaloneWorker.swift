@@ -65,18 +65,7 @@ public final class StandaloneWorker: Sendable {
         log: Logger = Logger(label: "martlet.connect"),
         sourceEnded: @escaping @Sendable (TaskID) -> Void = { _ in }
     ) async throws -> StandaloneWorker {
-        let variables = ConfigVariables(
-            worker: properties, files: LocalConfigFiles(),
-            environment: ProcessInfo.processInfo.environment)
-        let settings = try WorkerSettings(try variables.resolve(properties))
-        if !settings.unused.isEmpty {
-            log.warning(
-                """
-                these worker settings have no effect and are ignored: \
-                \(settings.unused.joined(separator: ", "))
-                """
-            )
-        }
+        let (settings, variables) = try WorkerStart.settings(properties, .standalone, log)
         let environment = WorkerEnvironment(
             settings: settings, plugins: PluginTable(connectors: connectors), catalog: .builtIn,
             offsets: try FileOffsetStorage(settings.offsetsFile), variables: variables, log: log,

@@ -11,6 +11,21 @@ import ProcessSignals
 
 /// The startup steps common to standalone and distributed workers.
 enum WorkerStart {
+    /// Resolves the variables in a worker's properties, parses them, and logs the unknown keys.
+    static func settings(
+        _ properties: [String: String], _ mode: WorkerSettings.Mode, _ log: Logger
+    ) throws(ConfigError) -> (WorkerSettings, ConfigVariables) {
+        let variables = ConfigVariables(
+            worker: properties, files: LocalConfigFiles(),
+            environment: ProcessInfo.processInfo.environment)
+        let settings = try WorkerSettings(try variables.resolve(properties), mode)
+        if !settings.unused.isEmpty {
+            let keys = settings.unused.joined(separator: ", ")
+            log.warning("these worker settings have no effect and are ignored: \(keys)")
+        }
+        return (settings, variables)
+    }
+
     /// Opens the listeners of the REST API, regular and admin.
     ///
     /// - Throws: `ConfigError` for authentication that cannot be set up, `RunFailure` for a port or
