@@ -6,7 +6,7 @@ import SchemaLanguages
 /// schema.
 struct AvroConverter: Converter {
     private var link: RegistryCache
-    private var texts: BoundedCache<AvroSchemaKey, String>
+    private var texts = BoundedCache<ConnectSchema?, String>(limit: RegistryCache.limit)
     private var readers = BoundedCache<Int32, AvroReader>(limit: RegistryCache.limit)
 
     static let keys: [PluginKey] =
@@ -27,7 +27,6 @@ struct AvroConverter: Converter {
             )
         }
         link = try RegistryCache(properties, config, .avro)
-        texts = BoundedCache(limit: RegistryCache.limit)
     }
 
     // MARK: Serialization
@@ -37,8 +36,8 @@ struct AvroConverter: Converter {
     ) throws(DataError) -> [UInt8]? {
         // A null value stays a tombstone, even if it has a schema.
         if data.value.isNull { return nil }
-        let text = try texts.value(AvroSchemaKey(schema: data.schema)) { key throws(DataError) in
-            try AvroSchemaGenerator.text(key.schema)
+        let text = try texts.value(data.schema) { schema throws(DataError) in
+            try AvroSchemaGenerator.text(schema)
         }
         // Only Avro records (structs) have a name that a subject naming strategy can use. Other
         // types always use the topic's subject.
@@ -88,9 +87,4 @@ struct AvroConverter: Converter {
         else { return }
         readers[id] = try AvroReader(schema)
     }
-}
-
-/// A cache key. Schemaless data (nil) also has an Avro schema.
-struct AvroSchemaKey: Hashable, Sendable {
-    let schema: ConnectSchema?
 }

@@ -7,7 +7,7 @@ import SchemaLanguages
 struct JSONSchemaConverter: Converter {
     private let settings: JSONSchemaSettings
     private var link: RegistryCache
-    private var texts: BoundedCache<ConnectSchema, String>
+    private var texts = BoundedCache<ConnectSchema, String>(limit: RegistryCache.limit)
     private var sources = BoundedCache<Int32, RegistryCache.Source>(limit: RegistryCache.limit)
     /// The converted schemas, by schema id and subject.
     private var schemas = BoundedCache<UTF8Key, ConnectSchema>(limit: RegistryCache.limit)
@@ -18,7 +18,6 @@ struct JSONSchemaConverter: Converter {
         let config = try PluginConfig(properties, Self.keys)
         settings = JSONSchemaSettings(config)
         link = try RegistryCache(properties, config, .json)
-        texts = BoundedCache(limit: RegistryCache.limit)
     }
 
     // MARK: Serialization
