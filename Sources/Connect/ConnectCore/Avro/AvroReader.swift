@@ -125,14 +125,14 @@ package struct AvroReader: Sendable {
                 return .map(
                     value,
                     try finish(SchemaBuilder(map: .string, value.schema ?? .string), properties))
-            case .union(let branches): return try union(branches, isOptional, defaultValue)
+            case .union(let branches): return try union(branches, defaultValue)
             case .named(let name):
                 return try named(name, isOptional: isOptional, defaultValue: defaultValue)
             }
         }
 
         private mutating func union(
-            _ branches: [AvroType], _ isOptional: Bool, _ defaultValue: JSONValue?
+            _ branches: [AvroType], _ defaultValue: JSONValue?
         ) throws(DataError) -> Node {
             let nullIndex = branches.firstIndex { $0.name == "null" }
             if branches.count == 2, let nullIndex {
@@ -398,15 +398,11 @@ package struct AvroReader: Sendable {
             return .decimal(ConnectDecimal(unscaled: data, scale: try schema.decimalScale))
         case .int, .long:
             let number = try input.number()
-            switch (schema?.logicalType, schema?.type) {
-            case (.date?, _): return .date(days: Int32(truncatingIfNeeded: number))
-            case (.time?, _), (.timestamp?, _): return .date(Int64(number))
-            case (_, .int8?): return .int8(Int8(truncatingIfNeeded: number))
-            case (_, .int16?): return .int16(Int16(truncatingIfNeeded: number))
-            case (_, .int32?): return .int32(Int32(truncatingIfNeeded: number))
-            default:
-                return primitive == .int && schema == nil
-                    ? .int32(Int32(truncatingIfNeeded: number)) : .int64(Int64(number))
+            let type: SchemaType = schema?.type ?? (primitive == .int ? .int32 : .int64)
+            switch schema?.logicalType {
+            case .date?: return .date(days: Int32(truncatingIfNeeded: number))
+            case .time?, .timestamp?: return .date(Int64(number))
+            default: return .integer(Int64(number), type)
             }
         }
     }

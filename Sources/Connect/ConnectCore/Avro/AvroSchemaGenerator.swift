@@ -234,7 +234,7 @@ package struct AvroSchemaGenerator {
 
 extension ConnectSchema {
     /// Returns the non-optional version of a schema.
-    fileprivate static func required(_ schema: ConnectSchema) -> ConnectSchema {
+    static func required(_ schema: ConnectSchema) -> ConnectSchema {
         guard schema.isOptional else { return schema }
         var builder = SchemaBuilder(schema)
         builder.isOptional = false

@@ -72,10 +72,8 @@ package enum AvroWriter {
             }
             let isNullFirst = schema.isOptional && schema.defaultValue.isNull
             bytes.append(zigZag: Int64(index + (isNullFirst ? 1 : 0)))
-            let branch = fields.schema.fields[index].schema
-            var required = SchemaBuilder(branch)
-            required.isOptional = false
-            return try write(fields.values[index], required.unchecked, to: &bytes)
+            let branch = ConnectSchema.required(fields.schema.fields[index].schema)
+            return try write(fields.values[index], branch, to: &bytes)
         }
         for field in fields.schema.fields {
             do throws(DataError) {
