@@ -53,7 +53,6 @@ private enum TypeCode {
     static let array: UInt8 = 0x75
     static let block: UInt8 = 0x77
     static let endOfBlock: UInt8 = 0x78
-    static let longBlock: UInt8 = 0x7A
 }
 
 private struct JavaWriter {

@@ -146,7 +146,7 @@ final class Worker: Sendable {
         case .startConnector(let name, let config, let number):
             Task { await self.startConnector(name, config, number) }
         case .startTask(let id, let config, let run, let isPaused):
-            startTask(id, config, run, PauseGate(isPaused: isPaused), isPaused)
+            startTask(id, config, run, PauseGate(isPaused: isPaused))
         case .pauseTask(let run): setPaused(true, run)
         case .resumeTask(let run): setPaused(false, run)
         case .stopTask(let run): stopTask(run)
@@ -186,7 +186,7 @@ final class Worker: Sendable {
     }
 
     private func startTask(
-        _ id: TaskID, _ config: [String: String], _ run: UInt64, _ gate: PauseGate, _ isPaused: Bool
+        _ id: TaskID, _ config: [String: String], _ run: UInt64, _ gate: PauseGate
     ) {
         runs.withLock { runs in
             // Start the task while holding the lock on `runs`, so that its entry is added before
