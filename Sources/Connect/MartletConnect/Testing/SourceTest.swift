@@ -1,4 +1,5 @@
 public import ConnectCore
+import ConnectWorkerCore
 import KafkaWire
 import MartletClient
 
@@ -83,7 +84,7 @@ private struct SourceRun<Source: SourceConnector> {
     private mutating func read(_ task: Source) async throws -> Bool {
         while !missing.isEmpty {
             do {
-                let offsets = SourceOffsets { [stored] in stored[Self.asStored($0)] }
+                let offsets = SourceOffsets { [stored] in stored[$0.asStored] }
                 for try await batch in try await task.batches(after: offsets) {
                     guard take(batch, task) else { return true }
                     if missing.isEmpty { break }
@@ -108,7 +109,7 @@ private struct SourceRun<Source: SourceConnector> {
                 timestamp: record.record.timestamp ?? 0)
             written.append(record.record.value.value)
             markReceived(record.record.value.value)
-            unstored[Self.asStored(record.sourcePartition)] = Self.asStored(record.sourceOffset)
+            unstored[record.sourcePartition.asStored] = record.sourceOffset.asStored
             task.delivered(record, at: place)
             // For an at-least-once source, also store offsets at random records. An exactly-once
             // source commits only at batch boundaries.
@@ -133,8 +134,4 @@ private struct SourceRun<Source: SourceConnector> {
         unstored = [:]
     }
 
-    /// Returns the map as a worker's offset storage would, with all integers as int64.
-    private static func asStored(_ map: ConnectMap) -> ConnectMap {
-        PlainJSON.value(PlainJSON.bytes(.map(map)))?.map ?? map
-    }
 }
