@@ -115,20 +115,11 @@ public struct ConfigCheck: Sendable {
         }
         let deadLetters = config["errors.deadletterqueue.topic.name"] ?? ""
         guard !deadLetters.isEmpty else { return }
-        if topics.contains(deadLetters) {
-            addError(
-                "topics",
-                "The dead letter queue \(deadLetters) must not be one of the topics that the "
-                    + "connector consumes"
-            )
-        }
-        if !pattern.isEmpty, deadLetters.isMatched(by: pattern) {
-            addError(
-                "topics.regex",
-                "The dead letter queue \(deadLetters) must not be one of the topics that the "
-                    + "connector consumes"
-            )
-        }
+        let error =
+            "The dead letter queue \(deadLetters) must not be one of the topics that the "
+            + "connector consumes"
+        if topics.contains(deadLetters) { addError("topics", error) }
+        if !pattern.isEmpty, deadLetters.isMatched(by: pattern) { addError("topics.regex", error) }
     }
 
     /// Hides the values that came from config providers, which may be secrets: shows the `${…}`
