@@ -235,13 +235,7 @@ final class SharedTopic: Sendable {
 
     /// Closes the clients after flushing pending writes for at most 5 s.
     func close() async {
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask { _ = await result { try await self.producer.flush() } }
-            group.addTask { _ = await result { try await Task.sleep(for: .seconds(5)) } }
-            _ = await group.next()
-            group.cancelAll()
-            await producer.abandon()
-        }
+        await producer.abandon(afterFlushingFor: .seconds(5))
         let reading = state.withLock { $0.reading }
         reading?.cancel()
         await reading?.value

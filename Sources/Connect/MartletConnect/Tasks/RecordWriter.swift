@@ -43,3 +43,17 @@ struct RecordWriter: Sendable {
 
     func close() async { await topics?.close() }
 }
+
+extension Producer {
+    /// Waits at most `limit` for the records in flight, then fails the rest and closes.
+    func abandon(afterFlushingFor limit: Duration) async {
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { _ = await result { try await self.flush() } }
+            group.addTask { _ = await result { try await Task.sleep(for: limit) } }
+            _ = await group.next()
+            group.cancelAll()
+            // Fail the remaining sends, or the flush could wait forever.
+            await self.abandon()
+        }
+    }
+}

@@ -69,7 +69,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
                 await unlessCancelled {
                     // Flush before `stop`: the source may need to acknowledge records to the
                     // external system.
-                    await self.sendLast()
+                    await self.producer.abandon(afterFlushingFor: self.task.worker.flushTimeout)
                     await source.stop()
                 }
                 try outcome.get()
@@ -232,19 +232,6 @@ final class SourceTask<Source: SourceConnector>: Sendable {
             unstored.withLock { $0 = [] }
             source.withLock { $0 }?.stored(
                 offsets.compactMap { one in one.offset.map { (one.partition, $0) } })
-        }
-    }
-
-    /// Waits for the records in flight, for at most `offset.flush.timeout.ms`.
-    private func sendLast() async {
-        let limit = task.worker.flushTimeout
-        await withTaskGroup(of: Void.self) { group in
-            group.addTask { _ = await result { try await self.producer.flush() } }
-            group.addTask { _ = await result { try await Task.sleep(for: limit) } }
-            _ = await group.next()
-            group.cancelAll()
-            // Fail the remaining sends, or the flush could wait forever.
-            await producer.abandon()
         }
     }
 
