@@ -133,5 +133,4 @@ private struct SourceRun<Source: SourceConnector> {
         task.stored(unstored.map { ($0, $1) })
         unstored = [:]
     }
-
 }
