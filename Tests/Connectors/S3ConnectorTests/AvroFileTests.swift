@@ -63,11 +63,11 @@ import Testing
         #expect(bytes == [4, 2, 0x61, 14])
     }
 
-    @Test func rejectsUnionWithDuplicateBranchTypes() {
+    @Test func writesUnionWithDuplicateBranchTypesAsRecord() throws {
         let schema = union(["string": .optionalString, "State": .optionalString])
-        #expect(throws: DataError.self) {
-            try write(.struct(ConnectStruct(schema, ["a", .null])), schema)
-        }
+        let (header, bytes) = try write(.struct(ConnectStruct(schema, ["a", .null])), schema)
+        #expect(header.contains(#"{"name":"State","type":["null","string"],"default":null}"#))
+        #expect(bytes == [2, 2, 2, 0x61, 0])
     }
 
     /// Release 0.1.0 wrote full record names, no `connect.name`, and numbered map entries.

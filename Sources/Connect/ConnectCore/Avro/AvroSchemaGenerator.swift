@@ -48,7 +48,7 @@ package struct AvroSchemaGenerator {
             members["items"] = try type(schema.valueSchema ?? .string, in: namespace)
         case .map: members = try map(schema, in: namespace)
         case .struct:
-            if schema.name == Self.union { return try union(schema, in: namespace) }
+            if schema.isAvroUnion { return try union(schema, in: namespace) }
             if let known = written[ConnectSchema.required(schema)] {
                 return .string(Self.relative(known, to: namespace))
             }
@@ -68,17 +68,7 @@ package struct AvroSchemaGenerator {
         _ schema: ConnectSchema, in namespace: String
     ) throws(DataError) -> JSONValue {
         var branches: [JSONValue] = []
-        var types: Set<String> = []
-        for field in schema.fields {
-            let branch = try required(field.schema, in: namespace)
-            let type = branch.string ?? branch.object?["type"]?.string ?? ""
-            guard type == "record" || types.insert(type).inserted else {
-                throw DataError(
-                    "a union has two branches of type \(type), which Avro does not allow; drop "
-                        + "the union's field with the ReplaceField transform")
-            }
-            branches.append(branch)
-        }
+        for field in schema.fields { branches.append(try required(field.schema, in: namespace)) }
         return .array(branches)
     }
 
@@ -239,6 +229,25 @@ extension ConnectSchema {
         var builder = SchemaBuilder(schema)
         builder.isOptional = false
         return builder.unchecked
+    }
+}
+
+extension ConnectSchema {
+    /// Whether this struct is written as an Avro union.
+    ///
+    /// Avro forbids two branches of one unnamed type, which a string and an enum become in Connect.
+    /// Such a union is written as a record with one optional field for each branch.
+    var isAvroUnion: Bool {
+        guard name == AvroSchemaGenerator.union else { return false }
+        let types = fields.map(\.schema).filter { $0.type != .struct }.map { branch -> SchemaType in
+            switch branch.type {
+            case .int8, .int16: .int32
+            case .map where branch.keySchema?.type != .string: .array
+            case .map where branch.keySchema?.isOptional == true: .array
+            default: branch.type
+            }
+        }
+        return Set(types).count == types.count
     }
 }
 

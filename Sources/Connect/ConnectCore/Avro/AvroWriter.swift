@@ -8,7 +8,7 @@ package enum AvroWriter {
     ) throws(DataError) {
         guard let schema else { return try writeAnything(value, to: &bytes) }
         var value = value
-        if schema.isOptional, schema.name != AvroSchemaGenerator.union {
+        if schema.isOptional, !schema.isAvroUnion {
             let isNullFirst = schema.defaultValue.isNull
             bytes.append(zigZag: value.isNull == isNullFirst ? 0 : 1)
             if value.isNull { return }
@@ -16,7 +16,7 @@ package enum AvroWriter {
             value = schema.defaultValue
         }
         switch value {
-        case .null where schema.name == AvroSchemaGenerator.union && schema.isOptional:
+        case .null where schema.isAvroUnion && schema.isOptional:
             bytes.append(zigZag: 0)
         case .boolean(let value) where schema.type == .boolean: bytes.append(value ? 1 : 0)
         case .int8, .int16, .int32, .int64:
@@ -66,7 +66,7 @@ package enum AvroWriter {
     private static func write(
         _ fields: ConnectStruct, _ schema: ConnectSchema, to bytes: inout [UInt8]
     ) throws(DataError) {
-        if schema.name == AvroSchemaGenerator.union {
+        if schema.isAvroUnion {
             guard let index = fields.values.firstIndex(where: { !$0.isNull }) else {
                 throw DataError("all branches of a union are null, but one must have a value")
             }
