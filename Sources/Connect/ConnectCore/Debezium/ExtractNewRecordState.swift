@@ -143,7 +143,7 @@ struct ExtractNewRecordState: Transformation {
         var values = state.values(fillsDefaults: fillsDefaults)
         values.reserveCapacity(schema.fields.count)
         if rewrites { values.append(isDelete ? "true" : "false") }
-        for field in added where schema.field(field.name) != nil {
+        for field in added where schema.field(field.name)?.index == values.count {
             values.append(field.value(in: event))
         }
         return SchemaAndValue(schema, .struct(ConnectStruct(schema, values)))

@@ -73,7 +73,7 @@ struct JSONStructure {
         case .array(let elements):
             guard let inner = schema.valueSchema else { return value }
             return .array(elements.map { convert($0, inner) })
-        case .map(let map):
+        case .map(let map) where schema.type == .struct:
             var result = ConnectStruct(schema)
             for entry in map.entries {
                 guard let field = entry.key.string.flatMap({ schema.field($0) }) else { continue }
