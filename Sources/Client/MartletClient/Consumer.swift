@@ -253,7 +253,8 @@ public final class Consumer: Sendable {
     /// Returns the next batch, or `nil` if none arrives within `timeout` or the consumer is closed.
     ///
     /// - Throws: an error that prevents consuming: `offsetOutOfRange`, `logTruncated`,
-    ///   `corruptRecords` or `broker`.
+    ///   `corruptRecords` or `broker`. After `corruptRecords`, the partition returns no records
+    ///   until `seek` is called.
     nonisolated(nonsending)
         public func poll(timeout: Duration) async throws(ClientError) -> ConsumerBatch?
     {

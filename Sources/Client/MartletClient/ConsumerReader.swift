@@ -143,6 +143,7 @@ final class ConsumerReader: @unchecked Sendable {
             var batch: ConsumerBatch?
             if isCurrent {
                 do throws(ClientError) { batch = try reader.next() } catch {
+                    loop.enterUntimed { core in (core.failPartition(of: whole), false) }
                     dropChunk(whole)
                     throw error
                 }

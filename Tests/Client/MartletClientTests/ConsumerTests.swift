@@ -2,7 +2,7 @@ import ClientCore
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
-
+import TestSupport
 import Testing
 
 @testable import MartletClient
@@ -186,6 +186,38 @@ import Testing
             expected += 1
             if expected == 3000 { break }
         }
+        await consumer.close()
+    }
+
+    /// The second batch cannot be decoded, because it decompresses to more than the limit.
+    @Test func undecodableBatchStopsPartitionUntilSeek() async throws {
+        let cluster = try testCluster()
+        let topic = try await cluster.topic(partitions: 1)
+        let id = TopicPartition(topic: topic, partition: 0)
+        let producer = try Producer(bootstrap: cluster.bootstrap) { $0.compression = .gzip }
+        for value in ["a", String(repeating: "x", count: 5000), "c"] {
+            _ = try await producer.send(value, to: topic)
+        }
+        let consumer = try Consumer(bootstrap: cluster.bootstrap) {
+            $0.offsetReset = .earliest
+            $0.maxBatchBytes = 4000
+        }
+        try consumer.assign([id])
+        #expect(try await consumer.poll(timeout: .seconds(60))?.nextOffset == Offset(1))
+        // Buffer a later batch too.
+        let buffered = consumer.bufferedBytes
+        _ = try await producer.send("d", to: topic)
+        try await producer.close()
+        try await eventually { consumer.bufferedBytes > buffered }
+        let error = await #expect(throws: ClientError.self) {
+            try await consumer.poll(timeout: .seconds(60))
+        }
+        #expect(error?.description.hasPrefix("corrupt records: \(id) at offset 1") == true)
+        #expect(try await consumer.poll(timeout: .milliseconds(100)) == nil)
+        #expect(try consumer.position(of: id) == Offset(1))
+        #expect(consumer.bufferedBytes == 0)
+        try consumer.seek(id, to: Offset(2))
+        #expect(try await consumer.poll(timeout: .seconds(60))?.nextOffset == Offset(3))
         await consumer.close()
     }
 

@@ -210,6 +210,18 @@ public struct ConsumerCore: ClientMachine {
         }
     }
 
+    /// Stops consuming the partition of a chunk that cannot be decoded, until the next seek. The
+    /// position stays before the corrupt batch, and the data fetched after it is dropped. The
+    /// caller must still `release` the chunk.
+    package mutating func failPartition(of chunk: FetchedChunk) {
+        guard let partition = partitions[chunk.partition], partition.generation == chunk.generation
+        else { return }
+        partition.generation = takeGeneration()
+        partition.bufferedBytes = 0
+        partition.state = .failed
+        discard { $0.partition == chunk.partition }
+    }
+
     /// Records that the reader has started waiting for records.
     public mutating func readerWaits(_ now: ClientInstant) { idleness.beginWait(now) }
 
