@@ -44,6 +44,29 @@ import Testing
 
     // MARK: Commits
 
+    @Test(arguments: [false, true], [false, true])
+    func autoCommitsOnceOnClose(isSubscribed: Bool, isEnabled: Bool) throws {
+        let driver = try driver {
+            $0.group?.commitsAutomatically = isEnabled
+            $0.group?.commitInterval = .seconds(600)
+        }
+        if isSubscribed {
+            try driver.core.subscribe(.topics(["t"]), now: driver.now)
+        } else {
+            try driver.core.assign([id], now: driver.now)
+        }
+        try driver.run { driver.core.positions[id] != nil }
+        try driver.core.seek(id, to: Offset(5))
+        driver.core.leave(now: driver.now)
+        try driver.run { driver.outputs.contains { if case .left = $0 { true } else { false } } }
+        var committed: [Offset?] = []
+        for case .hasCommitted(let offsets) in driver.outputs {
+            committed.append(offsets[id]?.offset)
+        }
+        #expect(committed == (isEnabled ? [Offset(5)] : []))
+        #expect(driver.core.hasLeft)
+    }
+
     @Test(arguments: [
         KafkaError.coordinatorLoadInProgress, .coordinatorNotAvailable, .notCoordinator,
         .requestTimedOut, .unknownTopicOrPartition, .staleMemberEpoch,

@@ -115,10 +115,10 @@ extension ConsumerCore {
     /// group. The I/O layer closes the connections after the `left` output.
     public mutating func leave(now: ClientInstant) {
         if sessionsEnd == nil { endFetching(now) }
-        guard var group, !group.isLeaving else { return }
-        group.isLeaving = true
-        if group.settings.commitsAutomatically { commitPositions(now) }
-        self.group = group
+        guard let group, !group.isLeaving else { return }
+        self.group?.isLeaving = true
+        // A subscribed consumer commits in `finishRebalance`, after its rebalance handler has run.
+        if group.settings.commitsAutomatically, group.subscription == nil { commitPositions(now) }
     }
 
     /// Whether no more requests to the group coordinator are needed.
