@@ -108,6 +108,25 @@ import Testing
         #expect(cluster.count(.joinGroup) == joined + 1 && driver.core.assignment == [id])
     }
 
+    @Test func callsAfterShutDownFail() throws {
+        let driver = try driver()
+        driver.core.shutDown(now: driver.now)
+        #expect(throws: ClientError.closed) {
+            try driver.core.commit([id: CommittedOffset(Offset(5))], waiter: 1, now: driver.now)
+        }
+        #expect(throws: ClientError.closed) {
+            try driver.core.fetchCommitted([id], waiter: 2, now: driver.now)
+        }
+        driver.core.lookUp([id: -1], waiter: 3, now: driver.now)
+        driver.core.findPartitions(of: "t", waiter: 4, now: driver.now)
+        var failed: [UInt64] = []
+        for output in driver.core.takeOutputs() {
+            if case .offsets(let waiter, .failure(.closed)) = output { failed.append(waiter) }
+            if case .partitions(let waiter, .failure(.closed)) = output { failed.append(waiter) }
+        }
+        #expect(failed == [3, 4])
+    }
+
     @Test func fencedCommitEndsMembership() throws {
         let driver = try member()
         cluster.securityFailures[.offsetCommit] = [.fencedInstanceID]

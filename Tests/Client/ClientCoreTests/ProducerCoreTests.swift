@@ -6,6 +6,15 @@ import Testing
 @testable import ClientCore
 
 @Suite struct ProducerCoreTests {
+    @Test func waitsAfterShutDownFail() throws {
+        let driver = try ProducerDriver(ModelCluster(partitions: 1))
+        driver.core.shutDown(now: driver.now)
+        driver.core.waitForTopic("t", waiter: 1, now: driver.now)
+        driver.core.waitForRoom(ProducerRecord(topic: "t", value: [1]), waiter: 2, now: driver.now)
+        try driver.step()
+        #expect(driver.resumed == [1: .closed, 2: .closed])
+    }
+
     @Test func writesRecordsAndReportsOffsets() throws {
         let driver = try ProducerDriver(ModelCluster(partitions: 2))
         try driver.open()

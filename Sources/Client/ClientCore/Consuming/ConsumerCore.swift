@@ -280,6 +280,7 @@ public struct ConsumerCore: ClientMachine {
     public mutating func lookUp(
         _ timestamps: [TopicPartition: Int64], waiter: UInt64, now: ClientInstant
     ) {
+        guard !isClosed else { return outputs.append(.offsets(waiter, .failure(.closed))) }
         offsetQueries[waiter] = OffsetQuery(
             deadline: now + settings.apiTimeout, securityFailures: network.securityFailures,
             open: timestamps)
@@ -288,6 +289,7 @@ public struct ConsumerCore: ClientMachine {
 
     /// Looks up a topic's partitions. The result is a `partitions` output.
     public mutating func findPartitions(of topic: String, waiter: UInt64, now: ClientInstant) {
+        guard !isClosed else { return outputs.append(.partitions(waiter, .failure(.closed))) }
         network.refresh.add(topic)
         topicWaits.append(
             .init(

@@ -22,10 +22,12 @@ extension ConsumerCore {
     /// a `committed` output.
     ///
     /// - Throws: `invalidState` if `group.id` is not set, or if a subscribed consumer does not own
-    ///   a partition, because another member may have committed a later offset.
+    ///   a partition, because another member may have committed a later offset; `closed` after
+    ///   `shutDown`.
     public mutating func commit(
         _ offsets: [TopicPartition: CommittedOffset]?, waiter: UInt64?, now: ClientInstant
     ) throws(ClientError) {
+        guard !isClosed else { throw .closed }
         guard let group else { throw .invalidState("committing offsets requires a group.id") }
         let offsets = offsets ?? positions
         if group.subscription != nil,
@@ -41,9 +43,12 @@ extension ConsumerCore {
     }
 
     /// Fetches the group's committed offsets. The result is a `fetched` output.
+    ///
+    /// - Throws: `invalidState` if `group.id` is not set; `closed` after `shutDown`.
     public mutating func fetchCommitted(
         _ ids: [TopicPartition], waiter: UInt64, now: ClientInstant
     ) throws(ClientError) {
+        guard !isClosed else { throw .closed }
         guard group != nil else {
             throw .invalidState("fetching committed offsets requires a group.id")
         }

@@ -189,6 +189,7 @@ public struct ProducerCore: ClientMachine {
     public mutating func waitForRoom(
         _ record: ProducerRecord, waiter: UInt64, now: ClientInstant
     ) {
+        if let fatal { return outputs.append(.resumed(waiter, fatal)) }
         waits.room.append(
             .init(waiter: waiter, size: record.estimatedSize, deadline: now + settings.maxBlock))
     }
@@ -196,6 +197,7 @@ public struct ProducerCore: ClientMachine {
     /// Emits `resumed` once the topic's metadata is known, the topic turns out to be unusable, or
     /// `maxBlock` expires.
     public mutating func waitForTopic(_ topic: String, waiter: UInt64, now: ClientInstant) {
+        if let fatal { return outputs.append(.resumed(waiter, fatal)) }
         want(topic)
         // A cached error may be outdated, so wait for a fresh response.
         if network.metadata.topics[topic]?.error != nil { network.metadata.forget([topic]) }
