@@ -59,11 +59,12 @@ extension ConsumerWaiters {
     // MARK: Shutdown
 
     func left() {
-        let waiter = state.withLock { state in
+        let waiters = state.withLock { state in
             state.hasLeft = true
-            return state.leaving.take()
+            defer { state.leaving = [] }
+            return state.leaving
         }
-        waiter?.resume()
+        for waiter in waiters { waiter.resume() }
     }
 
     /// Calls `leave`, then waits until the consumer has left its group or `limit` expires.
@@ -74,7 +75,7 @@ extension ConsumerWaiters {
         loop.at(ClientLoop<ConsumerCore>.now + limit) { self.left() }
         await withCheckedContinuation { continuation in
             let hasLeft = state.withLock { state in
-                if !state.hasLeft { state.leaving = continuation }
+                if !state.hasLeft { state.leaving.append(continuation) }
                 return state.hasLeft
             }
             if hasLeft { continuation.resume() }

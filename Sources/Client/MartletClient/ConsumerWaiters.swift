@@ -27,8 +27,8 @@ final class ConsumerWaiters: Sendable {
         /// Whether the next `poll` that would wait must return immediately, because of `interrupt`.
         var isInterrupted = false
         var isClosed = false
-        /// The task that waits for the consumer to leave its group; `hasLeft` records that it has.
-        var leaving: CheckedContinuation<Void, Never>?
+        /// The tasks that wait for the consumer to leave its group; `hasLeft` records that it has.
+        var leaving: [CheckedContinuation<Void, Never>] = []
         var hasLeft = false
         var handler: (@Sendable (RebalanceEvent) async -> Void)?
         var finish: (@Sendable (UInt64) -> Void)?

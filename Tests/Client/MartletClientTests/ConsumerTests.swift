@@ -233,6 +233,24 @@ import Testing
         await consumer.close()
     }
 
+    @Test func concurrentClosesBothReturn() async throws {
+        let cluster = try testCluster()
+        let topic = try await cluster.topic(partitions: 1)
+        let consumer = try Consumer(bootstrap: cluster.bootstrap) {
+            $0.group = GroupSettings(id: cluster.group())
+        }
+        let waiters = consumer.waiters
+        // The handler keeps the consumer in its group until both calls are waiting.
+        try consumer.subscribe(to: [topic]) { event in
+            guard case .revoked = event else { return }
+            try? await eventually { waiters.state.withLock { $0.leaving.count == 2 } }
+        }
+        try await eventually { !consumer.assignment.isEmpty }
+        async let first: Void = consumer.close()
+        await consumer.close()
+        await first
+    }
+
     @Test func cancellationEndsReader() async throws {
         let partition = try await produce(1)
         let consumer = try Consumer(bootstrap: testCluster().bootstrap)
