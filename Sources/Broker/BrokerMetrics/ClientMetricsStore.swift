@@ -16,7 +16,6 @@ public struct ClientMetricsStore: Sendable {
     /// evicted.
     public static let pointLimit = 500_000
 
-    /// Creates an empty store.
     public init() {}
 
     /// Stores a client's push, replacing its previous one.

@@ -4,10 +4,9 @@ public struct LabelTable: Sendable {
     private var bytes: [UInt8] = []
     private var ends: [Int] = []
 
-    /// Creates an empty table.
     public init() {}
 
-    /// The row of a metric that has one sample without labels.
+    /// The label table of a metric that has one sample without labels.
     public static let one: LabelTable = {
         var table = LabelTable()
         table.add([])

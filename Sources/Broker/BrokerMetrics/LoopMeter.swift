@@ -7,27 +7,28 @@ public final class LoopMeter {
     private var counted = LoopMetrics()
     /// The requests whose responses were handed to their sockets since the last call to `sent`.
     private var leaving: [RequestTimes] = []
-    /// The number of entries in `leaving` whose `handled` time is set.
+    /// The number of pending responses for which the end of processing has already been
+    /// timestamped.
     private var handled = 0
     private var arrival: Int64 = 0
     private var now: Int64 = 0
     private var minuteStart: Int64 = 0
     private static let minute: Int64 = 60_000_000_000
-    /// The maximum size of `leaving`. At this size the times are recorded even if `sent` is never
-    /// called.
+    /// The maximum number of responses whose latency awaits the end of a socket write. At this
+    /// number, the latencies are recorded with the last clock reading instead.
     static let maxUnsent = 1024
 
-    /// Creates a meter with no measurements.
     public init() {}
 
     // MARK: Clock
 
-    /// Whether to read the clock before the next request of a socket read: a request like the last
-    /// one would be timed, or the work on a timed request has just ended.
+    /// Whether to read the clock before the next request of a socket read: another request of the
+    /// last one's API would be sampled for latency, or the work on a sampled request has just
+    /// ended.
     public var needsClockReading: Bool { isInstantWanted }
     private var isInstantWanted = true
-    /// Whether responses to timed requests were handed off, so that `read` and `sent` must be
-    /// called.
+    /// Whether responses to requests sampled for latency await their final timestamps, which `read`
+    /// and `sent` record.
     public var isWaiting: Bool { !leaving.isEmpty }
 
     /// Records the arrival of bytes, which may contain one request or several.
@@ -36,7 +37,8 @@ public final class LoopMeter {
         arrival = now
     }
 
-    /// Records a clock reading, which ends the loop's preceding work.
+    /// Records the current time (monotonic, ns) as the end of processing for the responses queued
+    /// since the previous reading.
     public func read(now: Int64) {
         while handled < leaving.count {
             leaving[handled].handled = now
@@ -45,7 +47,9 @@ public final class LoopMeter {
         self.now = now
     }
 
-    /// Records that the sockets have accepted the responses handed to them.
+    /// Records the end of the attempt to write the pending responses to their sockets, and adds
+    /// their requests' latencies to the statistics. Bytes that a socket did not accept may still be
+    /// queued.
     public func sent(now: Int64) {
         guard !leaving.isEmpty else { return }
         if handled < leaving.count { read(now: now) }
@@ -70,7 +74,8 @@ public final class LoopMeter {
 
     // MARK: Requests
 
-    /// Counts a request whose handler starts at `now`, which ends the loop's preceding work.
+    /// Counts a request whose handler starts at `now` (monotonic, ns), which also ends the previous
+    /// request's processing time. Returns the request's timestamps for latency metrics.
     public func begin(
         _ kind: RequestKind, version: Int16, now: Int64
     ) -> RequestTimes {

@@ -7,7 +7,6 @@ public struct LoopMetrics: Sendable {
     /// The number of connections accepted and closed, by listener.
     public internal(set) var connections: [String: (opened: Int, closed: Int)] = [:]
 
-    /// Creates empty metrics.
     public init() {}
 
     /// The statistics of a kind of request; `nil` before the first such request.

@@ -1,8 +1,7 @@
 /// One metric with all its samples.
 public struct MetricFamily: Sendable {
-    /// Its name in each scheme.
+    /// The metric's name in the Strimzi and Confluent naming schemes.
     public let name: MetricName
-    /// The metric's type.
     public let kind: MetricKind
     /// A one-line description.
     public let help: String

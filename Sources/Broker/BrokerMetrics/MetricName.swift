@@ -16,7 +16,7 @@ public enum MetricKind: Sendable {
     case summary
 }
 
-/// The name of a metric in each scheme.
+/// A metric's Prometheus name in the Strimzi and Confluent naming schemes.
 public struct MetricName: Sendable {
     private let strimzi: String
     private let confluent: String
@@ -47,7 +47,7 @@ public struct MetricName: Sendable {
             confluent: Self.sanitized((stem + name).lowercased()))
     }
 
-    /// The name in one scheme.
+    /// Returns the metric's Prometheus name in the given naming scheme.
     public func text(_ scheme: NamingScheme) -> String {
         switch scheme {
         case .strimzi: strimzi

@@ -4,7 +4,7 @@ public struct MetricsText: Sendable, Sequence, IteratorProtocol {
     private let families: [MetricFamily]
     private let format: MetricsFormat
     private let scheme: NamingScheme
-    /// The next family, and its next row.
+    /// The index of the next metric to render, and of its next sample.
     private var family = 0
     private var row = 0
     private var isEnded = false

@@ -28,7 +28,7 @@ public struct OTLPMetrics: Sendable, Sequence, IteratorProtocol {
     /// The maximum number of samples per body.
     static let samplesPerBody = 5000
 
-    /// The bodies for `families`, in their order.
+    /// Creates an encoder that yields the OTLP request bodies for `families`, in their order.
     public init(_ families: [MetricFamily], _ scheme: NamingScheme, of origin: Origin) {
         self.families = families
         self.scheme = scheme
@@ -70,7 +70,8 @@ public struct OTLPMetrics: Sendable, Sequence, IteratorProtocol {
         switch family.kind {
         case .gauge: metric.message(5, data)
         case .counter:
-            // Cumulative and monotonic.
+            // Mark the OTLP sum as cumulative (`aggregation_temporality`) and monotonic
+            // (`is_monotonic`).
             data.varint(2, 2)
             data.varint(3, 1)
             metric.message(7, data)

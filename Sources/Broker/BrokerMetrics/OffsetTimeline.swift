@@ -13,7 +13,6 @@ public struct OffsetTimeline: Sendable {
     /// The maximum number of readings kept.
     static let limit = 64
 
-    /// Creates an empty timeline.
     public init() {}
 
     /// The end offset at the latest reading.

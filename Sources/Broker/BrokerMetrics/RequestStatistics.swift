@@ -4,7 +4,7 @@ public struct RequestStatistics: Sendable {
     public private(set) var countsByVersion: [Int] = []
     /// The number of errors in the responses, by error code.
     public private(set) var errors: [Int16: Int] = [:]
-    /// Requests of this minute and of the last one.
+    /// The number of requests in the current minute and in the previous one.
     private var recent = (current: 0, previous: 0)
     private var requestQueue = PhaseTimes()
     private var local = PhaseTimes()
@@ -45,7 +45,8 @@ public struct RequestStatistics: Sendable {
         }
     }
 
-    /// The sampling weight of the next request; 0 if it need not be timed.
+    /// The number of requests that the next request's latency represents: 1 at low rates, more when
+    /// only a sample is timed, and 0 if this request is not timed.
     var nextWeight: UInt8 {
         guard recent.current >= Self.timingInterval else { return 1 }
         return recent.current % Self.sampled == 0 ? UInt8(Self.sampled) : 0
@@ -81,7 +82,8 @@ public struct RequestStatistics: Sendable {
     /// Counts an error in a response.
     mutating func add(error: Int16) { errors[error, default: 0] += 1 }
 
-    /// Begins the next minute.
+    /// Starts a new one-minute window for the latency percentiles, keeping only the previous
+    /// minute's data.
     mutating func turn() {
         recent = (0, recent.current)
         requestQueue.recent.turn()

@@ -26,17 +26,18 @@ public struct RequestKind: Hashable, Sendable {
 public enum RequestPhase: Int, CaseIterable, Sendable {
     /// From the arrival of its bytes until its handler began.
     case requestQueue
-    /// Work of the event loop.
+    /// The time that the event loop spent processing the request.
     case local
     /// Waiting: for the disk, followers, more data, other nodes.
     case remote
-    /// Waiting because of a quota.
+    /// The throttle time that a client quota imposed on the request.
     case throttle
     /// From the response being ready until the responses to earlier requests were sent.
     case responseQueue
     /// Until the socket accepted the response, or would accept no more.
     case responseSend
-    /// The total time.
+    /// The time from the arrival of the request's bytes until the attempt to write its response
+    /// ended.
     case total
 
     /// The name of the measurement in Kafka's `RequestMetrics`.

@@ -20,7 +20,6 @@ public struct Traffic: Equatable, Sendable {
     public var fetchRequests = 0
     public var failedFetchRequests = 0
 
-    /// Creates counters set to zero.
     public init() {}
 
     /// Counts an appended client batch.

@@ -16,7 +16,8 @@ final class SaslAuthenticator {
 
     private enum Exchange {
         case none
-        /// `isBare`: the messages have no headers, as after SaslHandshake version 0.
+        /// A SASL exchange is in progress. `isBare` is set if its messages have no Kafka request
+        /// header, as after SaslHandshake version 0.
         case running(SaslServer, isBare: Bool)
         /// The credentials in this request are being verified outside the loop.
         case checking(SaslServer, isBare: Bool, RequestContext)
@@ -29,7 +30,9 @@ final class SaslAuthenticator {
 
     init(_ rules: SaslRules) { self.rules = rules }
 
-    /// Returns whether a request may be served at `now` (monotonic ns).
+    /// Returns whether the connection's SASL state permits a request of this API at `now`
+    /// (monotonic ns). Without a valid session, only the next SASL request or ApiVersions is
+    /// allowed.
     func admits(_ key: APIKey, at now: Int64) -> Bool {
         switch exchange {
         case .refused, .checking: return false
@@ -138,7 +141,7 @@ final class SaslAuthenticator {
         }
     }
 
-    /// Marks authentication as failed.
+    /// Marks authentication as failed, so that the connection accepts no further requests.
     func reject() { exchange = .refused }
 }
 

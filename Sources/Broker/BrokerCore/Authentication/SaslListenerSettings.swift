@@ -6,7 +6,8 @@ import KafkaText
 public struct SaslListenerSettings: Sendable {
     /// The rules of each SASL listener, by listener name.
     public var listeners: [String: SaslRules] = [:]
-    /// Random bytes, unique to one event loop, from which its challenges are derived.
+    /// Random bytes, unique to one event loop, from which the nonces in its SASL challenges are
+    /// derived.
     public var secret: [UInt8] = []
 
     /// Creates settings without SASL listeners.

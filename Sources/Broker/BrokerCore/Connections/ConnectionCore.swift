@@ -12,19 +12,19 @@ final class ConnectionCore {
     let serves: APIListeners
     /// The client's principal and host.
     private(set) var requester: Requester
-    /// The permissions already granted to the client.
+    /// A cache of the operations that the ACLs have already allowed for this client.
     var grants = Grants()
     /// The SASL authentication state; `nil` if the listener does not use SASL.
     let login: SaslAuthenticator?
     /// The software name and version that the client reported (ApiVersions 3 and later).
     var software: (name: String, version: String)?
-    /// The broker that sends its heartbeats over this connection.
+    /// The id and epoch of the broker that sends BrokerHeartbeat requests over this connection.
     var broker: (id: Int32, epoch: Int64)?
     /// When bytes were last received or a request was last seen in flight (monotonic, ns).
     var lastActive: Int64 = 0
     /// The time until which a quota mutes the connection (monotonic, ns).
     private(set) var mutedUntil: Int64 = 0
-    /// The bytes held by in-flight requests.
+    /// The memory, in bytes, held by this connection's in-flight requests.
     private(set) var heldBytes = 0
     private var nextSlot: UInt64 = 0
     private var nextToSend: UInt64 = 0
@@ -56,7 +56,8 @@ final class ConnectionCore {
             || heldBytes >= limits.heldBytesPerConnection
     }
 
-    /// Adds `bytes` to the memory held by in-flight requests. Returns the effect that reports it.
+    /// Adds `bytes` (negative to release) to the memory held by in-flight requests. Returns the
+    /// effect that reports the connection's new total to the node's memory budget.
     func hold(_ bytes: Int) -> LoopEffect {
         heldBytes += bytes
         return .holding(id, bytes: heldBytes)
@@ -71,8 +72,8 @@ final class ConnectionCore {
         return nextSlot
     }
 
-    /// Records the response for `slot` (`nil` if the client expects none) and passes every response
-    /// that is now in order to `leave`.
+    /// Stores the response to the request at position `slot` (`nil` if the client expects none).
+    /// Passes to `leave`, in request order, every response that no earlier request still blocks.
     func complete(
         _ slot: UInt64, with response: OutgoingResponse?, _ leave: (OutgoingResponse) -> Void
     ) {

@@ -8,8 +8,8 @@ public struct ConnectionLimits: Sendable {
     public var total = Int.max
     /// `max.connection.creation.rate`: the maximum number of connections accepted per second.
     public var rate = Int.max
-    /// The same two limits for one listener: `listener.name.NAME.…`, defaulting to the broker's
-    /// values.
+    /// `max.connections` and `max.connection.creation.rate` for one listener
+    /// (`listener.name.NAME.…`), defaulting to the broker's values.
     public var listenerTotal = Int.max
     public var listenerRate = Int.max
     /// Whether the listener is exempt from the broker-wide limits, so that clients cannot lock
@@ -93,7 +93,8 @@ public struct ConnectionCounts {
     private var listenerRates: [String: EventRate] = [:]
     private var addressRates: [String: EventRate] = [:]
 
-    /// Once this many addresses are tracked, those idle for a second are evicted.
+    /// Once the connection rates of this many client addresses are tracked, the addresses that have
+    /// not connected for a second are dropped from the table.
     private static let ratedAddresses = 4096
 
     public init() {}
@@ -101,9 +102,10 @@ public struct ConnectionCounts {
     /// Whether a listener may accept one more connection.
     public enum Room: Equatable, Sendable {
         case now
-        /// After another connection closes.
+        /// The connection count is at its limit: accept the next connection only after one closes.
         case whenOneEnds
-        /// After the given delay in ns.
+        /// The connection creation rate is at its limit: accept the next connection after this
+        /// delay, in ns.
         case after(Int64)
     }
 

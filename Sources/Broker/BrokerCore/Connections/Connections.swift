@@ -6,7 +6,8 @@ struct Connections {
     private var all: [ConnectionID: ConnectionCore] = [:]
     /// The last connection looked up, cached because each request looks it up several times.
     private var last: ConnectionCore?
-    /// The number of connections of each kind, so that a report need not iterate over them.
+    /// The number of connections by listener and client software, kept up to date so that reporting
+    /// metrics need not iterate over all connections.
     private(set) var kinds: [LoopReport.ClientKind: Int] = [:]
 
     private var unauthenticated: UnauthenticatedConnections
@@ -37,7 +38,6 @@ struct Connections {
         }
     }
 
-    /// Registers a new connection.
     mutating func add(_ connection: ConnectionCore) {
         all[connection.id] = connection
         count(connection, by: 1)
@@ -90,8 +90,8 @@ struct Connections {
 
     // MARK: Authentication
 
-    /// Counts a new connection as unauthenticated. Returns the connection to close to make room for
-    /// it, if any.
+    /// Counts a new connection as unauthenticated. If that exceeds the limit on unauthenticated
+    /// connections, returns the one that has been idle longest, which the caller must close.
     mutating func awaitAuthentication(of id: ConnectionID, now: ClockReading) -> ConnectionID? {
         unauthenticated.add(id, now: now)
     }

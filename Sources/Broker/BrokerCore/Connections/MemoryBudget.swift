@@ -17,14 +17,16 @@ public struct MemoryBudget {
         case close(ConnectionID)
     }
 
-    /// The bytes that each connection may always hold.
+    /// A connection that holds at most this many bytes is never paused, even if memory is
+    /// exhausted.
     public static let smallBytes = 65_536
-    /// How long the favoured connection may go without progress.
+    /// While memory is exhausted, only one connection with a large request is read. It is closed if
+    /// it makes no progress for this many ms.
     public static let stallTimeoutMs: Int64 = 5000
 
-    /// The limit in bytes.
+    /// The maximum memory, in bytes, that all connections together may hold for in-flight data.
     public let limit: Int
-    /// Bytes held now.
+    /// The memory, in bytes, that all connections currently hold for in-flight data.
     public private(set) var total = 0
     /// Whether the limit is reached, in which case spare memory should be released.
     public var isShort: Bool { total >= limit }
@@ -35,8 +37,8 @@ public struct MemoryBudget {
 
     public init(limit: Int) { self.limit = limit }
 
-    /// Records that a connection now holds `bytes` (0 once it is closed) and returns the resulting
-    /// actions.
+    /// Records that a connection now holds `bytes` of memory (0 once it is closed). Returns the
+    /// connections whose reading must be paused or resumed as a result.
     ///
     /// - Parameter now: monotonic, in ns.
     public mutating func holds(_ connection: ConnectionID, _ bytes: Int, now: Int64) -> [Order] {
@@ -62,7 +64,9 @@ public struct MemoryBudget {
         return orders
     }
 
-    /// Closes the favoured connection if it has stalled for too long. Call this periodically.
+    /// Returns an order to close the one connection that may still read a large request while
+    /// memory is exhausted, if it has made no progress for `stallTimeoutMs`. Call this
+    /// periodically.
     public mutating func check(now: Int64) -> [Order] {
         guard let favoured, now - lastProgress > Self.stallTimeoutMs * 1_000_000 else { return [] }
         lastProgress = now

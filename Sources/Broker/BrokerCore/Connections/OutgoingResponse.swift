@@ -7,7 +7,8 @@ import LogStorage
 /// them.
 public final class OutgoingResponse {
     private let writer: WireWriter
-    /// Record bytes that the shell sends straight from their files, by the token of their splice.
+    /// The file ranges with the response's records, which are sent straight from the log files.
+    /// Each placeholder (splice) in the encoded response holds an index into this array.
     public let slices: [FileSlice]
     /// The timestamps of the request's phases; `nil` if the request is not timed.
     var times: RequestTimes?
@@ -50,10 +51,11 @@ public final class OutgoingResponse {
         self.writer = writer
     }
 
-    /// The bytes in memory, length prefix included.
+    /// Calls `body` with the encoded response, including its length prefix but not the records that
+    /// are sent from files.
     public func withUnsafeBytes(_ body: (UnsafeRawBufferPointer) -> Void) {
         unsafe writer.withUnsafeBytes(body)
     }
-    /// The positions at which the slices are inserted into those bytes.
+    /// The positions in the encoded response at which records from log files are inserted.
     public var splices: [Splice] { writer.splices }
 }

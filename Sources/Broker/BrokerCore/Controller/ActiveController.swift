@@ -15,7 +15,7 @@ import MetadataQuorum
 /// failover could undo. On losing leadership, the controller drops the image and fails all pending
 /// requests (`resign`).
 final class ActiveController {
-    /// A change that is appended but not yet known to be committed.
+    /// A metadata change that is appended to the metadata log but not yet known to be committed.
     struct Change {
         /// The offset of its last record.
         let lastOffset: Offset
@@ -44,7 +44,8 @@ final class ActiveController {
     /// The error that stopped writes to the metadata log. It is fatal for the node.
     private(set) var fault: QuorumError?
     let report: @Sendable (NodeEvent) -> Void
-    /// Whether the metadata has changed since internal topics were last checked.
+    /// Whether the metadata has changed since the last check for internal topics that need more
+    /// replicas.
     private var mayGrowTopics = true
 
     /// - Parameters:
@@ -74,13 +75,13 @@ final class ActiveController {
     func learnKRaftVersion() { decider.settings.kraftVersion = quorum.kraftVersion }
 
     var image: MetadataImage { decider.image }
-    /// One past the last record appended.
+    /// The metadata log's end offset, including uncommitted records.
     var endOffset: Offset { quorum.endOffset }
 
     // MARK: Decisions
 
-    /// Computes a decision, writes its records and returns its response. If the write to the
-    /// metadata log fails, the response carries the error.
+    /// Runs a controller operation, appends the metadata records that it produces and returns its
+    /// response. If the write to the metadata log fails, the response carries the error.
     func decide<Response: RejectableResponse>(
         _ decision: (Controller, inout SplitMix64) -> Decision<Response>
     ) -> Response {
@@ -91,7 +92,8 @@ final class ActiveController {
         return response
     }
 
-    /// Appends records and replays them into the image that decisions see.
+    /// Appends records to the metadata log and immediately applies them to the active controller's
+    /// image, so that later requests see them before they are committed.
     ///
     /// - Parameter isAtomic: whether the records must become visible all together, and so form one
     ///   batch.

@@ -6,7 +6,7 @@ import Replication
 
 /// A request that can be rejected as a whole.
 protocol RejectableRequest: KafkaRequest where Response: RejectableResponse {
-    /// A response without results, with one entry for each requested item.
+    /// A response with one default entry for each requested item, in which errors can then be set.
     var emptyResponse: Response { get }
 }
 
@@ -63,11 +63,11 @@ extension MutableCollection where Element: ResponseItem {
 
 /// The recipient of a response from the active controller.
 enum ResponseSink {
-    /// A request of an event loop.
+    /// A request that an event loop received directly from a client or another node.
     case request(WaitTicket)
     /// A request of an event loop that arrived in an Envelope.
     case forwarded(WaitTicket)
-    /// This process itself.
+    /// A callback for a request that this node sent to its own active controller.
     case own((any KafkaMessage) -> Void)
 }
 

@@ -24,7 +24,7 @@ struct ControllerTimers {
     /// When the next no-op record is due. Without it, members cannot distinguish an idle log from a
     /// stalled one.
     private(set) var nextNoOp = Int64.max
-    /// Brokers whose connection broke.
+    /// The brokers whose heartbeat connection broke and that have not made contact since.
     private var suspects: [Int32: Suspect] = [:]
 
     private struct Suspect {
@@ -52,7 +52,7 @@ struct ControllerTimers {
         recordWrite(now)
     }
 
-    /// When something other than a no-op record is due, in monotonic ms.
+    /// The earliest deadline of these timers, in monotonic ms, excluding the next no-op record.
     var next: Int64 {
         let brokers = suspects.values.map { min($0.due, $0.nextProbe) }.min() ?? .max
         return min(
@@ -88,15 +88,16 @@ struct ControllerTimers {
         suspects[broker] = Suspect(epoch: epoch, due: now + fastFailoverMs, nextProbe: now)
     }
 
-    /// Returns the brokers to probe now, in id order. Each is returned once, until `probeAgain` is
-    /// called.
+    /// Returns, in id order, the disconnected brokers that are due for a liveness probe. Each is
+    /// returned once, until `probeAgain` is called.
     mutating func takeProbes(_ now: Int64) -> [(broker: Int32, epoch: Int64)] {
         let due = suspects.filter { $0.value.nextProbe <= now }.sorted { $0.key < $1.key }
         for (broker, _) in due { suspects[broker]?.nextProbe = .max }
         return due.map { ($0.key, $0.value.epoch) }
     }
 
-    /// Schedules another probe at `instant` after an inconclusive one.
+    /// Schedules another liveness probe of a disconnected broker at `instant` (monotonic ms), after
+    /// an inconclusive one.
     mutating func probeAgain(_ broker: Int32, epoch: Int64, at instant: Int64) {
         if isSuspect(broker, epoch: epoch) { suspects[broker]?.nextProbe = instant }
     }
@@ -104,11 +105,12 @@ struct ControllerTimers {
     /// Returns whether the broker has made no contact since its connection broke.
     func isSuspect(_ broker: Int32, epoch: Int64) -> Bool { suspects[broker]?.epoch == epoch }
 
-    /// Clears the suspicion of a broker that has made contact.
+    /// Cancels the liveness probes and the early fencing of a broker whose heartbeat connection
+    /// broke.
     mutating func recordHeartbeat(_ broker: Int32) { suspects[broker] = nil }
 
-    /// Removes and returns, in id order, the suspect brokers that made no contact before their
-    /// deadline.
+    /// Removes and returns, in id order, the brokers whose heartbeat connection broke and that did
+    /// not reconnect within `martlet.fast.failover.ms`.
     mutating func takeDisconnected(_ now: Int64) -> [(broker: Int32, epoch: Int64)] {
         let due = suspects.filter { now >= $0.value.due }.sorted { $0.key < $1.key }
         for (broker, _) in due { suspects[broker] = nil }
@@ -117,10 +119,12 @@ struct ControllerTimers {
 }
 
 extension ActiveController {
-    /// When `timersDue` is to be called, in monotonic ms.
+    /// The active controller's next timer deadline, including broker session expiry, in monotonic
+    /// ms.
     var nextDeadline: Int64 { min(timers.next, nextNoOp, sessions.nextExpiry ?? .max) }
 
-    /// No-op records only serve other nodes, so a lone node skips them and leaves its disk idle.
+    /// When the next no-op record is due, in monotonic ms. These records serve only other nodes, so
+    /// a single-node cluster writes none and leaves its disk idle.
     private var nextNoOp: Int64 {
         let own = quorum.nodeID.rawValue
         let isAlone =
@@ -166,13 +170,15 @@ extension ActiveController {
         _ = write(decision.records, isAtomic: decision.isAtomic)
     }
 
-    /// Marks the previous leader's broker as suspect, because it may have died with that node.
+    /// Treats the broker on the previous active controller's node as disconnected, so that it is
+    /// probed and fenced early if it died with that node.
     func suspect(_ broker: Int32) {
         guard let known = image.brokers[broker], !known.isFenced else { return }
         timers.recordDisconnect(broker, epoch: known.epoch, now: clock().monotonicMs)
     }
 
-    /// Fences a suspect broker after a probe failed with "connection refused".
+    /// Fences a broker whose heartbeat connection broke, after a liveness probe of its port failed
+    /// with "connection refused".
     func brokerDied(_ broker: Int32, epoch: Int64) {
         guard timers.isSuspect(broker, epoch: epoch), image.brokers[broker]?.epoch == epoch else {
             return
@@ -184,8 +190,8 @@ extension ActiveController {
     func brokerDisconnected(_ broker: Int32, epoch: Int64) {
         guard let known = image.brokers[broker], known.epoch == epoch, timers.fastFailoverMs > 0
         else { return }
-        // Nothing depends on a fenced broker, so its next process need not wait for the session to
-        // expire.
+        // End the session of a fenced broker immediately: it leads nothing, and its restarted
+        // process can then register without waiting for the session to expire.
         if known.isFenced { return sessions.end(broker) }
         timers.recordDisconnect(broker, epoch: epoch, now: clock().monotonicMs)
     }

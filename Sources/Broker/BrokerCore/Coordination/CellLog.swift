@@ -4,15 +4,15 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// A coordinator's log on this node, backed by its partition's cell. Each call takes the cell's
-/// lock.
+/// The log of a group or transaction coordinator: a local partition of `__consumer_offsets` or
+/// `__transaction_state`. Each call takes the partition's lock.
 struct CellLog: CoordinatorLog {
     let cell: PartitionCell
     let durability: Durability
     let now: Int64
-    /// The check that transactional records must pass.
+    /// The verification that transactional batches must pass when they are appended (KIP-890).
     var check = TransactionCheck.none
-    /// The follow-up work for the event loop after the appends.
+    /// The delayed requests that the appends have unblocked, which the event loop must wake.
     private(set) var wakes: [WaitTicket] = []
     private(set) var appended = false
     private(set) var fault: FileError?

@@ -28,7 +28,8 @@ private final class Handover<Machine>: @unchecked Sendable {
 }
 
 extension ShardCell {
-    /// Returns a job that loads this shard for `epoch` into the machine that `make` creates.
+    /// Returns a job that replays this coordinator partition's log into a new state machine from
+    /// `make`, after this node became its leader in `epoch`.
     func loading(
         _ epoch: LeaderEpoch, report: @escaping @Sendable (NodeEvent) -> Void,
         _ make: @escaping @Sendable () -> Machine

@@ -21,8 +21,8 @@ protocol CoordinatorServices: RequestServices {
         _ operation: (Machine, Caller, Moment) -> Void
     )
 
-    /// Runs an operation on each of several shards and responds with the result of `merge`, which
-    /// receives the partial responses in the order of `parts`.
+    /// Runs an operation on each of several coordinator partitions (shards) and responds with the
+    /// result of `merge`, which receives the partial responses in the order of `parts`.
     func gather<Machine>(
         _ context: RequestContext, _ parts: [GatheredPart<Machine>],
         merge: @escaping ([any KafkaMessage]) -> any KafkaMessage
@@ -43,8 +43,8 @@ protocol CoordinatorServices: RequestServices {
         then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
     )
 
-    /// Writes a marker to partitions that this node leads. `then` receives an error or `none` for
-    /// each partition once the marker is replicated as for `acks=all`.
+    /// Writes a transaction marker to partitions that this node leads. `then` receives an error or
+    /// `none` for each partition once the marker is replicated as for `acks=all`.
     func write(
         _ marker: CoordinatorMarker, to partitions: [TopicPartition], now: ClockReading,
         then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void

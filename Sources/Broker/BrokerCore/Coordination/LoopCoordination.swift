@@ -77,8 +77,9 @@ extension BrokerLoop: CoordinatorServices {
         _ addition: PartitionAddition, verifyOnly: Bool, now: ClockReading,
         then: @escaping ([TopicPartition: KafkaError], ClockReading) -> Void
     ) {
-        // Decide by leadership, not by the presence of a shard: a former leader keeps an idle
-        // shard.
+        // Use the local coordinator unless the metadata names another broker as the leader of the
+        // `__transaction_state` partition. Having a local shard proves nothing: a former leader
+        // keeps an inactive one.
         guard view.remoteCoordinator(ofTransaction: addition.transactionalID) != nil else {
             return join(addition, verifyOnly: verifyOnly, now: now, then: then)
         }
@@ -126,7 +127,8 @@ extension BrokerLoop: CoordinatorServices {
         emit(.controller(ControllerJob(ticket: ticket, work: work)))
     }
 
-    /// Emits the effects that appends to a coordinator's log require.
+    /// Requests the follow-up work for appends to a coordinator's log: wakes delayed requests,
+    /// schedules a flush and reports a disk failure.
     func follow(_ log: CellLog) {
         if !log.wakes.isEmpty { emit(.wake(log.wakes)) }
         if log.appended, view.settings.durability == .flushed { emit(.flush(log.cell)) }
@@ -144,7 +146,8 @@ extension BrokerLoop: CoordinatorServices {
         }
     }
 
-    /// Resumes `shard` here once the high watermark of its partition reaches `required`.
+    /// Resumes a coordinator shard on this event loop once the high watermark of its partition
+    /// reaches `required`, so that it can send the responses that waited for the commit.
     func resume<Machine>(_ shard: ShardCell<Machine>, whenCommitted required: Offset) {
         let ticket = delayed.newTicket()
         delayed.resume(shard, whenWoken: ticket)
@@ -160,12 +163,14 @@ extension BrokerLoop: CoordinatorServices {
         if isPresent { emit(.wake([ticket])) }
     }
 
-    /// Resumes `shard` here at an instant (monotonic ms).
+    /// Resumes a coordinator shard on this event loop at `instant` (monotonic ms), to run its
+    /// timers.
     func resume<Machine>(_ shard: ShardCell<Machine>, atMs instant: Int64) {
         delayed.resume(shard, at: instant * 1_000_000)
     }
 
-    /// Runs a task handed over by the controller or by the load of a coordinator's log.
+    /// Runs a coordinator task on this event loop, such as activating a coordinator whose log has
+    /// been loaded, or deleting the committed offsets of a deleted topic.
     public func run(_ task: CoordinatorTask, now: ClockReading) { task.run(self, now) }
 }
 

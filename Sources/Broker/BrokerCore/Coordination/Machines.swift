@@ -23,7 +23,8 @@ extension GroupMachine: HostedMachine {
     }
 
     func adopt(_ view: BrokerView) {
-        // Event loops receive a new view at different times; never revert to an older one.
+        // Event loops receive new metadata at different times, so ignore metadata that is older
+        // than the version that this coordinator already uses.
         let next = view.groupEnvironment
         guard next !== environment, next.metadata.version >= environment.metadata.version else {
             return

@@ -6,11 +6,11 @@ import KafkaWire
 
 /// The destination of a transaction marker for one partition.
 private enum MarkerDestination {
-    /// The partition does not exist any more, and neither do the transaction's records.
+    /// The partition was deleted, along with the transaction's records, so it needs no marker.
     case gone
-    /// This node is the leader.
+    /// This node leads the partition, so the marker is appended locally.
     case here
-    /// Another broker is the leader.
+    /// The broker with this id leads the partition, so the marker is sent in WriteTxnMarkers.
     case there(Int32)
     /// The partition has no leader; retry later.
     case nobody
@@ -100,8 +100,9 @@ private struct MarkerSender {
 extension TransactionMachine: HostedMachine {
     func adopt(_ view: BrokerView) { settings = view.transactionSettings }
 
-    /// Executes a command. The result goes to the shard's machine at that later time, which ignores
-    /// it if it no longer applies.
+    /// Executes a command of the transaction coordinator: writes markers or allocates a producer
+    /// id. The result goes to the state machine that is active on completion, which ignores a stale
+    /// result.
     static func perform(
         _ command: TransactionCommand, of cell: ShardCell<TransactionMachine>,
         on loop: BrokerLoop, now: ClockReading

@@ -16,12 +16,15 @@ struct MarkerOutbox {
 
     /// The maximum number of in-flight marker requests from one loop to one broker.
     static let maxInFlight = 5
-    /// The maximum number of partitions in one request.
+    /// The maximum number of partitions in one WriteTxnMarkers request, unless a single transaction
+    /// has more.
     static let maxPartitions = 5000
 
     mutating func add(_ item: Item, to broker: Int32) { queues[broker, default: []].append(item) }
 
-    /// Dequeues the items for the next request to a broker; `nil` if nothing can be sent now.
+    /// Dequeues the markers for the next WriteTxnMarkers request to a broker, and counts that
+    /// request as in flight. Returns `nil` if none is queued or the limit of in-flight requests is
+    /// reached.
     mutating func next(for broker: Int32) -> [Item]? {
         guard let queue = queues[broker], !queue.isEmpty,
             inFlight[broker, default: 0] < Self.maxInFlight
@@ -39,7 +42,7 @@ struct MarkerOutbox {
         return Array(queue[..<count])
     }
 
-    /// Records that a request to a broker has completed.
+    /// Records that a WriteTxnMarkers request to a broker is no longer in flight.
     mutating func finished(for broker: Int32) {
         let left = inFlight[broker, default: 1] - 1
         inFlight[broker] = left > 0 ? left : nil

@@ -22,8 +22,8 @@ final class MarkerWrite: Resumable {
     private let deadline: Int64
     private var done: (([TopicPartition: KafkaError], ClockReading) -> Void)?
     private var waits: [Wait] = []
-    /// The number of shards that have not responded, plus one while the marker is being
-    /// distributed.
+    /// The number of group coordinators that are still writing the marker to `__consumer_offsets`,
+    /// plus one until the writes to all partitions have been started.
     private var outstanding = 1
     private var results: [TopicPartition: KafkaError] = [:]
     private var alarm: WaitTicket?

@@ -2,14 +2,15 @@ import Coordinators
 import KafkaProtocol
 import KafkaWire
 
-/// One request to a transaction coordinator on another broker (AddPartitionsToTxn 4 and later).
+/// An AddPartitionsToTxn request (version 4 and later) from this broker to a transaction
+/// coordinator on another broker.
 ///
 /// If the coordinator reports that the previous transaction is not yet complete, the request is
 /// retried for a limited time (KIP-890), which is all that the client could do.
 final class RemoteJoin: Resumable {
     private let addition: PartitionAddition
     private let verifyOnly: Bool
-    /// The deadline for waiting for the previous transaction (monotonic ns).
+    /// The time after which CONCURRENT_TRANSACTIONS is returned instead of retried (monotonic ns).
     private let deadline: Int64
     private let done: ([TopicPartition: KafkaError], ClockReading) -> Void
 

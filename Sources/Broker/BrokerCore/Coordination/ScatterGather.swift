@@ -18,7 +18,8 @@ final class ScatterGather<Part> {
     /// The merged response; `nil` while a part is missing.
     var response: (any KafkaMessage)? { missing == 0 ? merge(parts.compactMap { $0 }) : nil }
 
-    /// Stores one part and returns `response`. Call this once for each index.
+    /// Stores one partial result. Returns the merged response if it was the last one missing,
+    /// otherwise `nil`. Call this once for each index.
     func add(_ part: Part, at index: Int) -> (any KafkaMessage)? {
         parts[index] = part
         missing -= 1
@@ -26,9 +27,11 @@ final class ScatterGather<Part> {
     }
 }
 
-/// One shard's part of a response.
+/// The work that one coordinator partition (shard) does for a request that spans several, such as
+/// ListGroups.
 struct GatheredPart<Machine: HostedMachine> {
-    /// The shard, or the error if the request has none.
+    /// The coordinator shard that runs this part, or the reason why none can, such as
+    /// NOT_COORDINATOR or an authorization error.
     var cell: Result<ShardCell<Machine>, KafkaError>
     /// Builds the partial response for an operation that did not run or was lost.
     var failed: (KafkaError) -> any KafkaMessage

@@ -17,7 +17,8 @@ protocol HostedMachine: CoordinatorMachine {
         _ command: Command, of cell: ShardCell<Self>, on loop: BrokerLoop, now: ClockReading)
 }
 
-/// One coordinator shard of this node, protected by a lock that the shell provides.
+/// The group or transaction coordinator for one partition of its internal topic (a shard),
+/// protected by a lock.
 ///
 /// Any event loop with a request for the shard takes the lock, runs the machine, appends to the
 /// partition and unlocks. Responses for callers on other loops are emitted as effects. The shard's
@@ -27,7 +28,9 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
     let partition: PartitionCell
     private let lock: any PartitionLock
     private let shard = CoordinatorShard<Machine>()
-    /// The offset for which some loop waits, and the timer that some loop has set (monotonic ms).
+    /// The high watermark that an event loop is already waiting for on behalf of this coordinator,
+    /// and the deadline of the timer already set (monotonic ms). They prevent duplicate
+    /// registrations.
     private var awaited: Offset?
     private var armed: Int64?
 
@@ -40,7 +43,8 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
         shard.compression = compression
     }
 
-    /// The work that one critical section leaves for the event loop.
+    /// The work that the event loop does after it releases the coordinator's lock: sending
+    /// responses, executing commands, and registering for the next commit and timer.
     private struct Outcome {
         var output = CoordinatorShard<Machine>.Output()
         var log: CellLog
@@ -50,7 +54,9 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
 
     // MARK: Operations
 
-    /// Runs `operation`. Returns `nil` if it ran, or the error of an inactive shard.
+    /// Runs `operation` on the coordinator's state machine under its lock. Returns `nil` if it ran,
+    /// or the error for the client if the coordinator is still loading or is not active on this
+    /// node.
     ///
     /// - Parameter check: the check that the log applies to transactional records.
     func run(
@@ -80,7 +86,8 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
 
     func resume(on loop: BrokerLoop, now: ClockReading) {
         let outcome = locked(loop, now) { outcome in
-            // The wait has ended; any remaining wait is registered again.
+            // Clear the registered high watermark wait and an expired timer. `locked` registers
+            // them again if the coordinator still needs them.
             awaited = nil
             if let due = armed, due <= now.moment.monotonicMs { armed = nil }
             guard shard.isActive else { return }
@@ -139,7 +146,8 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
 
     // MARK: Leadership, on the controller's thread
 
-    /// Starts loading. Returns the responses for the callers that were still waiting.
+    /// Marks the coordinator as loading its log for leader epoch `epoch`. Returns the error
+    /// responses for the requests that were still waiting.
     func beginLoading(_ epoch: LeaderEpoch) -> [(caller: Caller, message: any KafkaMessage)] {
         lock.enter()
         defer { lock.leave() }

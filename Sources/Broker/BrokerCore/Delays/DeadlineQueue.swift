@@ -15,7 +15,7 @@ struct DeadlineQueue {
     private var heap = Heap<Entry>()
     /// A queue of up to this many entries is not worth pruning.
     private static let minPrunedCount = 64
-    /// The number of entries above which the queue is pruned again.
+    /// The queue size above which the entries of completed requests are next removed.
     private var room = minPrunedCount
 
     var count: Int { heap.count }
@@ -29,7 +29,8 @@ struct DeadlineQueue {
     /// Removes the first request. The queue must not be empty.
     mutating func removeFirst() { heap.removeMin() }
 
-    /// Whether the queue has doubled since it was pruned.
+    /// Whether the queue has more than doubled since the entries of completed requests were last
+    /// removed, so that it is time to remove them again.
     var isCrowded: Bool { heap.count > room }
 
     mutating func add(_ request: UInt64, at instant: Int64) {

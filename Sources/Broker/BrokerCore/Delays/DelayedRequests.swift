@@ -19,13 +19,14 @@ struct DelayedRequests {
     private var resumptions: [UInt64: any Resumable] = [:]
     private var continuations: [UInt64: Continuation] = [:]
     private var deadlines = DeadlineQueue()
-    /// Timed requests that were delayed since the last clock reading.
+    /// The requests sampled for latency metrics that were delayed since the last clock reading. The
+    /// next reading becomes the start of their wait.
     private var parked: [PendingRequest] = []
 
     /// - Parameter loop: the index of the event loop.
     init(loop: Int32) { self.loop = loop }
 
-    /// Returns an unused ticket.
+    /// Returns a new ticket: a unique id under which a request or operation waits and is woken.
     mutating func newTicket() -> WaitTicket {
         defer { nextNumber += 1 }
         return WaitTicket(loop: loop, request: nextNumber)
@@ -43,7 +44,7 @@ struct DelayedRequests {
         if let deadline { deadlines.add(ticket.request, at: deadline) }
     }
 
-    /// Holds a request without a deadline, under a new ticket.
+    /// Registers a delayed request that has no timeout. Returns the new ticket that identifies it.
     mutating func add(_ context: RequestContext, kind: PendingRequest.Kind) -> WaitTicket {
         let ticket = newTicket()
         add(PendingRequest(context: context, kind: kind), ticket: ticket, deadline: nil)
@@ -144,7 +145,8 @@ struct DelayedRequests {
 
     // MARK: Metrics
 
-    /// Whether a timed request has been delayed since the last clock reading.
+    /// Whether a request sampled for latency metrics has been delayed since the last clock reading,
+    /// so that the start of its wait must still be recorded.
     var needsClockReading: Bool { !parked.isEmpty }
 
     /// Records `now` (monotonic, ns) as the start of the wait of the newly delayed requests.

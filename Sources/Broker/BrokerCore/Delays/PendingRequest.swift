@@ -5,9 +5,11 @@ final class PendingRequest {
     enum Kind {
         case produce(ProduceExchange)
         case fetch(PendingFetch)
-        /// The response is delivered through `BrokerLoop.completed`.
+        /// The request waits for the controller, a coordinator or a background job, which delivers
+        /// the response through `BrokerLoop.completed`.
         case external
-        /// One part of the response is delivered through `BrokerLoop.completed`.
+        /// The request waits for several coordinator partitions. This entry receives the partial
+        /// response with the given index through `BrokerLoop.completed`.
         case part(ScatterGather<any KafkaMessage>, Int)
     }
     var context: RequestContext

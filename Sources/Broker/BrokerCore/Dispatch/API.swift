@@ -35,7 +35,8 @@ struct API: Sendable {
         }
     }
 
-    /// Creates an API that requires one of `operations` on the cluster and rejects other callers.
+    /// Creates an API that requires an ACL for one of `operations` on the cluster resource. Other
+    /// callers get CLUSTER_AUTHORIZATION_FAILED.
     ///
     /// - Parameter isDecidedByController: if `true`, the request is authorized on the active
     ///   controller's node.

@@ -34,7 +34,8 @@ extension BrokerLoop {
         if client.isAtLimit(limits) { pauseReading(connection, .outstanding) }
     }
 
-    /// Parses the request header without reading the body.
+    /// Parses the request header, and checks that the listener serves the API and version and that
+    /// the SASL state permits the request. Does not read the body.
     private func admit(
         _ frame: RawSpan, _ client: ConnectionCore, _ now: ClockReading
     ) throws(RequestError) -> (API, RequestContext, Int) {

@@ -109,13 +109,14 @@ struct FoundTopic: Sendable {
     typealias Known = (name: String, id: KafkaUUID, partitions: [PartitionCell?])
 
     let partitions: [PartitionCell?]
-    /// The authorization error. Also `nil` if the topic is remote or does not exist; the view
-    /// provides those errors.
+    /// The authorization error; `nil` if access is allowed, even if the topic does not exist or has
+    /// no replica on this node. `BrokerView.lookupError` returns the errors for those cases.
     var denial: KafkaError?
 
     static let forbidden = FoundTopic(partitions: [], denial: .topicAuthorizationFailed)
 
-    /// The partition's cell; `nil` if it is not on this node or the caller is not authorized.
+    /// The local replica of a partition; `nil` if this node has none or the caller is not
+    /// authorized.
     subscript(partition: Int32) -> PartitionCell? {
         partitions.indices.contains(Int(partition)) ? partitions[Int(partition)] : nil
     }

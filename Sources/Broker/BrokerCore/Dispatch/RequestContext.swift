@@ -31,15 +31,17 @@ public struct RequestContext: Sendable {
     public private(set) var clientID: String?
     /// The request's position in the connection's response order.
     let slot: UInt64
-    /// The bytes that the request holds until it completes. 0 for a small request and for Produce,
-    /// whose records are either appended before any wait or counted separately while stored.
+    /// The request's size in bytes, counted against the connection's memory limit until it
+    /// completes. 0 for a small request and for Produce, whose records are either appended before
+    /// any wait or counted separately while stored.
     let heldBytes: Int
     public private(set) var now: ClockReading
     /// The timestamps of the request's phases, for metrics.
     var times: RequestTimes
     /// The throttle time imposed by the client's request time quota.
     var throttleMs: Int32 = 0
-    /// The envelope in which the request arrived, if any.
+    /// The header of the Envelope request in which a broker forwarded this request (KIP-590); `nil`
+    /// if it came directly from the client.
     private(set) var envelope: EnvelopeHeader?
 
     /// Returns the same context with the current time, for a resumed request.

@@ -52,9 +52,9 @@ protocol RequestServices: AnyObject {
         _ milliseconds: Int64, now: ClockReading, _ body: @escaping (Self, ClockReading) -> Void
     )
 
-    /// Runs `body` once all acknowledged records in `cells` are readable, as far as followers have
-    /// replicated them. Runs it immediately if they already are, and after `maxWaitMs` at the
-    /// latest.
+    /// Runs `body` once the records that were acknowledged to producers in these partitions are
+    /// synced to disk, and so readable as far as followers have replicated them. Runs it
+    /// immediately if they already are, and after `maxWaitMs` at the latest.
     func whenReadable(
         _ cells: [PartitionCell], _ urgency: FlushUrgency, maxWaitMs: Int64, now: ClockReading,
         _ body: @escaping (Self) -> Void

@@ -4,10 +4,11 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// One pass of a fetch over its partitions.
+/// Reads the partitions of a Fetch request once. A delayed fetch repeats this each time it is
+/// woken.
 extension FetchHandler {
-    /// Reads the session's partitions within the request's byte budget. In a watched session, only
-    /// dirty partitions are read.
+    /// Reads the fetch session's partitions within the request's byte limit. If the session tracks
+    /// which partitions may have changed (`SessionWatch`), only those are read.
     ///
     /// - Parameter ticket: woken when a partition changes after it was read. Once enough data is
     ///   found, it is not registered with the remaining partitions.
@@ -61,7 +62,7 @@ extension FetchHandler {
             interest.partition)
     }
 
-    /// Counts a failed fetch from a partition. The caller must hold no cell lock.
+    /// Counts a partition's fetch error in the metrics. The caller must hold no partition lock.
     private func countFailedFetch(
         _ error: KafkaError, _ interest: FetchInterest, _ context: RequestContext
     ) {
@@ -131,7 +132,8 @@ extension FetchHandler {
                 id: interest.topicID, name: interest.topic, version: context.apiVersion))
     }
 
-    /// Registers `ticket` for the partition's next change; the caller holds its lock.
+    /// Makes the partition wake the delayed fetch `ticket` on the next append (for a follower) or
+    /// when more records become readable (for a consumer). The caller holds the partition's lock.
     private func register(
         _ ticket: WaitTicket, with replica: PartitionReplica, in cell: PartitionCell,
         _ reader: FetchReader

@@ -28,7 +28,7 @@ enum FetchReader: Equatable, Sendable {
     }
 }
 
-/// Bounds of one read.
+/// The limits for reading one partition in a fetch.
 struct FetchBounds {
     var maxBytes: Int
     var atLeastOneBatch: Bool
@@ -77,8 +77,8 @@ extension PartitionReplica {
         return fetch
     }
 
-    /// Returns whether the reader has consumed everything available, so that new data always
-    /// triggers a wake.
+    /// Returns whether the consumer or follower has fetched everything available to it, so that the
+    /// partition need not be read again until it signals new data.
     func isQuiet(_ interest: FetchInterest, for reader: FetchReader) -> Bool {
         switch reader {
         case .consumer(let readCommitted, _):

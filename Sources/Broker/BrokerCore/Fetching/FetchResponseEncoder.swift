@@ -11,7 +11,8 @@ struct FetchResponseEncoder {
     /// The current leaders, for clients that fetched from the wrong broker (KIP-951).
     var hints: LeaderHints
 
-    /// Encodes the response. Records are spliced in; each token is the zero-based index of a slice.
+    /// Encodes the Fetch response body. Records are not copied: the writer gets a placeholder with
+    /// the zero-based index of the file slice to send in their place.
     mutating func encode(to writer: inout WireWriter, throttleMs: Int32) throws(WireError) {
         let flexible = version >= 12
         writer.write(throttleMs)
@@ -38,8 +39,9 @@ struct FetchResponseEncoder {
         if flexible { try hints.encodeNodes(to: &writer) }
     }
 
-    /// Records in the session the values sent to the client and the partitions that returned
-    /// records.
+    /// Stores in the fetch session each partition's high watermark, log start offset and error
+    /// state as sent, and moves the partitions that returned records to the end of the serving
+    /// order.
     func recordInSession() {
         var served: [FetchSession.Place] = []
         for item in entries {
@@ -55,7 +57,8 @@ struct FetchResponseEncoder {
         index == 0 || !session.isOneTopic(entries[index - 1].place, entries[index].place)
     }
 
-    /// Clients using versions up to 5 do not treat KAFKA_STORAGE_ERROR as retriable.
+    /// Returns the partition's error code. KAFKA_STORAGE_ERROR becomes NOT_LEADER_OR_FOLLOWER for
+    /// Fetch versions up to 5, whose clients do not treat it as retriable.
     private func errorCode(of fetch: PartitionFetch) -> KafkaError {
         version <= 5 && fetch.error == .kafkaStorageError ? .notLeaderOrFollower : fetch.error
     }

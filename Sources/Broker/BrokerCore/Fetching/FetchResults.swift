@@ -17,7 +17,8 @@ struct PartitionFetch {
     var error: KafkaError = .none
     /// Whether the response includes the list of aborted transactions, even if it is empty.
     var listsAborted = false
-    /// Whether the read reached the end of the readable records and acknowledged records follow.
+    /// Whether the read reached the high watermark while later records, already acknowledged to
+    /// their producer, are still withheld because they are not synced to disk.
     var endsBeforeAcknowledged = false
 
     static func failed(_ error: KafkaError) -> PartitionFetch { PartitionFetch(error: error) }
@@ -31,7 +32,8 @@ struct PartitionFetch {
 /// results are then cheap to copy.
 final class FetchedRecords {
     let slice: FileSlice?
-    /// The range to prefetch before the read is retried.
+    /// The file range that is not in the page cache and must be prefetched before the read is
+    /// retried.
     let cold: FileSlice?
     let byteCount: Int
     let aborted: [AbortedTransaction]
@@ -60,10 +62,11 @@ struct FetchResults {
     /// The partitions in the response. An incremental response includes only those with records,
     /// changes or errors.
     private(set) var entries: [Entry] = []
-    /// The results that have a slice.
+    /// The records that the response returns, one entry for each partition that has any.
     private(set) var served: [FetchedRecords] = []
     private(set) var bytes = 0
-    /// The slices that are not in memory.
+    /// The file ranges that are not in the page cache and must be prefetched before the fetch is
+    /// retried.
     private(set) var cold: [FileSlice] = []
     private let minBytes: Int
     private let budget: Int
@@ -75,8 +78,9 @@ struct FetchResults {
     /// a new partition before this node has it.
     private let pauses: Bool
     private var mustRespond = false
-    /// The number of partitions that exist. A missing partition must not make its client fetch in a
-    /// busy loop.
+    /// The number of the session's partitions not found to be unknown. For a consumer, an unknown
+    /// partition ends the wait only if all are unknown, so that it does not cause a busy fetch
+    /// loop.
     private var known: Int
 
     /// - Parameters:
@@ -129,6 +133,7 @@ struct FetchResults {
         return hasChanged
     }
 
-    /// Whether the response can be sent without waiting for more data.
+    /// Whether the response can be sent now: `minBytes` is reached, a partition has an error, a
+    /// divergence or a preferred read replica to report, or no requested partition exists.
     var isEnough: Bool { mustRespond || known == 0 || bytes >= minBytes }
 }

@@ -2,13 +2,14 @@ import KafkaProtocol
 import KafkaWire
 import Replication
 
-/// The fetch sessions of one event loop (KIP-227), with each session's delayed fetch and its watch
-/// over the partitions (ADR 26).
+/// The fetch sessions of one event loop (KIP-227), with each session's delayed fetch and its watch,
+/// which tracks the partitions that may have changed so that idle ones are not read (ADR 26).
 ///
 /// Watches register partitions and timers with the loop's `DelayedRequests`, so the methods that
 /// start or end one take it as a parameter.
 struct FetchSessions {
-    /// The session of one request. `keeps` is `false` if it ends with the response.
+    /// The fetch session that serves one request. `keeps` is `false` for a temporary session that
+    /// is discarded after the response.
     typealias Opened = (session: FetchSession, isIncremental: Bool, keeps: Bool)
 
     private var cache: FetchSessionCache
@@ -16,7 +17,8 @@ struct FetchSessions {
     private var polls: [Int32: WaitTicket] = [:]
     private var watches: [Int32: SessionWatch] = [:]
 
-    /// A watch ends after this many ms without a request from its reader.
+    /// A fetch session stops tracking changes in its partitions if it receives no request for a
+    /// whole interval of this many ms.
     static let watchIdleMs: Int64 = 30_000
 
     /// - Parameter slots: the maximum number of sessions.
@@ -48,7 +50,7 @@ struct FetchSessions {
             guard !added.isEmpty,
                 let session = cache.create(usesTopicIDs: usesIDs, now: now, using: &random)
             else { return .success((.sessionless(added, usesTopicIDs: usesIDs), false, false)) }
-            // An evicted session with the same id may have left a watch behind.
+            // End any change tracking that an evicted session with the same id has left behind.
             endWatch(of: session.id, &delayed)
             session.update(with: added, forgetting: [])
             return .success((session, false, true))
@@ -97,16 +99,18 @@ struct FetchSessions {
 
     // MARK: Watches
 
-    /// The number of watched sessions.
+    /// The number of fetch sessions that track which of their partitions have changed.
     var watchCount: Int { watches.count }
 
-    /// Returns the watch of the fetch's session, or `nil` if every pass must read all partitions.
+    /// Returns the tracker of changed partitions for the fetch's session, or `nil` if it has none
+    /// and all its partitions must be read each time.
     func watch(of fetch: PendingFetch) -> SessionWatch? {
         fetch.keepsSession ? watches[fetch.session.id] : nil
     }
 
-    /// Starts or ends the watch of the fetch's session, as the fetch requires, and returns it. The
-    /// session must have no delayed fetch.
+    /// Starts, keeps or ends the tracking of changed partitions for the fetch's session, and
+    /// returns the tracker. Authorized followers and consumers that long-poll get one. The session
+    /// must have no delayed fetch.
     mutating func updateWatch(
         for fetch: PendingFetch, now: ClockReading, _ delayed: inout DelayedRequests
     ) -> SessionWatch? {
@@ -124,7 +128,8 @@ struct FetchSessions {
         return watch
     }
 
-    /// Makes the next request of every session read all its partitions.
+    /// Makes the next request of every fetch session read all its partitions, because the cluster
+    /// metadata has changed.
     func viewChanged() {
         for watch in watches.values { watch.viewChanged() }
     }

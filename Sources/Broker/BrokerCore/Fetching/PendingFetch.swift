@@ -1,7 +1,7 @@
 import KafkaProtocol
 import Replication
 
-/// A fetch that waits for more bytes.
+/// The state of a Fetch request, kept while it waits for `minBytes`, a sync or a prefetch.
 final class PendingFetch {
     let session: FetchSession
     let isIncremental: Bool
@@ -10,15 +10,18 @@ final class PendingFetch {
     let reader: FetchReader
     /// Whether the requester fetches as a follower without being authorized to.
     var isForbidden = false
-    /// Whether the follower's position has been reported to the partitions' leaders.
+    /// Whether this request's fetch offsets have already been recorded as the follower's progress,
+    /// so that a retry of the delayed fetch does not record them again.
     var hasReported = false
-    /// The partitions that wake it, unless its session is watched.
+    /// The partitions with which the delayed fetch is registered for a wake-up. Empty if its
+    /// session tracks partition changes itself.
     var waitingOn: [PartitionCell] = []
     /// The partitions read to the end except for records that are acknowledged but not synced, and
     /// whether the fetch has already waited for that sync.
     var unsynced: [PartitionCell] = []
     var hasAwaitedSync = false
-    /// The time in ms that a fetch may wait for that sync, even if it requested a shorter wait.
+    /// The time in ms that a fetch may wait for acknowledged records to be synced to disk, even if
+    /// its `maxWaitMs` is shorter.
     static let graceMs: Int64 = 20
     /// The client's quota, the resulting throttle time, and the number of bytes that the quota
     /// allows.
@@ -46,8 +49,8 @@ final class PendingFetch {
         min(max(Self.graceMs, Int64(request.maxWaitMs)), ReadableWait.maxWaitMs)
     }
 
-    /// Whether the fetch waits long enough to be woken for a record that was acknowledged before
-    /// the fetch arrived.
+    /// Whether the fetch is a long poll (`minBytes` above 0 and `maxWaitMs` of at least `graceMs`),
+    /// and so waits long enough to be woken for a record that was acknowledged before it arrived.
     var waitsForWakes: Bool { request.minBytes > 0 && request.maxWaitMs >= Self.graceMs }
 
     func cancel(_ ticket: WaitTicket) {

@@ -12,20 +12,22 @@ import Replication
 final class SessionWatch {
     let session: FetchSession
     let reader: FetchReader
-    /// The watched partitions, indexed by session slot.
+    /// The change-tracking state of each partition, indexed by its slot in the fetch session.
     private var partitions: [WatchedPartition?] = []
     private var dirty: [WatchedPartition] = []
     private var hasNewView = true
-    /// The sweep's current slot, and the time up to which the sweep has run (monotonic, ns).
+    /// The position of the round-robin sweep that periodically rereads idle partitions, and the
+    /// time up to which it has run (monotonic, ns).
     private var cursor = 0
     private var sweptUntil: Int64 = 0
-    /// Whether a request has arrived since this flag was last reset.
+    /// Whether the session has received a Fetch request since the last idle check.
     var isUsed = true
 
     /// The minimum number of times that each partition is read for a follower per
     /// `replica.lag.time.max.ms`.
     static let sweepsPerLag: Int64 = 10
-    /// The interval in ms within which each partition is read for a consumer.
+    /// Each partition of a consumer's fetch session is read at least once in this many ms, even if
+    /// it is idle, so that the consumer learns of a new log start offset.
     static let consumerSweepMs: Int64 = 3000
 
     init(_ session: FetchSession, _ reader: FetchReader) {
@@ -38,7 +40,8 @@ final class SessionWatch {
     /// Makes the next request read all partitions, because the cluster has changed.
     func viewChanged() { hasNewView = true }
 
-    /// Marks as dirty the partitions that a new request names, and those due for the sweep.
+    /// Marks for reading the partitions that a new Fetch request names and the idle ones that are
+    /// due for their periodic read, or all partitions after a metadata change.
     ///
     /// - Parameter maxLagMs: `replica.lag.time.max.ms`.
     func requested(
@@ -57,7 +60,8 @@ final class SessionWatch {
         sweep(every: periodMs, now: now)
     }
 
-    /// Marks as dirty a number of partitions proportional to the time since the last sweep.
+    /// Marks idle partitions for reading in round-robin order, at a rate that covers all of the
+    /// session's partitions once per `periodMs`.
     private func sweep(every periodMs: Int64, now: Int64) {
         let eachNs = max(1, periodMs.saturatingProduct(1_000_000) / Int64(max(1, partitions.count)))
         let due = max(0, now - sweptUntil) / eachNs
@@ -80,8 +84,8 @@ final class SessionWatch {
 
     // MARK: Fetch passes
 
-    /// Returns the partitions that a pass must read, in serving order, and marks all partitions as
-    /// quiet.
+    /// Returns the partitions that are marked for reading, in serving order, and clears their
+    /// marks.
     func takeDirty(_ delayed: inout DelayedRequests) -> [FetchSession.Place] {
         var places: [FetchSession.Place] = []
         places.reserveCapacity(dirty.count)
@@ -98,7 +102,8 @@ final class SessionWatch {
         return places
     }
 
-    /// Returns the ticket to register with the partition's replica. The caller must hold no lock.
+    /// Returns the ticket that the partition's replica must wake when it changes, which marks the
+    /// partition for reading. The caller must hold no lock.
     func ticket(
         for place: FetchSession.Place, in cell: PartitionCell, _ delayed: inout DelayedRequests
     ) -> WaitTicket {
@@ -111,7 +116,7 @@ final class SessionWatch {
         return partition.ticket
     }
 
-    /// Cancels all registrations.
+    /// Unregisters the session's wake-ups from all of its partitions.
     func end(_ delayed: inout DelayedRequests) {
         for partition in partitions { partition?.leave(&delayed) }
     }
@@ -130,9 +135,10 @@ final class SessionWatch {
 private final class WatchedPartition: Resumable {
     let place: FetchSession.Place
     let ticket: WaitTicket
-    /// Unowned: the loop references a partition only until its watch ends.
+    /// The tracker that owns this partition. The reference is unowned, which is safe because the
+    /// event loop references the partition only until the tracker ends.
     private unowned let watch: SessionWatch
-    /// The cell with which `ticket` is registered.
+    /// The local replica that wakes `ticket` when it changes; `nil` while no wake-up is registered.
     var cell: PartitionCell?
     var isDirty = false
 
@@ -142,8 +148,9 @@ private final class WatchedPartition: Resumable {
         self.ticket = ticket
     }
 
-    /// The session's fetch resumes after all wakes delivered with this one, so that one response
-    /// carries the records of all those partitions.
+    /// Marks the changed partition for reading and queues a wake-up of the session's delayed fetch.
+    /// That fetch resumes after all wake-ups delivered with this one, so that one response carries
+    /// the records of all those partitions.
     func resume(on loop: BrokerLoop, now: ClockReading) {
         leave(&loop.delayed)
         watch.markDirty(self)

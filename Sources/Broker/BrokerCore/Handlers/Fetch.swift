@@ -55,8 +55,8 @@ struct FetchHandler {
         if !state.reader.isReplica, let limit = loop.limit(.fetch, context) {
             state.limit = limit
             state.throttleMs = loop.mute(limit, context)
-            // A response with data holds at least one batch, so a throttled response must hold
-            // none.
+            // A throttled consumer gets no records at all: any read would return at least one whole
+            // batch, whatever the byte limit.
             state.quotaBytes = state.throttleMs > 0 ? 0 : limit.burst
             if state.throttleMs > 0 { return sendResponse(state, readAll(state, context), context) }
         }

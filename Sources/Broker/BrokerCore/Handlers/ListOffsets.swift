@@ -58,7 +58,8 @@ private struct OffsetLookup: Sendable {
     /// Whether any timestamp has to be looked up in the log.
     var readsLog: Bool { topic.partitions.contains { $0.timestamp == -3 || $0.timestamp >= 0 } }
 
-    /// The partitions whose result depends on the end of their readable records.
+    /// The partitions for which a client requests the latest offset or a timestamp lookup. These
+    /// results must include acknowledged records that are not yet synced to disk.
     var endDependentCells: [PartitionCell] {
         if isReplica { return [] }
         return topic.partitions.compactMap {
@@ -139,7 +140,8 @@ private struct OffsetLookup: Sendable {
         let log = replica.log
         let end =
             isReplica ? log.logEndOffset : replica.visibleEnd(readCommitted: readCommitted)
-        // Immediately after an election, the committed offset is not yet known (KIP-207).
+        // Immediately after an election, the new leader's high watermark may be stale, so clients
+        // get a retriable error instead of an offset that could move backwards (KIP-207).
         let isEndUnknown = replica.isEndUnknown && !isReplica
         func below(_ found: TimestampedOffset?) -> Result<TimestampedOffset?, KafkaError> {
             if let found, found.offset < end { return .success(found) }

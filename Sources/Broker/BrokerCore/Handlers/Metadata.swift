@@ -38,7 +38,8 @@ private struct MetadataHandler {
             response.authorize(request, view, context)
             return loop.respond(response, to: context)
         }
-        // A request that can create topics names its topics explicitly.
+        // Check DESCRIBE on each named topic now, because the response is built on the controller
+        // thread. A request that auto-creates topics always lists its topics.
         rejected.formUnion(
             (request.topics ?? []).compactMap(\.name).filter {
                 !loop.allows(.describe, .topic, $0, context)
@@ -73,7 +74,7 @@ private struct MetadataHandler {
         of names: [String], _ controller: Controller
     ) -> CreateTopicsRequest {
         var request = CreateTopicsRequest()
-        // Share groups have no coordinator yet.
+        // Do not create `__share_group_state`: share groups are not implemented.
         for name in names where name != TopicName.shareGroupState {
             request.topics.append(
                 InternalTopic(named: name).map { controller.creation(of: $0) }
@@ -82,8 +83,8 @@ private struct MetadataHandler {
         return request
     }
 
-    /// Sets an error for each topic that could not be created, so that the client does not retry
-    /// forever.
+    /// Sets an error for each topic that could not be auto-created: INVALID_TOPIC_EXCEPTION, which
+    /// the client does not retry, or the retriable LEADER_NOT_AVAILABLE for any other failure.
     private static func report(failures: CreateTopicsResponse, in response: inout MetadataResponse)
     {
         for topic in failures.topics
@@ -103,7 +104,8 @@ private struct MetadataHandler {
 }
 
 extension BrokerView {
-    /// The cluster as the client of `context` sees it.
+    /// Returns the cluster metadata with the broker addresses of the listener that received the
+    /// request.
     func cluster(for context: RequestContext) -> ClusterView {
         ClusterView(
             image: image, listener: context.listener, clusterID: settings.clusterID,

@@ -40,7 +40,9 @@ struct ProduceHandler {
         produceInTransaction(exchange, &frame, context)
     }
 
-    /// Appends the batches that `admission` allows. `admission` is `nil` outside transactions.
+    /// Appends each partition's batch unless transaction verification rejected it, then responds or
+    /// waits for replication. `admission` holds the verification results; `nil` outside
+    /// transactions.
     func produceNow(
         _ exchange: ProduceExchange, _ frame: inout MutableRawSpan, _ context: RequestContext,
         _ admission: ProduceAdmission? = nil
@@ -132,7 +134,8 @@ struct ProduceHandler {
                 "\(cell.topicPartition) has \(replica.inSyncCount) in-sync replicas, but "
                     + "min.insync.replicas requires \(replica.minInSyncReplicas)")
         }
-        // A response that waits for the sync also waits for the write.
+        // With `acks=all` in `flushed` mode, the write to the file may be deferred until the sync,
+        // because the response waits for that sync anyway.
         let awaitsSync = acks == -1 && durability == .flushed
         let (log, bytes) = (replica.log, batches.byteCount)
         let info: AppendInfo

@@ -23,7 +23,7 @@ public final class BrokerLoop {
     var lastTopic: FoundTopic.Known?
     var random: SplitMix64
 
-    // The parts. Each keeps its state private.
+    // The event loop's components. Each keeps its state private.
     var connections: Connections
     var delayed: DelayedRequests
     var fetchSessions: FetchSessions
@@ -99,7 +99,7 @@ public final class BrokerLoop {
     /// Retries delayed requests that may have become ready.
     public func woken(_ tickets: [WaitTicket], now: ClockReading) {
         worked(until: now.monotonicNs)
-        // A request can appear once for each of its partitions.
+        // Retry each request only once, although several of its partitions may have woken it.
         var last: UInt64?
         for request in tickets.lazy.filter({ $0.loop == self.index }).map(\.request).sorted() {
             if request != last {
@@ -153,7 +153,8 @@ public final class BrokerLoop {
         SaslHandler(loop: self).credentialsChecked(of: connection, verdict, now: now)
     }
 
-    /// Installs a new view of the cluster for subsequent requests.
+    /// Installs a new snapshot of the cluster metadata and local partitions for subsequent
+    /// requests, and starts or stops replica fetchers to match it.
     public func published(_ view: BrokerView) {
         self.view = view
         quotas.viewChanged()
@@ -171,20 +172,21 @@ public final class BrokerLoop {
         return taken
     }
 
-    /// Like `takeEffects()`, but reuses the storage of `taken` and discards its elements.
+    /// Replaces the contents of `taken` with the effects accumulated since the last call. Unlike
+    /// `takeEffects()`, it reuses the array's storage.
     public func takeEffects(into taken: inout [LoopEffect]) {
         writeJoined()
         delayed.pruneDeadlines()
         effects.drain(into: &taken)
     }
 
-    /// Whether the shell should take effects after the next frame instead of now, which may save a
-    /// write.
+    /// Whether the caller should pass in the next request before it sends responses, so that the
+    /// batches of consecutive Produce requests can share one write to the log.
     public var awaitsNextFrame: Bool { joinedWrites.isFollowed }
 
-    /// Performs the deferred writes. No response has been sent since their batches were appended.
-    /// If a write fails, the queued responses are wrong, so they are dropped and the client
-    /// retries.
+    /// Writes the produced batches that were buffered in order to share one write per partition. No
+    /// response has been sent since they were appended. If a write fails, the connection's queued
+    /// responses are wrong, so they are dropped and the connection is closed; the client retries.
     private func writeJoined() {
         joinedWrites.isFollowed = false
         while let (cell, connection) = joinedWrites.pop() {
@@ -211,8 +213,8 @@ public final class BrokerLoop {
         if let urgency { emit(.flush(cell, urgency)) }
     }
 
-    /// Pauses reading. The shell must see this effect before it requests the connection's next
-    /// read.
+    /// Stops reading from a connection. The network layer must see this effect before it requests
+    /// the connection's next read.
     func pauseReading(_ connection: ConnectionID, _ reason: ReadingPause) {
         emit(.pauseReading(connection, reason))
         joinedWrites.isFollowed = false

@@ -42,7 +42,7 @@ public final class BrokerView: Sendable {
     let coordinators: CoordinatorCells
     /// The cluster metadata and settings used by group coordinators.
     let groupEnvironment: GroupEnvironment
-    /// The limits that apply to transactions.
+    /// The transaction coordinator's configs and the `transaction.version` feature level.
     let transactionSettings: TransactionSettings
     private let idsByName: UTF8Dictionary<KafkaUUID>
 
@@ -127,8 +127,9 @@ public final class BrokerView: Sendable {
         return lookupError(topic[partition])
     }
 
-    /// A replica that is assigned to this node but not open is either about to be created or in an
-    /// offline log directory.
+    /// Returns the error for a partition that is not open on this node. If it is assigned to this
+    /// node and a log directory is offline, the error is KAFKA_STORAGE_ERROR; otherwise the replica
+    /// is elsewhere or about to be created, and the error is NOT_LEADER_OR_FOLLOWER.
     private func lookupError(_ partition: PartitionImage?) -> KafkaError {
         guard let partition else { return .unknownTopicOrPartition }
         let isHere = partition.replicas.contains(settings.nodeID.rawValue)
@@ -221,7 +222,8 @@ public protocol DirectoryAccess: AnyObject, Sendable {
     func forget(_ names: Set<TopicPartition>, in directory: String) throws(FileError)
     /// The replica moves between log directories.
     var moves: ReplicaMoves { get }
-    /// Records that a replica, with its tracked state, has moved to another directory.
+    /// Transfers a replica's cleaner checkpoint, and its share of the partition count, from the log
+    /// directory `source` to `target`.
     func recordMove(_ partition: TopicPartition, from source: String, to target: String)
     /// Returns the offset up to which a log is compacted, or `nil` if it has never been compacted.
     func cleanedOffset(of partition: TopicPartition, in directory: String) -> Offset?

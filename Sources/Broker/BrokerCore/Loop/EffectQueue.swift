@@ -1,6 +1,7 @@
 import Replication
 
-/// The effects that an event loop has emitted and its shell has not taken yet.
+/// The I/O actions (effects) that an event loop has requested and that the server has not yet
+/// collected for execution.
 struct EffectQueue {
     private var effects: [LoopEffect] = []
     /// The requests to wake, combined into one effect that follows the others.

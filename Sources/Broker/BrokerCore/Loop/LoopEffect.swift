@@ -9,7 +9,7 @@ import Replication
 ///
 /// Large cases are indirect, so that the cases used by every request are cheap to move.
 public enum LoopEffect {
-    /// Send on this connection, in this order.
+    /// Send a response on a connection. Responses must be sent in the order of their effects.
     case send(ConnectionID, OutgoingResponse)
     /// Close the connection and log why.
     case close(ConnectionID, reason: String)
@@ -21,7 +21,8 @@ public enum LoopEffect {
     indirect case controller(ControllerJob)
     /// Run slow work on a partition or directory; the response is delivered through `completed`.
     indirect case background(BackgroundJob)
-    /// Prefetch these records off the loop; the ticket is returned through `warmed`.
+    /// Read these file ranges into the page cache on an I/O thread, then resume the waiting fetch
+    /// by passing its ticket to `warmed`.
     case warm([FileSlice], WaitTicket)
     /// Send a request to another node; the outcome is delivered through `peerResponded`.
     indirect case peer(PeerRequest)

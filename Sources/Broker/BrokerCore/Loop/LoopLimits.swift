@@ -10,14 +10,15 @@ public struct LoopLimits: Sendable {
     /// The bytes of a connection's in-flight requests, excluding Produce, at which reading pauses
     /// until responses are sent.
     public var heldBytesPerConnection: Int = 1_048_576
-    /// Requests of up to this many bytes are not counted in `heldBytes`.
+    /// Requests of up to this many bytes do not count towards a connection's limit on in-flight
+    /// bytes.
     public var smallBytes: Int = MemoryBudget.smallBytes
     /// The maximum number of unauthenticated connections on this loop.
     public var newcomers: Int = 1000
     /// The maximum number of fetch sessions: this loop's share of
     /// `max.incremental.fetch.session.cache.slots`.
     public var fetchSessions: Int = 1000
-    /// How far syncs may lag behind.
+    /// Limits on how long, and for how many bytes, appended records may stay unsynced.
     public var flushPace = FlushPace()
     /// How long a connection may be idle, in ns (`connections.max.idle.ms`); `nil` for no limit.
     public var idleNs: Int64? = 600_000_000_000

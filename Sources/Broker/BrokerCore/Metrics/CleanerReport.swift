@@ -7,17 +7,17 @@ import LogStorage
 public struct CleanerReport: Sendable {
     public init() {}
 
-    /// When the round began, in milliseconds since 1970; `nil` before the first.
+    /// When the log cleaner last started a run, in milliseconds since 1970; `nil` before the first.
     fileprivate var lastRound: Int64?
     /// The highest dirty ratio of any log, 0 to 1.
     fileprivate var maxDirtyPercent = 0.0
     /// The number of logs that are no longer compacted because they contain unreadable data, by log
     /// directory.
     fileprivate var uncleanable: [String: Int] = [:]
-    /// Logs compacted since the start.
+    /// The number of log compactions completed since the node started.
     var cleaned = 0
 
-    /// Starts a new round.
+    /// Records the start of a log cleaner run and resets the highest dirty ratio.
     mutating func begin(now: Int64, uncleanable: [String: Int]) {
         lastRound = now
         maxDirtyPercent = 0
@@ -39,7 +39,8 @@ public struct CleanerReport: Sendable {
         }
     }
 
-    /// Returns the values that remain valid after `cleaners` are replaced.
+    /// Returns this report combined with those of cleaners that are being replaced. It keeps the
+    /// compaction count and the last run time, and resets the dirty ratio and uncleanable counts.
     public func past(_ cleaners: some Collection<CleanerReport>) -> CleanerReport {
         var past = joined(with: cleaners)
         past.maxDirtyPercent = 0

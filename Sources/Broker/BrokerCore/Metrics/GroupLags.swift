@@ -115,7 +115,8 @@ public final class GroupLags {
 }
 
 extension BrokerView {
-    /// The groups of all shards that are active here.
+    /// Returns the state and committed offsets of all groups that this node coordinates, by group
+    /// id.
     func groupMetrics() -> [GroupMetrics] {
         coordinators.groups.sorted { $0.key < $1.key }
             .flatMap { $0.value.read { $0.measures() } ?? [] }

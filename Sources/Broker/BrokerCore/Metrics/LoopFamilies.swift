@@ -26,7 +26,8 @@ extension NodeMetrics {
                 MetricName("network", "Processor", "IdlePercent"), .gauge,
                 "Fraction of the last few seconds in which this event loop was idle, 0 to 1.",
                 processors, loops.map(\.idleRatio)),
-            // Requests are handled on the event loops: there are no other handlers.
+            // Report the event loops' idle ratio as Kafka's request handler idle ratio: requests
+            // are handled on the event loops, and there is no separate thread pool.
             MetricFamily(
                 MetricName(
                     strimzi: "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",

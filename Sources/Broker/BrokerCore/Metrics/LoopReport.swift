@@ -16,7 +16,7 @@ public struct LoopReport: Sendable {
         }
     }
 
-    /// The loop's index.
+    /// The index of the event loop among the node's loops.
     public let index: Int32
     let metrics: LoopMetrics
     let traffic: Traffic
@@ -34,12 +34,14 @@ public struct LoopReport: Sendable {
 }
 
 extension BrokerLoop {
-    /// Whether the shell must read the clock before the next request of the same socket read.
+    /// Whether the caller must read the clock again before it passes in the next request from the
+    /// same socket read, because latency metrics or a request time quota need the current time.
     public var needsClockReading: Bool {
         delayed.needsClockReading || meter.needsClockReading || quotas.isCharging
     }
 
-    /// Whether the shell must call `worked`, and `sent` if there is anything to send.
+    /// Whether a request is being timed for latency metrics or a quota. If so, the caller must
+    /// report the end of processing (`worked`) and of any socket writes (`sent`).
     public var isTiming: Bool { delayed.needsClockReading || meter.isWaiting || quotas.isCharging }
 
     /// Records that work on the last request has ended; responses may be about to be sent.
@@ -51,7 +53,8 @@ extension BrokerLoop {
         delayed.recordWaitStart(now)
     }
 
-    /// Records that the sockets have accepted the responses handed to them.
+    /// Records the end of the attempt to write the pending responses to their sockets, for latency
+    /// metrics. Bytes that a socket did not accept may still be queued.
     ///
     /// - Parameter now: monotonic, in ns.
     public func sent(now: Int64) { meter.sent(now: now) }

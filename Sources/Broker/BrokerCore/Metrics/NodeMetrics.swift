@@ -55,8 +55,8 @@ public struct NodeMetrics: Sendable {
             + controllerFamilies() + quorumFamilies() + groupFamilies()
     }
 
-    /// Returns a label's name in the current scheme. Both exporters use Kafka's name, one of them
-    /// in lower case.
+    /// Returns a Prometheus label's name: `confluent` in Confluent's naming scheme, which uses
+    /// lower case, and otherwise `kafka`, the name in Kafka's MBean.
     func label(_ kafka: StaticString, _ confluent: StaticString) -> StaticString {
         scheme == .confluent ? confluent : kafka
     }
@@ -70,7 +70,7 @@ extension MetricFamily {
         MetricFamily(MetricName(domain, type, name), .gauge, help, value)
     }
 
-    /// A meter's count without labels.
+    /// A counter without labels, for the Kafka meter `kafka.DOMAIN:type=TYPE,name=NAME`.
     static func counter(
         _ domain: String, _ type: String, _ name: String, _ help: String, _ value: Int
     ) -> MetricFamily {

@@ -3,7 +3,8 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// Counts an event loop's traffic, both per partition (under its cell's lock) and in total.
+/// Counts an event loop's produce and fetch traffic, both in total and per partition (under the
+/// partition's lock).
 struct TrafficCounter {
     /// The traffic of all partitions. It never decreases, even when partitions are removed.
     private(set) var total = Traffic()
@@ -36,15 +37,15 @@ struct TrafficCounter {
         total.fetchRequests += 1
     }
 
-    /// Counts a failed fetch from a partition. The caller must hold no cell lock.
+    /// Counts a failed fetch from a partition. The caller must hold no partition lock.
     mutating func countFailedFetch(in cell: PartitionCell?) {
         total.failedFetchRequests += 1
         guard let cell else { return }
         cell.locked { _ in cell.traffic.failedFetchRequests += 1 }
     }
 
-    /// Counts the records of a response that is about to be sent. The caller must hold no cell
-    /// lock.
+    /// Counts the record bytes of a Fetch response that is about to be sent. The caller must hold
+    /// no partition lock.
     mutating func countSent(_ findings: FetchResults, toFollower: Bool) {
         let bytes = findings.bytes
         guard bytes > 0 else { return }

@@ -41,8 +41,8 @@ extension ReplicaMoves {
                 }
             }
             if cell.logDirectory == target { return response }
-            // While a directory is offline, it is unknown whether that directory already holds a
-            // copy.
+            // Reject the move while any log directory is offline, because that directory may
+            // already hold a copy of the replica.
             guard view.directories.statuses().allSatisfy({ $0.error == .none }) else {
                 response.error = .kafkaStorageError
                 return response
@@ -69,7 +69,8 @@ extension ReplicaMoves {
         let (config, start) = cell.locked { ($0.log.config, $0.log.logStartOffset) }
         let copy: PartitionLog
         do throws(LogError) {
-            // Checkpoint entries of an earlier replica in the target do not apply to the copy.
+            // Remove the partition from the target directory's checkpoints: entries left by an
+            // earlier replica do not apply to the new copy.
             do throws(FileError) {
                 try view.directories.forget([cell.topicPartition], in: target)
             } catch {

@@ -3,7 +3,7 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// The next step of one replica move, run on an I/O thread.
+/// The next step of moving one replica to another log directory, run on an I/O thread.
 ///
 /// The switch happens in this order, each step durable before the next: the copy is renamed to the
 /// partition's name, the original is set aside, and the metadata is updated to the copy's
@@ -29,14 +29,14 @@ struct MoveStep {
     /// The reason why a step was aborted.
     private enum Stop: Error {
         case failed(LogMoveError)
-        /// The target could not be written.
+        /// A write to the target log directory failed.
         case target(FileError)
         /// Another thread ended the move.
         case ended
     }
 
-    /// Runs the step. Returns the number of bytes copied, or `nil` if there is nothing more to do
-    /// now.
+    /// Runs the next step of a move between log directories. Returns the number of bytes copied, or
+    /// `nil` if the move has completed, failed or ended.
     func run(_ outcome: inout NodeMaintenance.Outcome) -> Int? {
         do throws(Stop) {
             switch move.log.stage {
@@ -53,7 +53,8 @@ struct MoveStep {
         }
     }
 
-    /// Runs `body` with the lock of the cell held, if the move has not ended.
+    /// Runs `body` with the partition's lock held. Throws `ended` instead if the move between log
+    /// directories has ended or the replica is offline.
     private func locked<R>(
         _ body: (PartitionReplica) throws(LogMoveError) -> R
     ) throws(Stop) -> R {
@@ -136,7 +137,9 @@ struct MoveStep {
         }
     }
 
-    /// Replaces the original with the copy.
+    /// Makes the copy in the target directory the partition's log and renames the original for
+    /// deletion. Returns 0 if the copy is not ready and the move continues, or `nil` once it is
+    /// done.
     private func replace(_ outcome: inout NodeMaintenance.Outcome) throws(Stop) -> Int? {
         let aside = "\(move.source)/\(moves.newName(partition, .delete))"
         let isStartKnown = moves.locked { move.state.logStartOffset } == move.log.logStartOffset
@@ -211,7 +214,8 @@ struct MoveStep {
 
     private func targetFailed(_ error: FileError, _ outcome: inout NodeMaintenance.Outcome) {
         let isEnded = move.cell.locked { _ in move.isEnded }
-        // The error arose because the thread that ended the move renamed the copy's directory.
+        // Ignore the error if another thread has ended the move: it arose because that thread
+        // renamed the copy's directory.
         if isEnded { return }
         sometimes(.moveTargetFailed)
         guard error.isDiskFull else { return outcome.failures.append((move.target, error)) }

@@ -6,7 +6,9 @@ import Replication
 /// The controller thread's part in moves between log directories, including resuming at startup the
 /// moves that the previous process left unfinished.
 extension NodeController {
-    /// Turns placed copies back into future replicas if the original still exists.
+    /// Handles a crash during the last step of a move between log directories: if both the original
+    /// and a copy already renamed to the partition's name exist, renames the copy back to a future
+    /// replica.
     func unplaceCopies(_ opens: inout [PlannedOpen], _ futures: inout [PlannedOpen]) {
         let byName = Dictionary(grouping: opens.indices) { opens[$0].load.name.topicPartition }
         var placed: Set<Int> = []
@@ -32,8 +34,8 @@ extension NodeController {
         }
     }
 
-    /// Promotes a copy to the partition's log if no other log of the partition exists and no
-    /// offline directory could hold one.
+    /// At startup, promotes a future replica to the partition's log if no other log of the
+    /// partition exists and no offline directory could hold one.
     func adoptAbandonedCopies(_ opens: inout [PlannedOpen], _ futures: inout [PlannedOpen]) {
         guard directories.online.count == directories.all.count else { return }
         var known = Set(opens.map(\.load.name.topicPartition))
@@ -66,7 +68,8 @@ extension NodeController {
             load: load, directory: open.directory, topic: open.topic, config: open.config)
     }
 
-    /// Resumes the moves whose copies were found. The partitions are open but have no roles yet.
+    /// Resumes the moves between log directories whose future replicas were found at startup. The
+    /// partitions are open but are not yet leaders or followers.
     func resumeMoves(_ futures: [PlannedOpen]) {
         for future in futures {
             let partition = future.load.name.topicPartition
@@ -105,7 +108,7 @@ extension NodeController {
         }
     }
 
-    /// Schedules the deletion of an obsolete copy.
+    /// Renames an obsolete future replica's directory and schedules its deletion.
     func discardCopy(_ path: String, of partition: TopicPartition, in directory: String) {
         let name = PartitionDirectoryName(
             partition, role: .delete, uniqueID: KafkaUUID.random(using: &random))
@@ -130,7 +133,8 @@ extension NodeController {
         settle()
     }
 
-    /// Ends the move of a replica that is no longer assigned to this node.
+    /// Cancels any move between log directories of a replica that is no longer assigned to this
+    /// node.
     func endMove(of cell: PartitionCell) {
         let target = directories.moves.move(of: cell.topicPartition)?.target
         do throws(FileError) {

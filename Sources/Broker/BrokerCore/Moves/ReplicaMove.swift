@@ -11,7 +11,7 @@ final class ReplicaMove: @unchecked Sendable {
     let source: String
     let target: String
     let log: LogMove
-    /// The copy's directory in `target`.
+    /// The path of the future replica (the copy) in the target log directory.
     var path: String
     /// Whether the move was cancelled, failed or completed. The copy must not be touched after
     /// that.
@@ -22,7 +22,8 @@ final class ReplicaMove: @unchecked Sendable {
     var unflushedBytes = 0
     var state: State
 
-    /// The state of the copy that other threads can read.
+    /// A snapshot of the future replica's offsets and size, for checkpoints and DescribeLogDirs on
+    /// other threads.
     struct State: Sendable {
         /// The values for the copy in the target's checkpoints.
         var recoveryPoint: Offset

@@ -23,7 +23,7 @@ public final class ReplicaMover: @unchecked Sendable {
 
     public init(environment: NodeEnvironment) { self.environment = environment }
 
-    /// Whether a round would do anything.
+    /// Whether a move between log directories is in progress or a discarded copy awaits deletion.
     public func hasWork(_ view: BrokerView) -> Bool { view.directories.moves.hasWork }
 
     /// Advances every move until all are waiting or the round's byte limit is reached.
@@ -61,7 +61,7 @@ struct MoveThrottle {
     private var balance: Int64 = 0
     private var last: Int64?
 
-    /// Whether another step may run.
+    /// Whether the copy rate limit currently allows more bytes to be copied.
     var isOpen: Bool { rate == .max || balance > 0 }
 
     /// Refills the bucket at the current rate (`nil` for unlimited). It holds at most one second's

@@ -40,7 +40,7 @@ public final class ReplicaMoves: @unchecked Sendable {
         return body()
     }
 
-    /// All moves, by partition.
+    /// All moves between log directories that are in progress, ordered by partition.
     var all: [ReplicaMove] {
         locked { moves.values.sorted { $0.cell.topicPartition < $1.cell.topicPartition } }
     }
@@ -59,7 +59,8 @@ public final class ReplicaMoves: @unchecked Sendable {
         }
     }
 
-    /// Returns a unique directory name.
+    /// Returns a partition directory name with a random id and the suffix for `role`, such as
+    /// `-future` or `-delete`.
     func newName(_ partition: TopicPartition, _ role: PartitionDirectoryName.Role) -> String {
         locked {
             PartitionDirectoryName(
@@ -90,7 +91,7 @@ public final class ReplicaMoves: @unchecked Sendable {
         }
     }
 
-    /// Updates the shared state of a copy.
+    /// Updates, under the lock, the future replica's offsets and size that other threads read.
     func note(_ move: ReplicaMove, _ change: (inout ReplicaMove.State) -> Void) {
         locked { change(&move.state) }
     }
@@ -124,7 +125,8 @@ public final class ReplicaMoves: @unchecked Sendable {
         return try discard(move, replica, durability: durability)
     }
 
-    /// Like `cancel`, but the caller holds the cell's lock.
+    /// Ends a move and renames its copy for deletion, unless the copy has already become the
+    /// partition's log. The caller holds the partition's lock. Returns the requests to wake.
     func discard(
         _ move: ReplicaMove, _ replica: PartitionReplica, durability: Durability
     ) throws(FileError) -> [WaitTicket] {
@@ -178,13 +180,15 @@ public final class ReplicaMoves: @unchecked Sendable {
                 try fileSystem.rename(move.path, to: future)
                 move.path = future
             } catch {
-                // The copy has the placed-copy marker, by which the next startup recognizes it.
+                // Ignore a failed rename: the copy contains a marker file, by which the next
+                // startup distinguishes it from the original log.
             }
         }
         return end(move, replica, durability: durability)
     }
 
-    /// Cancels the move of a replica whose topic was deleted. Returns the requests to wake.
+    /// Retires the log of a replica that was deleted or reassigned away from this node, and cancels
+    /// its move between log directories, if any. Returns the requests to wake.
     ///
     /// - Throws: if the rename in the move's target fails.
     func abandon(_ cell: PartitionCell, durability: Durability) throws(FileError) -> [WaitTicket] {

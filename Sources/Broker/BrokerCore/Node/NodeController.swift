@@ -16,9 +16,9 @@ import Replication
 ///
 /// `controller` holds the committed metadata, which partitions and views follow. `active` also sees
 /// appended records that are not yet committed (ADR 8). The broker talks to the controller through
-/// ordinary requests (`ask`), which are short-circuited when the active controller is in this
-/// process. Everything here runs on the controller thread, and each call returns once no work is
-/// left (`settle`).
+/// ordinary requests (`sendRequest`), which are short-circuited when the active controller is in
+/// this process. Everything here runs on the controller thread, and each call returns once no work
+/// is left (`settle`).
 public final class NodeController {
     /// The actions that the shell must perform after a call.
     public struct Effects {
@@ -45,8 +45,9 @@ public final class NodeController {
 
     /// The committed metadata.
     public internal(set) var controller: Controller
-    /// The end offset (exclusive) of the metadata records included in `controller`. It is ahead of
-    /// the view's offset while the latest records change nothing that a view exposes.
+    /// The end offset (exclusive) of the committed metadata records that this node has applied. It
+    /// is ahead of the offset published to the event loops while the latest records change nothing
+    /// that they use.
     public internal(set) var committedEnd: Offset
     /// The initial records for an empty metadata log.
     let bootstrap: [MetadataRecord]
@@ -93,13 +94,14 @@ public final class NodeController {
     var promptSnapshotPartitions = 10_000
     /// The level of `kraft.version` last published to the event loops.
     var shownKRaftVersion: Int16 = 0
-    /// When to next publish the logs created so far while more are queued, in monotonic ms.
+    /// While log creations are still queued: when to next publish the partitions created so far to
+    /// the event loops, in monotonic ms.
     var nextBulkView = Int64.min
     /// The copies of replicas that were moving between log directories, kept until the replicas are
     /// open.
     var foundCopies: [PlannedOpen] = []
-    /// Whether the directories have been read. From then on, partitions are added and removed as
-    /// the image changes.
+    /// Whether startup has begun to open the logs found in the log directories. From then on,
+    /// metadata changes add and remove local partitions.
     var holdsPartitions = false
     /// A cache of the configs of topics whose logs are being created or opened. It is reset for
     /// each image change and each job.
@@ -118,7 +120,8 @@ public final class NodeController {
     /// The controller thread's counters for metrics.
     var counts = ControllerCounts()
     private var isSettling = false
-    /// When duties were last checked, in monotonic ms.
+    /// When this node last checked for due requests to the controller, such as heartbeats and ISR
+    /// changes, in monotonic ms.
     var settledAt = Int64.min
     private var isViewOutdated = false
     /// The cached settings for views; `nil` after configs or features change.
@@ -207,8 +210,8 @@ public final class NodeController {
         let now = clock().monotonicMs
         if let due = quorum.nextDeadline, due <= now { quorum.tick(now: quorumTime) }
         if let active, active.nextDeadline <= now {
-            // After a process pause, this broker has missed its own heartbeats but is evidently
-            // alive.
+            // Renew the session of the broker in this process before expiring sessions. After a
+            // process pause it has missed its heartbeats, but it is evidently alive.
             if lifecycle.stage == .serving {
                 active.heard(
                     from: options.nodeID.rawValue, epoch: lifecycle.epoch,
@@ -223,8 +226,8 @@ public final class NodeController {
     /// When `timersDue` must be called, in monotonic ms; `nil` if no timer is pending.
     public var nextDeadline: Int64? {
         guard failure == nil else { return nil }
-        // An action that was already due at the last `settle` is waiting for an event, not for a
-        // timer.
+        // Ignore a deadline that had already passed at the last check: that action is waiting for
+        // an event, such as a controller election, and a timer for it would fire in a busy loop.
         func own(_ instant: Int64) -> Int64 { instant > settledAt ? instant : .max }
         let next = min(
             quorum.nextDeadline ?? .max, active?.nextDeadline ?? .max, lingering.nextExpiry,
@@ -351,6 +354,6 @@ public final class NodeController {
     /// partition.
     public func reloadCoordinator(_ cell: PartitionCell) { coordinators.update(cell) }
 
-    /// A view of the current state.
+    /// A new snapshot of the committed metadata, this node's settings and its partitions.
     public var currentView: BrokerView { makeView() }
 }

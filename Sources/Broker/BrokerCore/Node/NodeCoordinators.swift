@@ -15,7 +15,8 @@ final class NodeCoordinators {
     private var random: SplitMix64
     private let groupCompression: CompressionType
 
-    /// The effects of leadership changes.
+    /// The work that results from coordinator changes: logs to load, tasks for the event loops, and
+    /// error responses for the requests that were waiting.
     struct Effects {
         var loads: [CoordinatorLoad] = []
         var tasks: [CoordinatorTask] = []
@@ -77,7 +78,8 @@ final class NodeCoordinators {
         effects.loads.append(current.loading(epoch, report: environment.report) { make(epoch) })
     }
 
-    /// Removes the shard of a partition whose topic was deleted.
+    /// Unloads and removes the coordinator of a partition that was deleted or reassigned away from
+    /// this node.
     func remove(_ cell: PartitionCell) {
         let number = cell.topicPartition.partition
         switch cell.topicPartition.topic {

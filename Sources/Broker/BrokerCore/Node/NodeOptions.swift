@@ -77,7 +77,8 @@ extension NodeOptions {
         return isController && !others && quorum.bootstrap.isEmpty
     }
 
-    /// How this node takes part in the quorum.
+    /// The configured metadata quorum settings or, without any, settings with this node as the only
+    /// voter.
     var quorumSettings: QuorumSettings {
         if let quorum { return quorum }
         let listener = QuorumListener(

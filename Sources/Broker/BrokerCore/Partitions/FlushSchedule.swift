@@ -23,8 +23,8 @@ public struct FlushSchedule {
     private var wanted: [ObjectIdentifier: FlushUrgency] = [:]
     private var required: [PartitionCell] = []
     private var awaited: [PartitionCell] = []
-    /// Ordered by due time. Entries whose urgency has since increased are skipped when they become
-    /// due.
+    /// The partitions whose sync is due only after the flush interval, ordered by due time. An
+    /// entry is skipped when it becomes due if a more urgent sync has superseded it.
     private var paced: [(cell: PartitionCell, due: Int64)] = []
     private var awaitedDue: Int64 = 0
     private let pace: FlushPace
@@ -65,14 +65,16 @@ public struct FlushSchedule {
         return due
     }
 
-    /// Unschedules `cell` if it has exactly this urgency, and returns whether it did.
+    /// Removes the partition's scheduled sync if it has exactly this urgency, and returns whether
+    /// it did.
     private mutating func take(_ cell: PartitionCell, _ urgency: FlushUrgency) -> Bool {
         guard wanted[ObjectIdentifier(cell)] == urgency else { return false }
         wanted[ObjectIdentifier(cell)] = nil
         return true
     }
 
-    /// Records that a round of syncs ran from `began` to `now`.
+    /// Records that a round of syncs ran from `began` to `now` (monotonic, ns). Syncs for waiting
+    /// consumers then pause for as long as the round took, up to `consumerMs`.
     public mutating func finished(began: Int64, now: Int64) {
         awaitedDue = now + min(now - began, pace.consumerMs.saturatingProduct(1_000_000))
     }

@@ -5,7 +5,8 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// Mutual exclusion that the shell provides: a real lock in production, nothing in simulation.
+/// A lock that the host of the broker logic provides: a real mutex in production, a no-op in
+/// simulation.
 public protocol PartitionLock: AnyObject, Sendable {
     func enter()
     func leave()
@@ -14,7 +15,7 @@ public protocol PartitionLock: AnyObject, Sendable {
 }
 
 extension PartitionLock {
-    /// A lock that cannot be tried counts as busy.
+    /// Returns `false`: a lock that does not support non-blocking acquisition is treated as held.
     public func tryEnter() -> Bool { false }
 }
 
@@ -30,7 +31,8 @@ public final class PartitionCell: @unchecked Sendable {
     /// Whether the partition belongs to one of Kafka's internal topics.
     public let isInternal: Bool
     private var directory: String
-    /// A separate lock, so that a holder of `lock` can read the directory too.
+    /// Protects the log directory path. It is separate from the partition's lock, so that a holder
+    /// of that lock can read the path too.
     private let directoryLock: any PartitionLock
     private let lock: any PartitionLock
     /// Held by the single running flush. It is taken before `lock`, never while holding it.
@@ -69,7 +71,7 @@ public final class PartitionCell: @unchecked Sendable {
         directoryLock.leave()
     }
 
-    /// Takes the lock.
+    /// Takes the partition's lock and returns the replica, which may be used until `leave`.
     @inlinable public func enter() -> PartitionReplica { enterLocked() }
     @usableFromInline func enterLocked() -> PartitionReplica {
         lock.enter()
@@ -141,14 +143,15 @@ public struct TopicCells: Sendable {
         self.partitions = partitions
     }
 
-    /// The partition's cell; `nil` when the number is out of range or the replica is elsewhere.
+    /// The local replica of a partition; `nil` if the number is out of range or this node has no
+    /// replica.
     public subscript(partition: Int32) -> PartitionCell? {
         partition >= 0 && Int(partition) < partitions.count ? partitions[Int(partition)] : nil
     }
 }
 
 extension TopicCells {
-    /// Stores a cell at its partition number, growing the array if necessary.
+    /// Stores a local replica at its partition number, growing the array if necessary.
     mutating func set(_ cell: PartitionCell, at partition: Int32) {
         while partitions.count <= Int(partition) { partitions.append(nil) }
         partitions[Int(partition)] = cell

@@ -3,7 +3,7 @@ import Coordinators
 import KafkaWire
 
 extension BrokerView {
-    /// `request.timeout.ms`
+    /// `request.timeout.ms`: the timeout for requests to other nodes, including forwarded requests.
     var requestTimeoutMs: Int64 { transactionSettings.markerTimeoutMs }
 
     /// Returns another broker's endpoint, or `nil` for this broker or an unregistered one.

@@ -21,8 +21,8 @@ extension BrokerLoop {
             }, errorResponse: { request.errorResponse($0) })
     }
 
-    /// Routes client requests to the leader of the metadata quorum, and all others to this node's
-    /// member.
+    /// Routes DescribeQuorum, AddRaftVoter and RemoveRaftVoter to the leader of the metadata
+    /// quorum. Other quorum requests, such as Vote, are handled by this node's own Raft replica.
     func toQuorum(_ message: QuorumMessage, _ context: RequestContext) {
         let here = { (context: RequestContext) in
             ControllerWork.quorum(message, version: context.apiVersion)

@@ -3,8 +3,8 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
 
-/// The state machine of one lane to one node, connected or not. It consumes events and the time,
-/// and produces effects.
+/// The state machine of one outgoing connection to another node, across reconnects. It carries one
+/// class of requests (a lane), consumes events and the time, and produces effects.
 ///
 /// States: `idle` → (a request) `connecting` → `settingUp`, until API versions are negotiated and
 /// this node has authenticated if required → `ready`. An expiring session is re-authenticated in
@@ -28,7 +28,8 @@ struct PeerConnectionCore {
 
     let endpoint: PeerEndpoint
     private let slot: UInt64
-    /// The owner replaces the credentials when a dynamic config changes them.
+    /// The connection's timeouts, limits and SASL credentials. The credentials are replaced when a
+    /// dynamic config changes them.
     var settings: PeerSettings
     private var random: SplitMix64
     private var state = State.idle
@@ -53,7 +54,8 @@ struct PeerConnectionCore {
 
     private var id: PeerConnectionID { PeerConnectionID(slot: slot, attempt: attempt) }
 
-    /// Whether the lane is disconnected and has no state worth keeping.
+    /// Whether the connection is closed, is not backing off and has no queued requests, so that its
+    /// state can be discarded.
     var isIdle: Bool {
         if case .idle = state { return waiting.isEmpty }
         return false

@@ -7,7 +7,6 @@ public struct QuorumTraffic: Sendable {
     public private(set) var bytesOut = 0
     public fileprivate(set) var bytesIn = 0
 
-    /// Creates counters set to zero.
     public init() {}
 
     fileprivate mutating func note(_ effect: PeerEffect) {

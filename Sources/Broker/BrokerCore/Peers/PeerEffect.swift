@@ -1,19 +1,19 @@
 /// Identifies one attempt to connect to another node; never reused.
 public struct PeerConnectionID: Hashable, Sendable {
-    /// The endpoint and lane.
+    /// Identifies the remote endpoint and the class of requests (lane); the same across reconnects.
     let slot: UInt64
     let attempt: UInt64
 }
 
 /// An action that peer connections request from their shell, which must perform them in order.
 public enum PeerEffect: Sendable {
-    /// Connect; `connected` or `closed` follows.
+    /// Open a connection to the endpoint, and report the result through `connected` or `closed`.
     case connect(PeerConnectionID, PeerEndpoint)
-    /// Send these bytes.
+    /// Write an encoded request to the connection to another node.
     case send(PeerConnectionID, [UInt8])
     /// Close the connection; any further events for it are ignored.
     case close(PeerConnectionID)
-    /// Deliver a request's outcome.
+    /// Pass the response or failure of the request with this id to its sender.
     case outcome(UInt64, PeerOutcome)
 }
 
@@ -23,7 +23,8 @@ public struct PeerSettings: Sendable {
     public var frameBytes = 104_857_600
     /// The client id that this node sends to other nodes.
     public var clientID = "martlet"
-    /// The timeout from the start of connecting to the ApiVersions response.
+    /// The timeout from the start of connecting to the ApiVersions response. SASL authentication
+    /// then gets the same time again.
     public var setupTimeoutMs: Int64 = 10_000
     /// The backoff after a failure; it doubles with each consecutive failure.
     public var backoffMs: Int64 = 50

@@ -17,8 +17,8 @@ public struct PeerEndpoint: Hashable, Sendable, CustomStringConvertible {
     public var description: String { HostPort(host: host, port: Int(port)).description }
 }
 
-/// An ordered sequence of requests. Each lane to a node has its own connection, so that a long poll
-/// blocks nothing else.
+/// A class of requests to another node, which are sent in order. Each class (lane) has its own
+/// connection, so that a long poll blocks nothing else.
 public enum PeerLane: Hashable, Sendable {
     /// Short requests: votes, broker requests to the controller, and Envelope.
     case control
@@ -26,7 +26,7 @@ public enum PeerLane: Hashable, Sendable {
     case markers
     /// Fetch of the metadata log, a long poll, and FetchSnapshot.
     case quorumFetch
-    /// Liveness probes.
+    /// The active controller's checks of whether a disconnected broker's process is still alive.
     case probe
     /// Fetches of the replica fetcher with this number.
     case replica(Int32)

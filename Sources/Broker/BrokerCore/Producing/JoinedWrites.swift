@@ -6,7 +6,8 @@ struct JoinedWrites {
     /// The partitions with deferred writes, and the connections that produced the batches.
     private var waiting: [(cell: PartitionCell, connection: ConnectionID)] = []
 
-    /// Whether the next append is one of several.
+    /// Whether the next batch may be buffered to share a write with others: another request may
+    /// follow, or earlier batches are already buffered.
     var isOpen: Bool { isFollowed || !waiting.isEmpty }
 
     /// Records that `cell` holds a deferred write of a batch from `connection`.

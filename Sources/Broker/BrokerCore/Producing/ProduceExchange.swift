@@ -211,11 +211,11 @@ final class ProduceExchange {
     }
 }
 
-/// A pool of finished exchanges for reuse by later requests.
+/// A pool of produce request objects that later requests reuse, to avoid allocations.
 struct SpareExchanges {
     private var spare: [ProduceExchange] = []
-    /// The maximum size of the pool, and the maximum number of topics and partitions in a pooled
-    /// exchange.
+    /// The maximum number of pooled produce request objects. One with more topics or partitions
+    /// than this is not pooled.
     static let capacity = 64
 
     var count: Int { spare.count }

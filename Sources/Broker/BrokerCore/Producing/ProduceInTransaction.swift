@@ -179,7 +179,8 @@ private struct ProducePlan {
         case .invalidTxnState: return (error, "the transaction does not include this partition")
         case .transactionAbortable where version < 11:
             return (.invalidTxnState, "the transaction does not include this partition")
-        // Every client retries NOT_ENOUGH_REPLICAS, and without refreshing its metadata.
+        // Report an unavailable coordinator as NOT_ENOUGH_REPLICAS, which every client retries
+        // without refreshing its metadata.
         case .networkException, .coordinatorLoadInProgress, .coordinatorNotAvailable,
             .notCoordinator:
             return (.notEnoughReplicas, "the transaction coordinator returned \(error.name)")
@@ -206,7 +207,8 @@ struct TransactionalProduceQueues {
         queues[request.context.connection]?.append(request)
     }
 
-    /// Ends the connection's wait. Returns its queued requests, oldest first.
+    /// Records that the connection no longer waits for a transaction coordinator. Returns the
+    /// Produce requests that were queued meanwhile, oldest first.
     @discardableResult mutating func unblock(_ connection: ConnectionID) -> [StoredProduce] {
         queues.removeValue(forKey: connection) ?? []
     }

@@ -19,7 +19,8 @@ enum ClientQuotaKind: String, Sendable {
 struct ClientLimit {
     let rate: Int64
     let bucket: RateBucket
-    /// The bucket's capacity.
+    /// The token bucket's capacity: the unused quota that a client can accumulate and spend at
+    /// once.
     let burst: Int
     let longestPauseMs: Int64
 }
@@ -39,7 +40,7 @@ final class ClientQuotas: @unchecked Sendable {
     /// For how many seconds unused quota accumulates, matching Kafka's quota windows.
     private let seconds: Int64
     private let windowMs: Int64
-    /// Once there are this many buckets, those unused for `seconds` are evicted.
+    /// Once there are this many token buckets, those unused for all quota windows are evicted.
     private static let many = 4096
 
     /// - Parameters:

@@ -10,7 +10,7 @@ struct LoopQuotas {
         @ComparedByBytes var clientID: String
     }
 
-    /// The limits derived from the current view, filled lazily.
+    /// A cache of each client's quotas under the current metadata, filled on first use.
     private var limits: [ClientQuotaKind: [Client: ClientLimit?]] = [:]
     /// The limit charged for the current request and when charging started (monotonic, ns); `nil`
     /// unless the client has a request time quota.
@@ -41,7 +41,8 @@ struct LoopQuotas {
     /// Discards the cached limits, because the quotas may have changed.
     mutating func viewChanged() { limits = [:] }
 
-    /// Whether the loop's time is being charged to a client.
+    /// Whether the event loop's time is currently being counted against a client's
+    /// `request_percentage` quota.
     var isCharging: Bool { charge != nil }
 
     /// Starts charging the loop's time to `limit` at `now` (monotonic, ns).

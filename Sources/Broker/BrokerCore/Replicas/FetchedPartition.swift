@@ -9,8 +9,8 @@ struct FetchedPartition {
     /// The leader epoch in which the partition is followed.
     let epoch: LeaderEpoch
     var phase = Phase.syncing
-    /// The number of the first request that fetched from the partition's current position.
-    /// Responses to earlier requests are for a different position.
+    /// The sequence number of the first Fetch request sent for the partition's current fetch
+    /// offset; `nil` if none has been sent. Responses to earlier requests are stale and ignored.
     var fetchedBy: Int?
     var isRequested: Bool { fetchedBy != nil }
     /// The number of consecutive errors.
@@ -26,7 +26,8 @@ struct FetchedPartition {
         case syncing
         /// The log is being truncated.
         case truncating
-        /// The leader's log start and end offsets are being requested.
+        /// The fetch offset was out of range, and the leader's log start and end offsets are being
+        /// requested.
         case comparing
         /// The partition is backing off after an error, until the given time (monotonic ns).
         case backingOff(until: Int64)
@@ -34,7 +35,8 @@ struct FetchedPartition {
 }
 
 extension PartitionCell {
-    /// The follower's position, whether or not it is on disk.
+    /// The follower's next fetch offset, last epoch and log start offset, whether or not its
+    /// records are synced to disk.
     var position: PartitionReplica.FetchPosition {
         locked { $0.position }
     }

@@ -3,7 +3,7 @@ import KafkaWire
 /// Identifies a fetcher, which is one connection to one leader.
 struct FetcherID: Hashable, Comparable, Sendable {
     let leader: BrokerID
-    /// Below `num.replica.fetchers`.
+    /// The zero-based index among the `num.replica.fetchers` fetchers for the same leader.
     let number: Int32
 
     static func < (left: FetcherID, right: FetcherID) -> Bool {

@@ -27,8 +27,8 @@ struct FetcherSession {
     /// Whether the next request names every partition.
     var isFull: Bool { epoch == 0 }
 
-    /// Returns the partitions that the leader must remove from the session so that `gone` are no
-    /// longer fetched.
+    /// Removes the partitions in `gone` from the fetch session, and returns them as the request's
+    /// forgotten topics. Returns none for a full fetch.
     private mutating func forget(_ gone: [ReplicaKey]) -> [FetchRequest.ForgottenTopic] {
         guard !isFull else { return [] }
         var topics: [FetchRequest.ForgottenTopic] = []

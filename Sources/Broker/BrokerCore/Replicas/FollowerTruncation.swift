@@ -8,7 +8,7 @@ import Replication
 /// The checkpointed recovery point is lowered first, because recovery trusts the data below that
 /// point without validating it.
 struct FollowerTruncation: Sendable {
-    /// The truncation target.
+    /// The offset to which a follower truncates its log, and how that offset is interpreted.
     struct Target: Sendable {
         enum Kind: Sendable {
             /// The leader reports that this epoch, the last that both logs may share, ends at
@@ -45,7 +45,8 @@ struct FollowerTruncation: Sendable {
         } catch LogError.io(let error) {
             result.failures.append((cell.logDirectory, error))
         } catch {
-            // The log had already failed, which the owner of its directory knows.
+            // Ignore other errors: the log had already failed, and that failure has been reported
+            // for its directory.
         }
         return result
     }

@@ -21,7 +21,7 @@ import Replication
 /// request only after all appended records are synced. Used only on its event loop.
 final class ReplicaFetcher: Resumable {
     let id: FetcherID
-    /// The version of the plan that it follows.
+    /// The version of the partition assignment (`FetcherPlan`) that this fetcher last applied.
     private(set) var version: UInt64 = 0
     private var partitions: [ReplicaKey: FetchedPartition] = [:]
     private var session = FetcherSession()
@@ -29,7 +29,7 @@ final class ReplicaFetcher: Resumable {
     private var changed = ReplicaKeyList()
     /// The number of in-flight requests.
     private var outstanding = 0
-    /// The number of requests so far.
+    /// A counter that gives each Fetch request its sequence number.
     private var requests = 0
     /// Partitions whose records are not on disk, and the ticket that is woken when they are.
     private var unsynced = ReplicaKeyList()
@@ -56,7 +56,8 @@ final class ReplicaFetcher: Resumable {
 
     // MARK: Followed partitions
 
-    /// Adds the partitions that are new or have a new epoch, and drops those no longer in the plan.
+    /// Applies a new partition assignment to this replica fetcher: starts fetching the partitions
+    /// that are new or have a new leader epoch, and drops those that are no longer assigned.
     func adopt(_ plan: FetcherPlan, on loop: BrokerLoop) {
         version = plan.version
         let gone = partitions.filter { plan.partitions[$0.key] == nil }
@@ -74,7 +75,8 @@ final class ReplicaFetcher: Resumable {
         step(on: loop)
     }
 
-    /// Retries after a view change, which may have provided the leader's address.
+    /// Tries to send a Fetch request after a metadata change, which may have provided the leader's
+    /// address.
     func viewChanged(on loop: BrokerLoop) { step(on: loop) }
 
     private func drop(_ key: ReplicaKey) {
@@ -170,7 +172,9 @@ final class ReplicaFetcher: Resumable {
         loop.delayed.resume(self, at: instant)
     }
 
-    /// Sends a fetch request if there is a partition to fetch and nothing to wait for.
+    /// Sends the next Fetch request unless the fetcher is backing off, awaits a disk sync or has
+    /// nothing to fetch. A second request may be in flight only to add partitions to an open
+    /// session.
     private func step(on loop: BrokerLoop) {
         guard unsynced.isEmpty, backoffUntil == nil, !partitions.isEmpty,
             outstanding == 0 || outstanding == 1 && !session.isFull && hasNews,
@@ -260,7 +264,8 @@ final class ReplicaFetcher: Resumable {
         for topic in response.responses {
             for data in topic.partitions {
                 let key = ReplicaKey(topicID: topic.topicID, partition: data.partitionIndex)
-                // The log may have been truncated and requested again since this request was sent.
+                // Skip the partition if its fetch offset has changed since this request was sent,
+                // for example after a truncation.
                 guard let requested = partitions[key]?.fetchedBy, requested <= request else {
                     continue
                 }

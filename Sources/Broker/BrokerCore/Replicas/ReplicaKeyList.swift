@@ -10,7 +10,7 @@ struct ReplicaKeyList {
         if members.insert(key).inserted { keys.append(key) }
     }
 
-    /// Removes and returns the keys that `shallGo` picks, in their order.
+    /// Removes and returns the keys that satisfy the predicate, in insertion order.
     mutating func removeAll(where shallGo: (ReplicaKey) -> Bool) -> [ReplicaKey] {
         var gone: [ReplicaKey] = []
         keys.removeAll { key in
@@ -22,7 +22,7 @@ struct ReplicaKeyList {
         return gone
     }
 
-    /// Empties the list.
+    /// Removes and returns all keys, in insertion order.
     mutating func takeAll() -> [ReplicaKey] {
         defer { self = ReplicaKeyList() }
         return keys

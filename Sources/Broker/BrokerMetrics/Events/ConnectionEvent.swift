@@ -13,7 +13,8 @@ public enum ConnectionEvent: Sendable {
     case signingKeysNotLoaded(source: String, reason: String)
     /// The node has switched to these dynamic TLS and SASL configs.
     case securityConfigsApplied([String])
-    /// A request to change them was rejected, for a reason that the client must not see.
+    /// A request to change dynamic TLS or SASL configs was rejected, for a reason that the client
+    /// must not see.
     case securityConfigsRejected(reason: String)
     case auditNotWritten(path: String, reason: String)
     /// These listeners accept any client that can reach them, without authentication.

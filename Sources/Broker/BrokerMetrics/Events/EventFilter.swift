@@ -9,11 +9,11 @@ public struct EventFilter: Sendable {
     private var windows: [String: Window] = [:]
     private static let windowMs: Int64 = 60_000
 
-    /// Creates a filter that has seen no events.
     public init() {}
 
-    /// Returns the number of events of the same kind suppressed before this one, or `nil` if this
-    /// one is suppressed too.
+    /// Decides whether to log an event. Returns `nil` if it is below the log level or over its rate
+    /// limit; otherwise returns how many events of its kind the rate limit has suppressed since the
+    /// last one logged.
     ///
     /// - Parameter now: monotonic, in ms.
     public mutating func admit(

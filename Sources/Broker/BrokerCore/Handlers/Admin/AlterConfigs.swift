@@ -104,7 +104,8 @@ private struct AlterConfigsHandler {
             file: loop.view.controller.settings.staticConfigs)
         guard let validate = validator, next != loop.view.controller.brokerConfigs.security
         else { return loop.toController(request, context) }
-        // A background job returns a message; an ApiVersions response stands for "valid".
+        // Validate the TLS and SASL configs on an I/O thread. A background job must return a Kafka
+        // message, so an empty ApiVersions response signals that they are valid.
         loop.inBackground({
             BackgroundResult(message: validate(next).map(rejection) ?? ApiVersionsResponse())
         }) { message, now in

@@ -26,8 +26,8 @@ private struct DeleteRecordsHandler {
         let cells = request.topics.flatMap { topic in
             topic.partitions.compactMap { found[topic.name]?[$0.partitionIndex] }
         }
-        // As in Apache Kafka, records that a client has already written with `acks=1` can be
-        // deleted.
+        // Wait until records acknowledged with `acks=1` are synced and below the high watermark, so
+        // that a client can delete the records that it has just written, as in Apache Kafka.
         loop.whenReadable(cells, .required, maxWaitMs: ReadableWait.maxWaitMs, now: context.now) {
             _ in
             raiseLogStarts(request, found, context)
@@ -51,7 +51,8 @@ private struct DeleteRecordsHandler {
                     })
             }
             var saved: Set<String> = []
-            // A replica may be moved to another directory meanwhile.
+            // Write the log start offset checkpoint of each affected directory. Look the
+            // directories up again each time, because a replica may move to another one meanwhile.
             while let directory = touched.map(\.logDirectory).filter({ !saved.contains($0) }).min()
             {
                 saved.insert(directory)

@@ -40,7 +40,8 @@ private struct ClassicGroupHandler {
 
     func heartbeat(_ request: HeartbeatRequest, _ context: RequestContext) {
         loop.coordinate(loop.groupShard(of: request.groupID, for: .read, context), context) {
-            // A member need not leave because its coordinator has just moved.
+            // Return success while the coordinator is loading, so that a member does not rejoin the
+            // group only because its coordinator has moved.
             HeartbeatResponse(errorCode: $0 == .coordinatorLoadInProgress ? 0 : $0.rawValue)
         } _: { machine, caller, now in
             machine.heartbeat(request, caller, now)

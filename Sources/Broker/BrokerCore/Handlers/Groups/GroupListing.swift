@@ -27,7 +27,8 @@ private struct GroupAdminHandler {
         let cells = loop.view.coordinators.groups.sorted { $0.key < $1.key }.map(\.value)
         let parts = cells.map { cell in
             GatheredPart<GroupMachine>(cell: .success(cell)) {
-                // Groups that another broker coordinates are listed by that broker.
+                // Ignore NOT_COORDINATOR: the broker that now leads this partition lists its
+                // groups.
                 ListGroupsResponse(errorCode: $0 == .notCoordinator ? 0 : $0.rawValue)
             } operation: { machine, caller, _ in
                 machine.listGroups(request, caller)

@@ -61,7 +61,8 @@ private struct TransactionAdminHandler {
         loop.gather(context, parts) { [view = loop.view] responses in
             let listings = responses.compactMap { $0 as? ListTransactionsResponse }
             var response = ListTransactionsResponse(unknownStateFilters: unknown)
-            // A shard that this node does not lead any more has nothing to list.
+            // Fail the request only if a coordinator is still loading. Ignore NOT_COORDINATOR: a
+            // partition that this node no longer leads has nothing to list.
             let loading = KafkaError.coordinatorLoadInProgress.rawValue
             if listings.contains(where: { $0.errorCode == loading }) {
                 response.errorCode = loading
@@ -92,7 +93,7 @@ private func description(
     }
 }
 
-/// Builds the partial response for one shard.
+/// Builds the ListTransactions response for one partition of `__transaction_state`.
 private func listing(
     _ result: Result<[ListTransactionsResponse.TransactionState], KafkaError>
 ) -> any KafkaMessage {

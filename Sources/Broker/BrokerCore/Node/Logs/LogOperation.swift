@@ -51,7 +51,8 @@ struct PlannedCreation: Sendable {
 
 /// A replica directory to rename for deletion, so that it no longer belongs to a replica.
 struct PlannedDiscard: Sendable {
-    /// `nil` when nothing has used the log yet.
+    /// The open replica whose directory is renamed; `nil` if the log was created but never put in
+    /// service.
     let cell: PartitionCell?
     let name: TopicPartition
     let directory: String
@@ -62,7 +63,8 @@ struct PlannedDiscard: Sendable {
 
 /// The result of a `LogOperation`.
 enum LogOperationResult {
-    /// `nil` if the log belongs to a deleted topic with the same name.
+    /// An existing log was opened. The partition is `nil` if the log belongs to a deleted topic
+    /// with the same name.
     case opened(PlannedOpen, OpenedPartition?)
     case created(PlannedCreation, PartitionLog)
     case discarded(PlannedDiscard)
@@ -177,7 +179,7 @@ public struct DiskJob: Sendable {
             directory: "\(plan.directory)/\(plan.name)", topicPartition: plan.name,
             topicID: plan.topicID, config: plan.config, fileSystem: fileSystem,
             recoveryPoint: .zero, logStartOffset: .zero, cleanShutdown: false, now: now)
-        // An empty partition holds no file descriptor.
+        // Close the new log's files, so that an empty partition holds no file descriptor.
         log.closeIdleFiles()
         return log
     }

@@ -20,14 +20,16 @@ struct LogOperationQueue {
 
     /// The maximum number of concurrent jobs; the I/O threads are shared with other work.
     static let maxJobsInFlight = 8
-    /// The maximum number of steps per job.
+    /// The maximum number of log opens, creations and deletions in one job for an I/O thread.
     static let maxStepsPerJob = 32
-    /// Up to this many steps run synchronously, so that a new topic's partitions exist by the time
-    /// its creator gets the response. This takes a few milliseconds.
+    /// Up to this many queued log creations and deletions run on the controller thread, so that a
+    /// new topic's partitions exist by the time its creator gets the response. This takes a few
+    /// milliseconds.
     static let maxInlineSteps = 64
 
     var isEmpty: Bool { stepsWaiting == 0 && jobsInFlight == 0 }
-    /// Whether the queued work may run synchronously.
+    /// Whether the queued log operations may run on the controller thread: there are few of them,
+    /// and none is running on an I/O thread.
     var isSmall: Bool { jobsInFlight == 0 && stepsWaiting <= Self.maxInlineSteps }
 
     func isCreating(_ key: ReplicaKey) -> Bool { creating.contains(key) }

@@ -12,14 +12,16 @@ extension NodeController {
         settle()
     }
 
-    /// Runs work of negligible duration synchronously.
+    /// Runs a short disk job on the controller thread instead of an I/O thread, and applies its
+    /// result.
     func runNow(_ work: DiskJob.Work) { take(job(work).run()) }
 
-    /// The interval between view publications during bulk log creation. Each publication makes
-    /// every event loop examine all partitions.
+    /// While many logs are being created, the new partitions are published to the event loops at
+    /// this interval, in ms. Each publication makes every event loop examine all partitions.
     private static var bulkViewMs: Int64 { 100 }
 
-    /// Runs the queued steps: synchronously if there are few, otherwise on I/O threads.
+    /// Runs the queued log opens, creations and deletions: on the controller thread if there are
+    /// few and startup is complete, otherwise on I/O threads.
     func scheduleLogOperations() {
         while hasOpenedPartitions, logOperations.isSmall, let steps = takeSteps() {
             take(job(.steps(steps)).run())
@@ -183,7 +185,8 @@ extension NodeController {
 }
 
 extension NodeEvent {
-    /// Creates the event that reports the data that recovery set aside.
+    /// Creates the event that reports that log recovery truncated a log and moved the data after
+    /// its new end to a separate directory.
     init(_ found: SetAside) {
         self = .recovery(
             .logEndSetAside(

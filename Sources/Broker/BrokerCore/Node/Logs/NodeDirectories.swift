@@ -18,8 +18,8 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     public let moves: ReplicaMoves
     /// The most recently published partitions of this node, used for the directories' checkpoints.
     private var topics: [KafkaUUID: TopicCells] = [:]
-    /// Whether `topics` covers everything in the directories. A checkpoint written earlier would
-    /// lose the missing entries.
+    /// Whether all partitions found on disk at startup have been opened. No checkpoint is written
+    /// before that, because it would lose the entries of the others.
     private var isComplete = false
     /// The offset up to which each log is compacted, by directory.
     private var cleaned: [String: [TopicPartition: Offset]] = [:]
@@ -181,7 +181,8 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     private func offset(
         _ kind: OffsetCheckpoint.Kind, of replica: PartitionReplica, in directory: String
     ) -> Offset? {
-        // Another log may have taken over the name by now.
+        // Omit a deleted log from the checkpoint: a new log may already use its topic name and
+        // partition.
         if replica.log.isRetired { return nil }
         switch kind {
         case .recoveryPoint: return replica.log.flushedOffset

@@ -25,7 +25,8 @@ extension NodeController {
         fail(directory: directory, reason: error.description)
     }
 
-    /// Takes a directory offline without calling `settle`, for use within another operation.
+    /// Takes a log directory and its replicas offline from within another operation, which
+    /// afterwards processes the resulting work (`settle`).
     func takeOffline(_ directory: String, reason: String) {
         let id = directories.all.first { $0.path == directory }?.id
         guard directories.fail(directory, reason: reason) else { return }

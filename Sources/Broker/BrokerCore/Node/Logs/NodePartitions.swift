@@ -77,9 +77,10 @@ extension NodeController {
         collectControllerUpdates(partition, of: topic, image)
     }
 
-    /// Returns whether no directory, online or offline, can hold the log of a partition that this
-    /// node has not opened. If all directories are online, an unknown directory in the partition's
-    /// record must have been replaced.
+    /// Returns whether an unopened partition's log is known not to exist on this node, so that an
+    /// empty one may be created: either all log directories are online, or the one that the
+    /// metadata names is. If all are online, an unknown directory in the metadata must have been
+    /// replaced.
     private func hasNoDirectory(_ partition: PartitionImage) -> Bool {
         let id = partition.directory(of: options.nodeID.rawValue)
         let online = directories.online
@@ -132,7 +133,8 @@ extension NodeController {
         let directory = cell.logDirectory
         let name = cell.topicPartition
         directories.recordCleaned(name, to: nil, in: directory)
-        // A log in an offline directory is treated as a stray at the next startup.
+        // Skip the deletion if the log directory is offline; the next startup sets the log aside as
+        // a stray.
         guard directories.isOnline(directory) else { return }
         let delay = cell.locked { $0.log.config.fileDeleteDelayMs }
         logOperations.add(

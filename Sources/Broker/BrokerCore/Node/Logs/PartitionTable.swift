@@ -30,14 +30,14 @@ final class PartitionTable {
         self.environment = environment
     }
 
-    /// All cells in order of topic and partition.
+    /// All local replicas, ordered by topic and partition.
     var cells: [PartitionCell] {
         idsByName.keys.sorted().flatMap { name in
             idsByName[name].flatMap { topics[$0] }?.partitions.compactMap { $0 } ?? []
         }
     }
 
-    /// The cells in one log directory.
+    /// Returns the local replicas in one log directory.
     func cells(in directory: String) -> [PartitionCell] {
         cells.filter { $0.logDirectory == directory }
     }
@@ -88,7 +88,8 @@ final class PartitionTable {
         }
     }
 
-    /// Removes a deleted topic. Returns its cells, now out of service, and the requests to wake.
+    /// Removes a deleted topic. Returns its local replicas, now out of service, and the requests to
+    /// wake.
     func remove(_ topic: TopicImage) -> (cells: [PartitionCell], wakes: [WaitTicket]) {
         guard let known = topics.removeValue(forKey: topic.id) else { return ([], []) }
         if idsByName[topic.name] == topic.id { idsByName[topic.name] = nil }

@@ -26,7 +26,7 @@ public final class NodeCleaner: @unchecked Sendable {
     /// round.
     static let logsPerRound = 64
 
-    /// A round in progress.
+    /// The state of a log cleaner run (round) that is in progress.
     private final class Round {
         let view: BrokerView
         let now: Int64
@@ -35,7 +35,7 @@ public final class NodeCleaner: @unchecked Sendable {
         /// The partitions with compaction enabled in the first directory, once processing of it has
         /// started.
         var cells: [PartitionCell]?
-        /// How many of them have been compacted.
+        /// The number of compactions started in the current log directory during this run.
         var count = 0
         var cleaning: Cleaning?
 
@@ -89,7 +89,8 @@ public final class NodeCleaner: @unchecked Sendable {
         return now - lastRound >= view.controller.brokerConfigs.number("log.cleaner.backoff.ms")
     }
 
-    /// Starts a round. Returns `false` if none is due yet or one is in progress.
+    /// Starts a log cleaner run (round). Returns `false` if none is due yet, one is in progress, or
+    /// `log.cleaner.enable` is off.
     ///
     /// The dynamic `log.cleaner.*` configs are reread for each round.
     public func begin(_ view: BrokerView, now: Int64) -> Bool {
@@ -111,7 +112,8 @@ public final class NodeCleaner: @unchecked Sendable {
         }
     }
 
-    /// Runs a bounded part of the round. Returns `false` once the round has ended.
+    /// Does a bounded amount of the current log cleaner run. Returns `false` once the run has
+    /// ended.
     public func step(_ outcome: inout NodeMaintenance.Outcome) -> Bool {
         guard let round = current, let directory = round.directories.first else {
             current = nil
@@ -172,7 +174,8 @@ public final class NodeCleaner: @unchecked Sendable {
             guard schedule.finish(partition) else { return }
             report.cleaned += 1
             cleaning.cell.locked { replica in
-                // Another log may have taken over the name by now.
+                // Do not record the cleaned offset of a deleted log: a new log may already use its
+                // name.
                 guard !replica.log.isRetired else { return }
                 round.view.directories.recordCleaned(partition, to: end, in: directory)
             }
@@ -211,7 +214,7 @@ public final class NodeCleaner: @unchecked Sendable {
         let cell = cleaning.cell
         var error = error
         do throws(CleanerError) { try cleaning.work.cancel() } catch let other { error = other }
-        // The log's files have been deleted by now, or belong to a new topic.
+        // Ignore the error if the log was deleted: its files are gone or belong to a new topic.
         if cell.locked({ $0.log.isRetired }) { return }
         switch error {
         case .io(let cause): outcome.failures.append((cell.logDirectory, cause))

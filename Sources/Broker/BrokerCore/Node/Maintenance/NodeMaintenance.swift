@@ -15,7 +15,8 @@ public struct NodeMaintenance: Sendable {
         self.environment = environment
     }
 
-    /// The result of a round.
+    /// The follow-up work that a maintenance, compaction or replica move task returns to its
+    /// caller.
     public struct Outcome: Sendable {
         /// Directories that failed, with the reason.
         public var failures: [(directory: String, error: FileError)] = []
@@ -32,7 +33,6 @@ public struct NodeMaintenance: Sendable {
         /// Replicas that have moved to another log directory.
         public var moved: [PartitionCell] = []
 
-        /// Creates an empty outcome.
         public init() {}
     }
 
@@ -59,7 +59,8 @@ public struct NodeMaintenance: Sendable {
         var outcome = Outcome()
         for cell in view.topicsByName.flatMap({ $0.partitions.compactMap { $0 } }) {
             do throws(LogError) {
-                // Computing the plan reads the segments' ages, which the segments then cache.
+                // Compute the retention plan and discard it. This loads the segments' timestamps
+                // into their caches without holding the partition's lock during disk reads.
                 _ = try cell.lookUp { replica throws(LogError) -> RetentionPlan? in
                     guard replica.currentEpoch != nil else { return nil }
                     return try replica.log.retentionPlan(
@@ -84,7 +85,7 @@ public struct NodeMaintenance: Sendable {
         return outcome
     }
 
-    /// Whether `checkFollowers` may find anything.
+    /// Whether the cluster has more than one broker; otherwise there is no follower lag to check.
     public var hasFollowers: Bool { view.image.brokers.count > 1 }
 
     /// Checks the lag of the followers of this node's partitions (`replica.lag.time.max.ms`).
@@ -116,8 +117,8 @@ public struct NodeMaintenance: Sendable {
     /// system has not flushed by itself.
     public func flushAll() -> Outcome { flush { _ in true } }
 
-    /// Whether `flushClosedSegments` may have work. With `flushed` durability, appends schedule
-    /// their own syncs.
+    /// Whether closed segments may be unsynced and need a periodic flush, which is the case with
+    /// `replicated` durability. With `flushed` durability, appends schedule their own syncs.
     public var leavesSegmentsUnsynced: Bool { view.settings.durability == .replicated }
 
     /// Syncs the logs whose last closed segment is not on disk yet. With `replicated` durability no

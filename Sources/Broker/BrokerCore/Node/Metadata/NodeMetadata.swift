@@ -14,7 +14,8 @@ extension NodeController {
     /// The backoff after a failed snapshot write.
     private static var snapshotPauseMs: Int64 { 60_000 }
 
-    /// Processes one quorum effect or committed response. Returns `false` if there is none.
+    /// Processes one output of the metadata quorum, or sends one controller response whose records
+    /// are now committed. Returns `false` if there is neither.
     func followQuorum() -> Bool {
         for effect in quorum.takeEffects() { quorumEffects.append(effect) }
         if !quorumEffects.isEmpty {
@@ -79,7 +80,8 @@ extension NodeController {
         }
     }
 
-    /// Makes an image the committed one.
+    /// Installs `run.image` as the committed metadata up to offset `end`, and applies its changes
+    /// to this node's settings and partitions.
     private func adopt(_ run: MetadataRun, upTo end: Offset) {
         let before = controller.image
         controller.image = run.image
@@ -152,7 +154,8 @@ extension NodeController {
             try quorum.adopt(draft, now: now)
             lastSnapshotMs = now.monotonic
         } catch {
-            // Back off: records arrive constantly, and a full disk stays full for a while.
+            // Wait before the next snapshot attempt. Otherwise every new record would trigger one,
+            // and a full disk stays full for a while.
             snapshotRetryMs = now.monotonic + Self.snapshotPauseMs
             environment.report(.controller(.snapshotNotWritten(reason: "\(error)")))
         }
@@ -212,7 +215,7 @@ extension NodeController {
             leader, PeerEndpoint(host: endpoint.host, port: endpoint.port, isController: true))
     }
 
-    /// The state that this node must preserve as a member of the metadata quorum.
+    /// This node's Raft epoch, vote and leadership state, exposed for invariant checks.
     package var quorumPromises: QuorumCommitments { quorum.promises }
 
     /// The voters of the metadata quorum as this node's log has them, committed or not.

@@ -19,7 +19,8 @@ extension NodeController {
         active.respond(request, context, for: sink)
     }
 
-    /// Delivers a response that rejects the request.
+    /// Delivers an error response. For a forwarded request, NOT_CONTROLLER is returned in the
+    /// Envelope response instead of to the client.
     func reject(_ sink: ResponseSink, _ error: KafkaError, _ message: any KafkaMessage) {
         if case .forwarded(let ticket) = sink, error == .notController {
             // The forwarding broker will find the controller and retry.

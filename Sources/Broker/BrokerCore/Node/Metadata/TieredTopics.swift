@@ -15,7 +15,7 @@ struct TieredTopics {
     /// The topic in which Kafka tracks remote segments.
     static let metadataTopic = "__remote_log_metadata"
 
-    /// The traces in the log directories when the node started.
+    /// The evidence of tiered storage use that was found in the log directories at startup.
     private(set) var traces = TieredStorageTraces()
 
     /// Reads the log directories without changing them.
@@ -66,7 +66,8 @@ extension NodeController {
             effects.wakes += table.takeOffline(cell, reason: "the topic uses tiered storage")
         }
         environment.report(.log(.tieredReplicaOffline(topic: topic.name)))
-        // The last member of the ISR stays in it, and so leads again once the topic is local.
+        // Report the replica as lost unless it is the last member of the ISR. That member stays in
+        // the ISR, and so leads again once the topic no longer uses tiered storage.
         if controller.image.metadataVersion.supportsDirectories,
             image.isr.contains(where: { $0 != options.nodeID.rawValue }),
             image.directory(of: options.nodeID.rawValue) != DirectoryID.lost

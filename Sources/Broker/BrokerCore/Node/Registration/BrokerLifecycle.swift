@@ -20,16 +20,18 @@ struct BrokerLifecycle {
     let incarnationID: KafkaUUID
     /// The contents of the log directories, kept until they are opened.
     var plans: [LogDirectoryPlan]
-    /// The epoch at which an earlier process stopped cleanly.
+    /// The broker epoch in the clean shutdown markers of the previous process; `nil` if they do not
+    /// prove a clean shutdown.
     private let provenEpoch: Int64?
-    /// The last epoch since which this broker has lost no data: this process's own epoch, if it has
-    /// one.
+    /// The previous broker epoch to send in BrokerRegistration, as proof that no data was lost
+    /// since: this process's epoch if it has registered, else that of the last clean shutdown, else
+    /// -1.
     var previousEpoch: Int64 { epoch >= 0 ? epoch : provenEpoch ?? -1 }
     /// Whether the broker has started accepting clients.
     var hasServed = false
-    /// Whether a request is in flight.
+    /// Whether a request to the active controller is in flight.
     var isAsking = false
-    /// When to send the next request, in monotonic ms.
+    /// When to send the next registration request or heartbeat, in monotonic ms.
     var nextAttempt: Int64
     /// The deadline for registration, after which the node fails.
     var registrationDeadline: Int64
@@ -60,7 +62,8 @@ struct BrokerLifecycle {
 
     /// When the last successful heartbeat response arrived, in monotonic ms.
     var heardMs = Int64.min
-    /// When the next timed step is due.
+    /// When the next registration request or heartbeat is due, in monotonic ms; `.max` while one is
+    /// in flight or after shutdown.
     var nextAction: Int64 { isAsking || stage == .gone ? .max : nextAttempt }
 
     mutating func retry(after ms: Int64 = retryMs, now: Int64) {
@@ -163,7 +166,8 @@ extension NodeController {
         request.brokerID = options.nodeID.rawValue
         request.brokerEpoch = lifecycle.epoch
         request.currentMetadataOffset = committedEnd.rawValue - 1
-        // Report directory changes before unfencing, which may make this broker a leader.
+        // Stay fenced until the controller has received this broker's failed and cordoned log
+        // directories, because unfencing may make the broker a leader.
         let isFirstReport =
             controllerUpdates.reportsDirectories && ownRegistration?.isFenced ?? true
         request.wantFence = lifecycle.stage == .registered || isFirstReport
@@ -224,7 +228,8 @@ extension NodeController {
     /// Registers again, which succeeds once the other process's session has expired. The node fails
     /// if it does not expire.
     private func registerAgain(_ now: Int64) {
-        // The other registration has already removed all of this broker's leaderships.
+        // During controlled shutdown, finish at once: the other process's registration has already
+        // removed all of this broker's leaderships.
         if lifecycle.stage == .leaving { return hasHandedOver() }
         environment.report(.controller(.registrationReplaced(options.nodeID.rawValue)))
         sometimes(.registeredAgain)
@@ -280,12 +285,12 @@ extension NodeController {
 /// The registration of this process as a controller (KIP-919).
 struct ControllerLifecycle {
     let incarnationID: KafkaUUID
-    /// Whether a request is in flight.
+    /// Whether a request to the active controller is in flight.
     var isAsking = false
     /// The earliest time of the next request, in monotonic ms. The registration is not considered
     /// missing before then.
     var nextAttempt = Int64.min
-    /// Whether the last request failed.
+    /// Whether the last ControllerRegistration request failed and must be retried.
     var isRetrying = false
 
     init(incarnationID: KafkaUUID) { self.incarnationID = incarnationID }
@@ -316,7 +321,8 @@ extension NodeController {
         }
         sendRequest(request) { [unowned self] result in
             registration.isAsking = false
-            // On success, the registration will appear in the metadata.
+            // Back off even after a success, to give the registration time to appear in the local
+            // metadata.
             registration.nextAttempt = clock().monotonicMs + BrokerLifecycle.retryMs
             registration.isRetrying = (try? result.get())?.errorCode != KafkaError.none.rawValue
         }

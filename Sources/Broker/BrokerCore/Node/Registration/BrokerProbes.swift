@@ -8,7 +8,7 @@ import KafkaWire
 /// within a few round trips. A broker that is merely unreachable has `martlet.fast.failover.ms` to
 /// reconnect.
 extension NodeController {
-    /// The pause between two probes.
+    /// The backoff, in ms, between liveness probes of a broker whose heartbeat connection broke.
     static var probePauseMs: Int64 { 25 }
 
     /// Probes the brokers whose connections broke. Returns `false` if no probe is due.
@@ -32,7 +32,8 @@ extension NodeController {
             switch failure {
             case .refused:
                 active.brokerDied(broker, epoch: epoch)
-            // The broker's listener may be about to close too.
+            // The probe was inconclusive, so repeat it: an exiting broker may be about to close its
+            // listener too.
             case .closed, .unreachable:
                 active.timers.probeAgain(
                     broker, epoch: epoch, at: clock().monotonicMs + Self.probePauseMs)

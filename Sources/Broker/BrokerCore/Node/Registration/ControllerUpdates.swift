@@ -17,11 +17,13 @@ struct ControllerUpdates {
     /// received.
     private(set) var directoryChanges = 0
     var reportedDirectoryChanges = 0
-    /// The replicas whose actual directory differs from the image, with that directory.
+    /// The replicas to report in AssignReplicasToDirs, because their log directory differs from the
+    /// metadata, each with its actual directory id.
     var placed: [DirectoryAssignment] = []
     /// The partitions that this node leads after an unclean election and whose logs are recovered.
     var recovered: [Recovered] = []
-    /// Whether the corresponding requests are in flight.
+    /// Whether an AssignReplicasToDirs request, or an AlterPartition request that reports leader
+    /// recovery, is in flight.
     var isAssigningDirectories = false
     var isRecovering = false
     /// When to retry after a failed request, in monotonic ms.
@@ -30,7 +32,8 @@ struct ControllerUpdates {
     /// The maximum number of partitions per request, which keeps the batch of records small.
     static let maxPartitionsPerRequest = 2000
 
-    /// Whether there are directory changes that the controller has not received.
+    /// Whether a log directory has failed or the cordoned directories have changed since the
+    /// controller last acknowledged a heartbeat.
     var reportsDirectories: Bool { directoryChanges != reportedDirectoryChanges }
 
     mutating func recordDirectoryLoss(of directory: KafkaUUID) {
@@ -42,7 +45,8 @@ struct ControllerUpdates {
         directoryChanges += 1
     }
 
-    /// When to retry failed updates.
+    /// When to retry a failed directory assignment or leader recovery request, in monotonic ms;
+    /// `.max` if no retry is pending.
     var nextAction: Int64 {
         let isWaiting =
             (!placed.isEmpty && !isAssigningDirectories) || (!recovered.isEmpty && !isRecovering)
@@ -125,7 +129,8 @@ extension NodeController {
     }
 
     private func sendLeaderRecoveries() -> Bool {
-        // Only an active broker may be in an ISR.
+        // Report leader recovery only while this broker is unfenced and not shutting down;
+        // otherwise the controller rejects an ISR that contains it.
         guard !controllerUpdates.recovered.isEmpty, !controllerUpdates.isRecovering,
             ownRegistration?.isActive == true
         else { return false }

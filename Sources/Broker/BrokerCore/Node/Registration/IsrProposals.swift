@@ -7,7 +7,7 @@ import Replication
 /// AlterPartition requests, with one request in flight at a time.
 struct IsrProposals {
     fileprivate private(set) var waiting: [Place: IsrProposal] = [:]
-    /// Whether a request is in flight.
+    /// Whether an AlterPartition request is in flight.
     fileprivate var isAsking = false
     /// When to retry after a failed request, in monotonic ms.
     fileprivate var nextAttempt = Int64.min
@@ -40,7 +40,8 @@ struct IsrProposals {
         }
     }
 
-    /// When the next timed retry is due.
+    /// When to retry a failed AlterPartition request, in monotonic ms; `.max` if no retry is
+    /// pending.
     var nextAction: Int64 {
         waiting.isEmpty || isAsking || nextAttempt == .min ? .max : nextAttempt
     }

@@ -38,7 +38,8 @@ extension NodeController {
                 let start = response.producerIDStart
                 producerIDs.free = start..<start + Int64(max(0, response.producerIDLen))
             }
-            // Clients retry, and the controller may be known by then.
+            // If no block was allocated, fail the waiting callers with a retriable error; the
+            // controller may be available when their clients retry.
             if producerIDs.free.isEmpty { failProducerIDRequests(.coordinatorNotAvailable) }
         }
         return true
