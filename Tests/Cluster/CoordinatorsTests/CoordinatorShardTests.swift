@@ -46,6 +46,18 @@ import Testing
         #expect(sums(run { $0.tell(Caller(loop: 0, request: 3)) }) == [3])
     }
 
+    @Test mutating func freesReleasedResponsesWhileOthersWait() throws {
+        activate()
+        _ = run { $0.add([1], for: Caller(loop: 0, request: 1)) }
+        for number in 1...Int32(100) {
+            _ = run { $0.add([1], for: Caller(loop: 0, request: 1)) }
+            #expect(sums(shard.committed(upTo: Offset(Int64(number)))) == [number])
+        }
+        #expect(shard.waitsFor == Offset(101))
+        let held = try #require(Mirror(reflecting: shard).descendant("held"))
+        #expect(Mirror(reflecting: held).children.count <= 2)
+    }
+
     @Test mutating func logFailureUnloadsMachine() {
         let machine = CounterMachine()
         activate(machine)

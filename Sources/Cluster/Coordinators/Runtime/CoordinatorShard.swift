@@ -200,8 +200,10 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
             }
             heldStart += 1
         }
-        if heldStart == held.count {
-            held.removeAll(keepingCapacity: true)
+        // Overlapping writes may never let the queue drain. Waiting until half of it is released
+        // keeps the amortized cost per entry constant.
+        if heldStart > 0, heldStart * 2 >= held.count {
+            held.removeFirst(heldStart)
             heldStart = 0
         }
     }
