@@ -168,7 +168,7 @@ extension Controller {
         _ code: [UInt8], _ settings: DelegationTokenSettings, _ context: DecisionContext
     ) throws(DecisionFailure) -> DelegationTokenRecord {
         let found = image.security.delegationTokens.unorderedValues.first {
-            settings.code(ofToken: $0.tokenID) == code
+            areEqual(settings.code(ofToken: $0.tokenID), code)
         }
         guard let found else { throw .init(.delegationTokenNotFound) }
         guard found.belongs(to: context.principal) else {
