@@ -24,8 +24,13 @@ final class DirectoryLock {
                     + "directory"
             )
         }
-        try clear(unless: isSound && isNewerThan(maximumAge))
-        try markUse()
+        do {
+            try clear(unless: isSound && isNewerThan(maximumAge))
+            try markUse()
+        } catch {
+            close(lock)
+            throw error
+        }
     }
 
     private func reason() -> String { String(cString: strerror(errno)) }

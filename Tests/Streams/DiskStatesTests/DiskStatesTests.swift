@@ -75,6 +75,17 @@ import Testing
         #expect(sizes.count == 1)
     }
 
+    @Test func failedOpenReleasesTheLock() throws {
+        defer { try? FileManager.default.removeItem(atPath: folder) }
+        // The marker file cannot replace a directory.
+        let marker = "\(folder)/app/0_1/in-use"
+        try FileManager.default.createDirectory(
+            atPath: "\(marker)/entry", withIntermediateDirectories: true)
+        #expect(throws: (any Error).self) { try open() }
+        try FileManager.default.removeItem(atPath: marker)
+        try open().close()
+    }
+
     @Test func failedChangeRollsBackWholeWrite() throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let storage = try open()
