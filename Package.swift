@@ -279,6 +279,7 @@ let testTargets: [Target] = [
         ["KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaWire"]),
     tests("Network/KafkaSecurity", ["KafkaSecurity", "KafkaText"]),
     tests("Network/KafkaTLS", ["KafkaTLS", "NIOCore", "NIOSSL"], data: ["Golden"]),
+    tests("Network/RegistryClient", ["KafkaText", "RegistryClient"]),
     tests("Network/SimpleHTTP", ["NIOCore", "NIOHTTP1", "NIOPosix", "SimpleHTTP", "TestSupport"]),
     tests(
         "Storage/LogStorage",

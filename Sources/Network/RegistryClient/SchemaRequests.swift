@@ -113,7 +113,12 @@ package struct SchemaRequests: Sendable {
         )
     }
 
-    private func imports(of schema: JSONValue) async throws -> [(name: String, text: String)] {
+    /// Fetches the schemas that `schema` references, directly or indirectly.
+    ///
+    /// - Parameter ancestors: the request paths of the references that led to `schema`.
+    private func imports(
+        of schema: JSONValue, ancestors: [[String]] = []
+    ) async throws -> [(name: String, text: String)] {
         var imports: [(name: String, text: String)] = []
         for reference in schema["references"]?.array ?? [] {
             guard let name = reference["name"]?.string,
@@ -121,8 +126,14 @@ package struct SchemaRequests: Sendable {
             else { continue }
             let version = reference["version"]?.integer ?? 1
             let subject = reference["subject"]?.string ?? ""
-            let found = try await request("GET", ["subjects", subject, "versions", "\(version)"])
-            imports += try await self.imports(of: found)
+            let path = ["subjects", subject, "versions", "\(version)"]
+            guard !ancestors.contains(path) else {
+                throw DataError(
+                    "the schema registry returned cyclic references: version \(version) of "
+                        + "\(subject) depends on itself")
+            }
+            let found = try await request("GET", path)
+            imports += try await self.imports(of: found, ancestors: ancestors + [path])
             imports.append((name, found["schema"]?.string ?? ""))
         }
         return imports
