@@ -32,6 +32,16 @@ import Testing
         try await producer.close()
     }
 
+    @Test(arguments: ["--command-config", "--config-file"])
+    func resetToolReadsClientConfigs(option: String) throws {
+        let node = try RealServerTests.Node()
+        let path = "\(node.directory.path)/missing.properties"
+        let reset = try node.run(
+            "streams-application-reset", "--application-id", "tally", "--dry-run", option, path)
+        #expect(reset.code != 0 && reset.errors.contains("Cannot read \(path)"))
+        try node.stop()
+    }
+
     @Test func resetsStreamsApplication() async throws {
         let node = try RealServerTests.Node()
         for topic in ["words", "counts"] {

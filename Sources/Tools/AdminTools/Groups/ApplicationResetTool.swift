@@ -8,7 +8,11 @@ enum ApplicationResetTool: Tool {
     static let kafkaNames = ["kafka-streams-application-reset"]
     static let summary = "Reset a Streams application so that it reprocesses its input."
     static let options: [OptionSpec] =
-        ClientOptions.specs + [
+        [
+            .bootstrapServer,
+            .value(
+                "--command-config", "--config-file", label: "file",
+                help: "A properties file with client configs. --config-file is deprecated."),
             .value("--application-id", label: "id", help: "The application.id of the application."),
             .value(
                 "--input-topics", label: "list",
@@ -24,7 +28,6 @@ enum ApplicationResetTool: Tool {
                     + "internal topics)."),
             .flag("--force", help: "Remove the group's remaining members before the reset."),
             .flag("--dry-run", help: "Print the planned actions without performing them."),
-            .value("--config-file", label: "file", help: "An alias of --command-config."),
         ]
         + OffsetReset.options.filter {
             $0.name.hasPrefix("--to-") || resetOptions.contains($0.name)
