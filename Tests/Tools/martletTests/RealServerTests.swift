@@ -61,6 +61,19 @@ import ToolTestSupport
         try node.stop()
     }
 
+    @Test func producerPerformanceTestReportsFailedSends() throws {
+        try withNode { node in
+            let created = try node.run(
+                "topics", "--create", "--topic", "small", "--config", "max.message.bytes=200")
+            #expect(created.code == 0)
+            let sent = try node.run(
+                "producer-perf-test", "--topic", "small", "--num-records", "1", "--record-size",
+                "1000", "--throughput", "-1")
+            #expect(sent.out.hasPrefix("0 records sent"))
+            #expect(sent.errors.contains("1 record was not sent."))
+        }
+    }
+
     @Test func managesTopicsAndConfigs() throws {
         try withNode { node in
             let made = try node.run(

@@ -11,6 +11,7 @@ struct PerformanceRun: Sendable {
     private let transactionDuration: Int64?
     private let interval: Int64
     private let printer: SendableConsole
+    private let failures = ProducerFailures()
 
     init(
         _ producer: Producer, _ load: PerformanceLoad, commitsAfter: Int64?, interval: Int64,
@@ -24,6 +25,7 @@ struct PerformanceRun: Sendable {
     }
 
     func send() async throws {
+        defer { printer.report(failures) }
         if transactionDuration != nil { try await producer.initTransactions() }
         let report = LatencyReport(count: load.count, interval: interval)
         var steady: LatencyReport?
@@ -52,6 +54,7 @@ struct PerformanceRun: Sendable {
             if load.throughput > 0 { try await pace(index + 1, since: begin) }
             if index % 10_000 == 0 {
                 printer.print(report.takeLines() + (steady?.takeLines() ?? []))
+                printer.report(failures)
             }
         }
         if began != nil { try await producer.commitTransaction() }
@@ -62,7 +65,7 @@ struct PerformanceRun: Sendable {
         }
     }
 
-    /// Enqueues the record, and adds its latency to the reports when the send succeeds.
+    /// Enqueues the record. When the send completes, records its latency or its error.
     nonisolated(nonsending)
         private func hand(
             over record: ProducerRecord, _ sent: Int64, _ report: LatencyReport,
@@ -71,8 +74,9 @@ struct PerformanceRun: Sendable {
     {
         // Capture only the size. Capturing the record would keep it alive until the send completes.
         let size = record.value?.count ?? 0
+        let failures = failures
         let done: @Sendable (Result<RecordMetadata, ClientError>) -> Void = { result in
-            guard case .success = result else { return }
+            if case .failure(let error) = result { return failures.note(error) }
             let now = Clocks.wall
             report.record(latency: now - sent, size: size, now: now)
             steady?.record(latency: now - sent, size: size, now: now)
@@ -101,4 +105,7 @@ struct SendableConsole: @unchecked Sendable {
         for line in lines { console.print(line) }
         if !lines.isEmpty { console.flush() }
     }
+
+    /// Prints the failures since the last report to standard error.
+    func report(_ failures: ProducerFailures) { failures.report(to: console) }
 }
