@@ -211,6 +211,14 @@ import Testing
         #expect(snapshot.leaderSkew().map(\.subject) == (isBack ? ["broker 1"] : []))
     }
 
+    @Test func hotPartitionCommandReadsTheLatestRecords() throws {
+        var snapshot = Self.healthy
+        snapshot.now.partitions[Self.orders]?.start = 900_000
+        snapshot.now.partitions[Self.orders]?.end = 1_000_000
+        let command = try #require(snapshot.hotPartitions().first?.command)
+        #expect(command.contains("--partition 0 --offset 999980 "))
+    }
+
     @Test(arguments: limits) func valuesAtTheThresholdAreHealthy(_ plant: Plant) {
         var snapshot = Self.healthy
         plant.change(&snapshot)

@@ -90,6 +90,8 @@ extension ClusterSnapshot {
                     hottest.records > total / 2,
                     hottest.records * Int64(partitions.count) >= 2 * total
                 else { return nil }
+                let start = now.partitions[hottest.id]?.start ?? 0
+                let offset = start + max(0, hottest.records - 20)
                 return Finding(
                     subject: "topic \(name)",
                     cause:
@@ -100,7 +102,7 @@ extension ClusterSnapshot {
                         + "the records evenly",
                     command:
                         "martlet console-consumer --topic \(Formatting.quoted(name)) --partition "
-                        + "\(hottest.id.partition) --offset \(max(0, hottest.records - 20)) "
+                        + "\(hottest.id.partition) --offset \(offset) "
                         + "--max-messages 20 --formatter-property print.key=true \(connection)")
             }
     }
