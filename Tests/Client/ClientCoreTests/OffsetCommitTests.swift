@@ -44,6 +44,26 @@ import Testing
 
     // MARK: Commits
 
+    @Test func autoCommitsManuallyAssignedPartitionsPeriodically() throws {
+        let driver = try driver {
+            $0.group?.commitsAutomatically = true
+            $0.group?.commitInterval = .seconds(1)
+        }
+        try driver.core.assign([id], now: driver.now)
+        try driver.run { driver.core.positions[id] != nil }
+        try driver.core.seek(id, to: Offset(5))
+        try driver.run {
+            driver.outputs.contains {
+                if case .hasCommitted(let offsets) = $0 {
+                    offsets[id]?.offset == Offset(5)
+                } else {
+                    false
+                }
+            }
+        }
+        #expect(!driver.core.hasLeft)
+    }
+
     @Test(arguments: [false, true], [false, true])
     func autoCommitsOnceOnClose(isSubscribed: Bool, isEnabled: Bool) throws {
         let driver = try driver {

@@ -135,8 +135,9 @@ extension ConsumerCore {
     mutating func advanceGroup(_ now: ClientInstant) {
         guard let settings = group?.settings else { return }
         advanceOffsets(now)
-        if group?.subscription != nil, settings.commitsAutomatically, group?.member.isStable == true
-        {
+        let mayCommit =
+            group?.subscription == nil ? group?.isLeaving == false : group?.member.isStable == true
+        if settings.commitsAutomatically, mayCommit {
             if let next = group?.nextCommit, next <= now { commitPositions(now) }
             if group?.nextCommit.map({ $0 <= now }) ?? true {
                 group?.nextCommit = now + settings.commitInterval
