@@ -86,8 +86,9 @@ extension PartitionLog {
         if let gapLimit, gapLimit > end { try setGapLimit(end) }
     }
 
-    /// Invalidates the flush and move state for offsets at or above `end`.
+    /// Invalidates the flush, move and cleaner state for offsets at or above `end`.
     private func changedBelowEnd(_ end: Offset) {
+        lowestTruncation = min(lowestTruncation ?? end, end)
         flushedOffset = min(flushedOffset, end)
         moving?.truncated(to: end)
         unsynced.generation += 1

@@ -29,6 +29,8 @@ public final class PartitionLog {
     public internal(set) var failure: FileError?
     /// Set while the log is being moved to another log directory (`LogMove`).
     var moving: MovingState?
+    /// The lowest offset that the log was truncated to since `takeLowestTruncation` last ran.
+    var lowestTruncation: Offset?
     /// Whether the log's topic was deleted (`retire`).
     public internal(set) var isRetired = false
     /// The data that recovery set aside when the log was opened.

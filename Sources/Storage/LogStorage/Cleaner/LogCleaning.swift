@@ -35,6 +35,13 @@ extension PartitionLog {
         return CleanableRange(log, checkpoint: checkpoint, config: config, now: now)
     }
 
+    /// Returns the lowest offset that the log was truncated to since the previous call, if any.
+    /// The caller must lower the cleaner checkpoint to it, because later records are not compacted.
+    package func takeLowestTruncation() -> Offset? {
+        defer { lowestTruncation = nil }
+        return lowestTruncation
+    }
+
     /// Returns the input for cleaning `range`.
     public func cleanerInput(
         _ range: CleanableRange, highWatermark: Offset

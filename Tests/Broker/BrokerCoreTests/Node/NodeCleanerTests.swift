@@ -48,6 +48,23 @@ import Testing
         #expect(sizes(node).values.allSatisfy { $0 < 1_300_000 })
     }
 
+    @Test func truncationLowersCleanerCheckpoint() throws {
+        let node = try makeNode()
+        clean(node)
+        let cell = try #require(node.view.topic(named: "words")?[0])
+        func checkpoint() -> Offset? {
+            node.view.directories.cleanedOffset(of: cell.topicPartition, in: cell.logDirectory)
+        }
+        #expect(checkpoint() == Offset(3))
+        do {
+            let replica = cell.enter()
+            defer { cell.leave() }
+            try replica.log.truncate(to: Offset(2))
+        }
+        clean(node)
+        #expect(checkpoint() == Offset(2))
+    }
+
     @Test func theCleanerCanBeTurnedOff() throws {
         let node = try makeNode(isEnabled: false)
         let before = sizes(node)

@@ -144,6 +144,7 @@ public final class NodeCleaner: @unchecked Sendable {
         of cells: [PartitionCell], in directory: String, _ round: Round,
         _ outcome: inout NodeMaintenance.Outcome
     ) throws(FileError) {
+        try lowerCheckpoints(ofTruncated: cells, in: directory, round.view.directories)
         guard round.count < Self.logsPerRound,
             let (cell, range) = next(of: cells, round.view, round.now)
         else { return round.leaveDirectory() }
@@ -161,6 +162,21 @@ public final class NodeCleaner: @unchecked Sendable {
             environment.report(.log(.compactionFailed(cell.topicPartition, reason: "\(error)")))
             schedule.finish(cell.topicPartition)
         }
+    }
+
+    private func lowerCheckpoints(
+        ofTruncated cells: [PartitionCell], in directory: String, _ directories: any DirectoryAccess
+    ) throws(FileError) {
+        let lowered = cells.count { cell in
+            cell.locked { replica in
+                guard !replica.log.isRetired, let end = replica.log.takeLowestTruncation(),
+                    let cleaned = directories.cleanedOffset(of: cell.topicPartition, in: directory)
+                else { return false }
+                return directories.recordCleaned(
+                    cell.topicPartition, to: min(cleaned, end), in: directory)
+            }
+        }
+        if lowered > 0 { try directories.checkpoint(.cleaner, of: directory) }
     }
 
     private func go(
