@@ -53,10 +53,11 @@ protocol ResponseItem {
 }
 
 extension MutableCollection where Element: ResponseItem {
-    mutating func fail(_ error: KafkaError) {
+    /// Sets `error` on every result that has none yet, with `message` or the default message.
+    mutating func fail(_ error: KafkaError, message: String? = nil) {
         for index in indices where self[index].errorCode == KafkaError.none.rawValue {
             self[index].errorCode = error.rawValue
-            self[index].errorMessage = error.message
+            self[index].errorMessage = message ?? error.message
         }
     }
 }

@@ -16,7 +16,7 @@ extension API {
 extension AlterConfigsRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in
-            controller.alterConfigs(self, allows: context.allows).unless(validateOnly)
+            controller.alterConfigs(self, allows: context.allows)
         }
     }
     var emptyResponse: AlterConfigsResponse {
@@ -35,7 +35,7 @@ extension AlterConfigsResponse.AlterConfigsResourceResponse: ResponseItem {}
 extension IncrementalAlterConfigsRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in
-            controller.incrementalAlterConfigs(self, allows: context.allows).unless(validateOnly)
+            controller.incrementalAlterConfigs(self, allows: context.allows)
         }
     }
     var emptyResponse: IncrementalAlterConfigsResponse {

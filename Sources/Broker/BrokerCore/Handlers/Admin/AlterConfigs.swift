@@ -32,49 +32,43 @@ private struct AlterConfigsHandler {
         if let response = BrokerLoggers(view: loop.view).alterLevels(request, context) {
             return loop.respond(response, to: context)
         }
-        if areOwn(request.resources.map { ($0.resourceType, $0.resourceName) }) {
-            let response = loop.view.controller.incrementalAlterConfigs(
-                request, allows: loop.view.access(of: context)
-            ).response
-            if response.responses.contains(where: { $0.errorCode != 0 }) {
-                return loop.respond(response, to: context)
-            }
-        }
-        guard request.resources.contains(where: { $0.resourceType == Self.brokerType }) else {
-            return loop.toController(request, context)
-        }
         var trial = request
         trial.validateOnly = false
-        let decision = loop.view.controller.incrementalAlterConfigs(
-            trial, allows: loop.view.access(of: context))
-        let response = decision.response
-        validateSecurity(of: request, decision.records, context) { reason in
-            var response = response
-            response.responses.reject(reason)
-            return response
+        route(request, request.resources.map { ($0.resourceType, $0.resourceName) }, context) {
+            loop.view.controller.incrementalAlterConfigs(
+                trial, allows: loop.view.access(of: context))
         }
     }
 
     func alterConfigs(_ request: AlterConfigsRequest, _ context: RequestContext) {
-        if areOwn(request.resources.map { ($0.resourceType, $0.resourceName) }) {
-            let response = loop.view.controller.alterConfigs(
-                request, allows: loop.view.access(of: context)
-            ).response
+        var trial = request
+        trial.validateOnly = false
+        route(request, request.resources.map { ($0.resourceType, $0.resourceName) }, context) {
+            loop.view.controller.alterConfigs(trial, allows: loop.view.access(of: context))
+        }
+    }
+
+    /// Validates a request's broker configs on this node, then passes it to the active controller.
+    ///
+    /// - Parameter dryRun: computes the response and records from this node's metadata.
+    private func route<Request: ControllerRequest>(
+        _ request: Request, _ resources: [(type: Int8, name: String)], _ context: RequestContext,
+        dryRun: () -> Decision<Request.Response>
+    ) where Request.Response: ConfigChangeResponse {
+        if areOwn(resources) {
+            let response = dryRun().response
             if response.responses.contains(where: { $0.errorCode != 0 }) {
                 return loop.respond(response, to: context)
             }
         }
-        guard request.resources.contains(where: { $0.resourceType == Self.brokerType }) else {
+        guard resources.contains(where: { $0.type == Self.brokerType }) else {
             return loop.toController(request, context)
         }
-        var trial = request
-        trial.validateOnly = false
-        let decision = loop.view.controller.alterConfigs(
-            trial, allows: loop.view.access(of: context))
-        let response = decision.response
+        let decision = dryRun()
         validateSecurity(of: request, decision.records, context) { reason in
-            var response = response
-            response.responses.reject(reason)
+            // No part of the request is applied, so every resource fails.
+            var response = decision.response
+            response.responses.fail(.invalidRequest, message: reason)
             return response
         }
     }
@@ -123,12 +117,10 @@ private struct AlterConfigsHandler {
     }
 }
 
-extension MutableCollection where Element: ResponseItem {
-    /// Fails every resource that has no error yet, because no part of the request is applied.
-    fileprivate mutating func reject(_ reason: String) {
-        for index in indices where self[index].errorCode == KafkaError.none.rawValue {
-            self[index].errorCode = KafkaError.invalidRequest.rawValue
-            self[index].errorMessage = reason
-        }
-    }
+/// A response to AlterConfigs or IncrementalAlterConfigs, with one result for each resource.
+private protocol ConfigChangeResponse {
+    associatedtype Item: ResponseItem
+    var responses: [Item] { get set }
 }
+extension AlterConfigsResponse: ConfigChangeResponse {}
+extension IncrementalAlterConfigsResponse: ConfigChangeResponse {}
