@@ -41,47 +41,24 @@ private struct ConsumerGroupHandler {
     func consumerGroupDescribe(
         _ request: ConsumerGroupDescribeRequest, _ context: RequestContext
     ) {
-        let isServed = loop.view.groupEnvironment.hasConsumerGroups
-        let parts = request.groupIDs.map { group in
-            GatheredPart<GroupMachine>(
-                cell: isServed
-                    ? loop.groupShard(of: group, for: .describe, context)
-                    : .failure(.unsupportedVersion)
-            ) {
-                ConsumerGroupDescribeResponse.refusal($0, of: group)
-            } operation: { machine, caller, _ in
-                machine.describeConsumerGroup(group, caller)
-            }
-        }
-        let includesOperations = request.includeAuthorizedOperations
-        loop.gather(context, parts) { [view = loop.view] parts in
-            var groups = parts.flatMap { ($0 as? ConsumerGroupDescribeResponse)?.groups ?? [] }
-            for index in groups.indices where groups[index].errorCode == 0 {
-                let names = UTF8Set(groups[index].topicNames)
-                guard names.allSatisfy({ view.allows(.describe, .topic, $0, context) }) else {
-                    groups[index] = .init(
-                        errorCode: KafkaError.topicAuthorizationFailed.rawValue,
-                        errorMessage:
-                            "The group is assigned topics that the client is not authorized to "
-                            + "describe.",
-                        groupID: groups[index].groupID)
-                    continue
-                }
-                guard includesOperations else { continue }
-                groups[index].authorizedOperations = view.operations(
-                    on: .group, groups[index].groupID, context)
-            }
-            return ConsumerGroupDescribeResponse(groups: groups)
-        }
+        loop.describeGroups(
+            request.groupIDs, as: ConsumerGroupDescribeResponse.self, context,
+            isSupported: loop.view.groupEnvironment.hasConsumerGroups,
+            includesOperations: request.includeAuthorizedOperations,
+            topicDenial:
+                "The group is assigned topics that the client is not authorized to describe."
+        ) { machine, group, caller in machine.describeConsumerGroup(group, caller) }
     }
 }
 
-extension ConsumerGroupDescribeResponse.DescribedGroup {
-    /// The topics in the members' current and target assignments.
-    fileprivate var topicNames: [String] {
-        members.flatMap {
+extension ConsumerGroupDescribeResponse: GroupDescribeResponse {}
+extension ConsumerGroupDescribeResponse.DescribedGroup: GroupDescribeResult {
+    /// The distinct topics in the members' current and target assignments.
+    var topicNames: [String] {
+        let names: [String] = members.flatMap {
             ($0.assignment.topicPartitions + $0.targetAssignment.topicPartitions).map(\.topicName)
         }
+        return Array(UTF8Set(names))
     }
 }
 

@@ -87,3 +87,53 @@ private struct GroupAdminHandler {
         }
     }
 }
+
+/// A response to ConsumerGroupDescribe or StreamsGroupDescribe.
+protocol GroupDescribeResponse: KafkaMessage {
+    associatedtype DescribedGroup: GroupDescribeResult
+    var groups: [DescribedGroup] { get set }
+    /// Returns a response with a single group, which failed with `error`.
+    static func refusal(_ error: KafkaError, of groupID: String) -> Self
+}
+
+/// The description of one consumer group or streams group.
+protocol GroupDescribeResult: ResponseItem {
+    var groupID: String { get }
+    var authorizedOperations: Int32 { get set }
+    /// The topics that the description reveals, on which the client needs DESCRIBE permission.
+    var topicNames: [String] { get }
+}
+
+extension CoordinatorServices {
+    /// Responds with the descriptions of consumer or streams groups. A group with a topic that the
+    /// client may not describe gets TOPIC_AUTHORIZATION_FAILED, with the message `topicDenial`.
+    func describeGroups<Response: GroupDescribeResponse>(
+        _ ids: [String], as _: Response.Type, _ context: RequestContext, isSupported: Bool,
+        includesOperations: Bool, topicDenial: String,
+        _ describe: @escaping (GroupMachine, String, Caller) -> Void
+    ) {
+        let parts = ids.map { id in
+            GatheredPart<GroupMachine>(
+                cell: isSupported
+                    ? groupShard(of: id, for: .describe, context) : .failure(.unsupportedVersion),
+                failed: { Response.refusal($0, of: id) },
+                operation: { machine, caller, _ in describe(machine, id, caller) })
+        }
+        gather(context, parts) { [view = self.view] parts in
+            var response = Response()
+            for var group in parts.compactMap({ $0 as? Response }).flatMap({ $0.groups }) {
+                if group.errorCode == 0,
+                    !group.topicNames.allSatisfy({ view.allows(.describe, .topic, $0, context) })
+                {
+                    group = Response.refusal(.topicAuthorizationFailed, of: group.groupID).groups[0]
+                    group.errorMessage = topicDenial
+                }
+                if group.errorCode == 0, includesOperations {
+                    group.authorizedOperations = view.operations(on: .group, group.groupID, context)
+                }
+                response.groups.append(group)
+            }
+            return response
+        }
+    }
+}

@@ -63,38 +63,13 @@ private struct StreamsGroupHandler {
     }
 
     func streamsGroupDescribe(_ request: StreamsGroupDescribeRequest, _ context: RequestContext) {
-        let isServed = loop.view.groupEnvironment.hasStreamsGroups
-        let parts = request.groupIDs.map { group in
-            GatheredPart<GroupMachine>(
-                cell: isServed
-                    ? loop.groupShard(of: group, for: .describe, context)
-                    : .failure(.unsupportedVersion)
-            ) {
-                StreamsGroupDescribeResponse.refusal($0, of: group)
-            } operation: { machine, caller, _ in
-                machine.describeStreamsGroup(group, caller)
-            }
-        }
-        let includesOperations = request.includeAuthorizedOperations
-        loop.gather(context, parts) { [view = loop.view] parts in
-            var groups = parts.flatMap { ($0 as? StreamsGroupDescribeResponse)?.groups ?? [] }
-            for index in groups.indices where groups[index].errorCode == 0 {
-                let names = groups[index].topology?.topicNames ?? []
-                guard names.allSatisfy({ view.allows(.describe, .topic, $0, context) }) else {
-                    groups[index] = .init(
-                        errorCode: KafkaError.topicAuthorizationFailed.rawValue,
-                        errorMessage:
-                            "The group's topology uses topics that the client is not authorized "
-                            + "to describe.",
-                        groupID: groups[index].groupID)
-                    continue
-                }
-                guard includesOperations else { continue }
-                groups[index].authorizedOperations = view.operations(
-                    on: .group, groups[index].groupID, context)
-            }
-            return StreamsGroupDescribeResponse(groups: groups)
-        }
+        loop.describeGroups(
+            request.groupIDs, as: StreamsGroupDescribeResponse.self, context,
+            isSupported: loop.view.groupEnvironment.hasStreamsGroups,
+            includesOperations: request.includeAuthorizedOperations,
+            topicDenial:
+                "The group's topology uses topics that the client is not authorized to describe."
+        ) { machine, group, caller in machine.describeStreamsGroup(group, caller) }
     }
 
     /// Rejects the request: Kafka stores topology descriptions through a Java plug-in, which
@@ -120,9 +95,11 @@ extension StreamsGroupHeartbeatRequest.Topology {
     }
 }
 
-extension StreamsGroupDescribeResponse.Topology {
-    fileprivate var topicNames: [String] {
-        (subtopologies ?? []).flatMap {
+extension StreamsGroupDescribeResponse: GroupDescribeResponse {}
+extension StreamsGroupDescribeResponse.DescribedGroup: GroupDescribeResult {
+    /// The source, repartition and changelog topics of the group's topology.
+    var topicNames: [String] {
+        (topology?.subtopologies ?? []).flatMap {
             $0.sourceTopics + $0.repartitionSinkTopics + $0.repartitionSourceTopics.map(\.name)
                 + $0.stateChangelogTopics.map(\.name)
         }
