@@ -140,6 +140,9 @@ public final class BrokerView: Sendable {
     public var topicsByName: [TopicCells] {
         idsByName.keys.sorted().compactMap { topic(named: $0) }
     }
+
+    /// All replicas of this node, ordered by topic and partition.
+    var allCells: [PartitionCell] { topicsByName.flatMap { $0.partitions.compactMap { $0 } } }
 }
 
 /// The node settings that handlers need, as of one published view.

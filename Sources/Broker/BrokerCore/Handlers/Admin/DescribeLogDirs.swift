@@ -48,7 +48,7 @@ private func describe(
     func isWanted(_ partition: TopicPartition) -> Bool {
         wanted == nil || wanted?[partition.topic]?.contains(partition.partition) == true
     }
-    for cell in view.topicsByName.flatMap({ $0.partitions.compactMap { $0 } })
+    for cell in view.allCells
     where cell.logDirectory == status.path && isWanted(cell.topicPartition) {
         found[cell.topicPartition.topic, default: []].append(
             .init(

@@ -306,7 +306,7 @@ extension PartitionCell {
 extension BrokerView {
     /// The partitions in one log directory whose `cleanup.policy` has `compact`.
     func compactedCells(in directory: String) -> [PartitionCell] {
-        topicsByName.flatMap { $0.partitions.compactMap { $0 } }.filter { cell in
+        allCells.filter { cell in
             cell.logDirectory == directory
                 && cell.locked { $0.log.config.compact && !$0.log.isMoving }
         }

@@ -57,7 +57,7 @@ public struct NodeMaintenance: Sendable {
     /// - Parameter now: milliseconds since 1970.
     public func applyRetention(now: Int64) -> Outcome {
         var outcome = Outcome()
-        for cell in view.topicsByName.flatMap({ $0.partitions.compactMap { $0 } }) {
+        for cell in view.allCells {
             do throws(LogError) {
                 // Compute the retention plan and discard it. This loads the segments' timestamps
                 // into their caches without holding the partition's lock during disk reads.
@@ -94,7 +94,7 @@ public struct NodeMaintenance: Sendable {
     public func checkFollowers(now: ClockReading) -> Outcome {
         var outcome = Outcome()
         guard hasFollowers else { return outcome }
-        for cell in view.topicsByName.flatMap({ $0.partitions.compactMap { $0 } }) {
+        for cell in view.allCells {
             let progress = cell.locked {
                 $0.checkFollowers(
                     now: now.monotonicNs / 1_000_000,
@@ -109,8 +109,7 @@ public struct NodeMaintenance: Sendable {
 
     private var onlineCells: [PartitionCell] {
         let online = Set(view.directories.statuses().filter { $0.error == .none }.map(\.path))
-        return view.topicsByName.flatMap { $0.partitions.compactMap { $0 } }
-            .filter { online.contains($0.logDirectory) }
+        return view.allCells.filter { online.contains($0.logDirectory) }
     }
 
     /// Syncs every log. With `replicated` durability, this writes the data that the operating
