@@ -28,7 +28,6 @@ struct Connections {
     }
 
     /// The connection with this id; `nil` once it is closed.
-
     subscript(id: ConnectionID) -> ConnectionCore? {
         mutating get {
             if let last, last.id == id { return last }

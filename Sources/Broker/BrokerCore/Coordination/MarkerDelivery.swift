@@ -132,7 +132,7 @@ extension TransactionMachine: HostedMachine {
         guard let message = message as? InitProducerIDResponse else {
             return .failure(.unknownServerError)
         }
-        let error = KafkaError(rawValue: message.errorCode) ?? .unknownServerError
+        let error = KafkaError(code: message.errorCode)
         return error == .none ? .success(ProducerID(message.producerID)) : .failure(error)
     }
 }

@@ -72,8 +72,7 @@ extension MarkerOutbox.Item {
                     let partition = TopicPartition(
                         topic: topic.name, partition: result.partitionIndex)
                     guard results[partition] != nil else { continue }
-                    results[partition] =
-                        KafkaError(rawValue: result.errorCode) ?? .unknownServerError
+                    results[partition] = KafkaError(code: result.errorCode)
                 }
             }
         }

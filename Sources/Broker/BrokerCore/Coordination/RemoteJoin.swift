@@ -73,13 +73,12 @@ final class RemoteJoin: Resumable {
 extension AddPartitionsToTxnResponse {
     /// Returns an error or `none` for each partition of the request's single transaction.
     func errors(for partitions: [TopicPartition]) -> [TopicPartition: KafkaError] {
-        let all = KafkaError(rawValue: errorCode) ?? .unknownServerError
+        let all = KafkaError(code: errorCode)
         var errors = partitions.mapped { _ in all }
         for topic in resultsByTransaction.flatMap(\.topicResults) {
             for result in topic.resultsByPartition {
                 let partition = TopicPartition(topic: topic.name, partition: result.partitionIndex)
-                errors[partition] =
-                    KafkaError(rawValue: result.partitionErrorCode) ?? .unknownServerError
+                errors[partition] = KafkaError(code: result.partitionErrorCode)
             }
         }
         return errors

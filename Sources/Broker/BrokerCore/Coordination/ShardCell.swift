@@ -179,5 +179,5 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
 }
 
 extension ClockReading {
-    var moment: Moment { Moment(wallMs: wallMs, monotonicMs: monotonicNs / 1_000_000) }
+    var moment: Moment { Moment(wallMs: wallMs, monotonicMs: monotonicMs) }
 }

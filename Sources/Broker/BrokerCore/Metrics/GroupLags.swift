@@ -175,16 +175,13 @@ extension BrokerLoop {
         then: @escaping ([TopicPartition: Int64], ClockReading) -> Void
     ) {
         guard let endpoint = view.endpoint(of: question.broker) else { return }
-        let topics = Dictionary(grouping: question.partitions, by: \.topic).sorted {
-            $0.key < $1.key
-        }
         let request = ListOffsetsRequest(
             replicaID: -1,
-            topics: topics.map { topic, partitions in
+            topics: question.partitions.byTopic.map { topic in
                 .init(
-                    name: topic,
-                    partitions: partitions.map {
-                        .init(partitionIndex: $0.partition, timestamp: Self.latestOffset)
+                    name: topic.topic,
+                    partitions: topic.partitions.map {
+                        .init(partitionIndex: $0, timestamp: Self.latestOffset)
                     })
             })
         sendRequest(question.broker, at: endpoint, request, timeoutMs: view.requestTimeoutMs) {

@@ -10,11 +10,9 @@ extension NodeMetrics {
     func replicaFamilies(_ rows: PartitionRows) -> [MetricFamily] {
         let counts = controller?.counts ?? ControllerCounts()
         let node = view.settings.nodeID.rawValue
-        let reassigning = zip(rows.names, rows.replicas).reduce(0) { sum, row in
-            guard row.1.isLeader,
-                view.image.topics[row.0.topic]?[row.0.partition]?.isReassigning == true
-            else { return sum }
-            return sum + 1
+        let reassigning = zip(rows.names, rows.replicas).count { name, replica in
+            replica.isLeader
+                && view.image.topics[name.topic]?[name.partition]?.isReassigning == true
         }
         func gauge(_ name: String, _ help: String, _ value: Int) -> MetricFamily {
             .gauge("server", "ReplicaManager", name, help, value)

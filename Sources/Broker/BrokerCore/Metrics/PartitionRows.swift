@@ -30,7 +30,5 @@ struct PartitionRows {
     }
 
     /// Returns the number of replicas that satisfy `condition`.
-    func count(_ condition: (ReplicaMetrics) -> Bool) -> Int {
-        replicas.reduce(0) { $0 + (condition($1) ? 1 : 0) }
-    }
+    func count(_ condition: (ReplicaMetrics) -> Bool) -> Int { replicas.count(where: condition) }
 }

@@ -16,13 +16,6 @@ struct MoveStep {
     /// Milliseconds since 1970.
     let now: Int64
 
-    init(move: ReplicaMove, view: BrokerView, environment: NodeEnvironment, now: Int64) {
-        self.move = move
-        self.view = view
-        self.environment = environment
-        self.now = now
-    }
-
     private var moves: ReplicaMoves { view.directories.moves }
     private var partition: TopicPartition { move.cell.topicPartition }
 

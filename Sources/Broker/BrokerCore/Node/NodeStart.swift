@@ -135,7 +135,7 @@ public enum NodeStart {
             logDirectory: options.metadataDirectory, nodeID: options.nodeID,
             directoryID: directoryID, clusterID: clusterID, settings: options.quorumSettings,
             fileSystem: environment.fileSystem, random: SplitMix64(seed: seed),
-            now: QuorumTime(monotonic: now.monotonicMs, wall: now.wallMs))
+            now: now.quorumTime)
     }
 }
 

@@ -78,8 +78,7 @@ private struct DescribeClusterHandler {
 
     /// DescribeClientQuotas (48): the quotas in the metadata.
     func describeClientQuotas(_ request: DescribeClientQuotasRequest, _ context: RequestContext) {
-        loop.respond(
-            loop.view.cluster(for: context).image.describeClientQuotas(request), to: context)
+        loop.respond(loop.view.image.describeClientQuotas(request), to: context)
     }
 
     /// DescribeUserScramCredentials (50): the users that have credentials in the metadata, without
@@ -87,8 +86,6 @@ private struct DescribeClusterHandler {
     func describeUserScramCredentials(
         _ request: DescribeUserScramCredentialsRequest, _ context: RequestContext
     ) {
-        loop.respond(
-            loop.view.cluster(for: context).image.describeUserScramCredentials(request), to: context
-        )
+        loop.respond(loop.view.image.describeUserScramCredentials(request), to: context)
     }
 }

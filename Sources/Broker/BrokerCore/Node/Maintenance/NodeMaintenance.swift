@@ -97,8 +97,7 @@ public struct NodeMaintenance: Sendable {
         for cell in view.allCells {
             let progress = cell.locked {
                 $0.checkFollowers(
-                    now: now.monotonicNs / 1_000_000,
-                    maxLagMs: view.settings.replication.maxLagMs,
+                    now: now.monotonicMs, maxLagMs: view.settings.replication.maxLagMs,
                     durability: view.settings.durability, isEligible: { view.isEligible($0) })
             }
             outcome.wakes += progress.wakes
