@@ -172,8 +172,6 @@ public final class NodeController {
             environment: environment)
     }
 
-    /// The topic configurations in the current image.
-    var topicConfigs: TopicLogConfigs { TopicLogConfigs(controller: controller) }
     /// This broker's registration in the image.
     var ownRegistration: BrokerRegistration? {
         controller.image.brokers[options.nodeID.rawValue]

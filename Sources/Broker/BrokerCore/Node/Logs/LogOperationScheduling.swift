@@ -133,7 +133,7 @@ extension NodeController {
     /// Returns a topic's log configuration, cached for the duration of one image change or job.
     func config(of topic: String) -> LogConfig {
         if let known = knownConfigs[topic] { return known }
-        let config = topicConfigs.logConfig(of: topic)
+        let config = controller.logConfig(of: topic)
         knownConfigs[topic] = config
         return config
     }

@@ -45,11 +45,10 @@ extension NodeController {
     private func applyConfig(_ resource: ConfigResource) {
         switch resource.type {
         case .topic:
-            table.setConfig(topicConfigs.logConfig(of: resource.name), of: resource.name)
+            table.setConfig(controller.logConfig(of: resource.name), of: resource.name)
         case .broker:
-            let configs = topicConfigs
             for name in table.idsByName.keys.sorted() {
-                table.setConfig(configs.logConfig(of: name), of: name)
+                table.setConfig(controller.logConfig(of: name), of: name)
             }
             cordonDirectories()
         default: break

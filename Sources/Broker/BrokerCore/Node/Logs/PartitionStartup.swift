@@ -12,20 +12,19 @@ extension NodeController {
         cordonDirectories()
         topicChanges = GroupTopicChanges(since: committedEnd.rawValue - 1)
         var opens: [PlannedOpen] = []
-        var configs: [String: LogConfig] = [:]
         for plan in plans {
             for path in plan.deleted {
                 pendingDeletions.add(path, due: clock().wallMs, isDirectory: true)
             }
             for load in plan.future {
-                if let planned = planOpen(load, in: plan.directory, &configs) {
+                if let planned = planOpen(load, in: plan.directory) {
                     foundCopies.append(planned)
                 } else {
                     discardCopy(load.path, of: load.name.topicPartition, in: plan.directory)
                 }
             }
             for load in plan.current {
-                if let planned = planOpen(load, in: plan.directory, &configs) {
+                if let planned = planOpen(load, in: plan.directory) {
                     opens.append(planned)
                 } else {
                     setAsideStray(
@@ -55,18 +54,15 @@ extension NodeController {
         publish()
     }
 
-    /// - Parameter configs: a cache of the configs of the topics seen so far.
-    private func planOpen(
-        _ load: LogDirectoryPlan.Load, in directory: String, _ configs: inout [String: LogConfig]
-    ) -> PlannedOpen? {
+    /// Returns the plan for opening a log, or `nil` if its partition is not assigned to this node.
+    private func planOpen(_ load: LogDirectoryPlan.Load, in directory: String) -> PlannedOpen? {
         let name = load.name.topicPartition
         guard let topic = controller.image.topics[name.topic],
             let partition = topic[name.partition],
             partition.replicas.contains(options.nodeID.rawValue)
         else { return nil }
-        let config = configs[topic.name] ?? topicConfigs.logConfig(of: topic.name)
-        configs[topic.name] = config
-        return PlannedOpen(load: load, directory: directory, topic: topic, config: config)
+        return PlannedOpen(
+            load: load, directory: directory, topic: topic, config: config(of: topic.name))
     }
 
     /// Resolves partitions found in two directories: keeps the one that the image names, or else

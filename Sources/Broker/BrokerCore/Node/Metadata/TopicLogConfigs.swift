@@ -3,15 +3,12 @@ import KafkaConfig
 import KafkaRecords
 import LogStorage
 
-/// Derives log configurations from the effective topic configs.
-struct TopicLogConfigs: Sendable {
-    let controller: Controller
-
-    /// Returns the configuration of a topic's logs.
+extension Controller {
+    /// Returns the configuration of a topic's logs, derived from its effective configs.
     func logConfig(of topic: String) -> LogConfig {
         LogConfig(
-            controller.topicConfigs(of: topic),
-            producerIDExpirationMs: controller.brokerConfigs.number("producer.id.expiration.ms"))
+            topicConfigs(of: topic),
+            producerIDExpirationMs: brokerConfigs.number("producer.id.expiration.ms"))
     }
 }
 
