@@ -13,22 +13,11 @@ extension NodeController {
         _ = directories.moves.suspend(durability: options.durability)
         let maintenance = NodeMaintenance(view: makeView(), environment: environment)
         var failed: Set<String> = []
-        for round in [maintenance.flushAll()] {
-            for (directory, error) in round.failures {
-                environment.report(.directory(.notClosed(directory, reason: "\(error)")))
-                failed.insert(directory)
-            }
-        }
+        recordFailures(of: maintenance.flushAll(), in: &failed)
         closeLogs(&failed)
-        for round in [
-            maintenance.checkpoint(.recoveryPoint), maintenance.checkpoint(.highWatermark),
-            maintenance.checkpoint(.logStartOffset),
-        ] {
-            for (directory, error) in round.failures {
-                environment.report(.directory(.notClosed(directory, reason: "\(error)")))
-                failed.insert(directory)
-            }
-        }
+        recordFailures(of: maintenance.checkpoint(.recoveryPoint), in: &failed)
+        recordFailures(of: maintenance.checkpoint(.highWatermark), in: &failed)
+        recordFailures(of: maintenance.checkpoint(.logStartOffset), in: &failed)
         do throws(LogError) {
             try quorum.close()
         } catch {
@@ -37,6 +26,13 @@ extension NodeController {
         }
         markClean(except: failed)
         directories.releaseLocks()
+    }
+
+    private func recordFailures(of outcome: NodeMaintenance.Outcome, in failed: inout Set<String>) {
+        for (directory, error) in outcome.failures {
+            environment.report(.directory(.notClosed(directory, reason: "\(error)")))
+            failed.insert(directory)
+        }
     }
 
     private func closeLogs(_ failed: inout Set<String>) {
