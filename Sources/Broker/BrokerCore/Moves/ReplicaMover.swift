@@ -16,7 +16,7 @@ public final class ReplicaMover: @unchecked Sendable {
     /// The maximum bytes that one round copies, over all moves.
     static let bytesPerRound = 64 << 20
     /// The maximum number of consecutive steps of one move before the next move runs.
-    static let maxConcurrentSteps = 16
+    static let maxConsecutiveSteps = 16
     /// The copy is flushed after this many bytes, so that a restart need not copy from the
     /// beginning.
     static let bytesPerFlush = 64 << 20
@@ -40,10 +40,8 @@ public final class ReplicaMover: @unchecked Sendable {
             waiting = waiting.filter { move in
                 let step = MoveStep(
                     move: move, view: view, environment: environment, now: now.wallMs)
-                for _ in 0..<Self.maxConcurrentSteps {
-                    guard throttle.isOpen else { return false }
-                    let bytes = step.run(&outcome)
-                    guard let bytes else { return false }
+                for _ in 0..<Self.maxConsecutiveSteps {
+                    guard throttle.isOpen, let bytes = step.run(&outcome) else { return false }
                     copied += bytes
                     throttle.spend(bytes)
                 }
@@ -64,20 +62,20 @@ struct MoveThrottle {
     /// Whether the copy rate limit currently allows more bytes to be copied.
     var isOpen: Bool { rate == .max || balance > 0 }
 
-    /// Refills the bucket at the current rate (`nil` for unlimited). It holds at most one second's
+    /// Refills the bucket at the current rate (`.max` for no limit). It holds at most one second's
     /// worth of bytes.
-    mutating func begin(rate: Int64?, now: Int64) {
-        self.rate = rate ?? .max
-        guard self.rate < .max else { return last = nil }
+    mutating func begin(rate: Int64, now: Int64) {
+        self.rate = rate
+        guard rate < .max else { return last = nil }
         guard let last else {
             self.last = now
-            balance = self.rate
+            balance = rate
             return
         }
         let elapsed = Double(max(0, now - last)) / 1e9
-        let earned = (elapsed * Double(self.rate)).rounded(.down)
+        let earned = (elapsed * Double(rate)).rounded(.down)
         self.last = now
-        balance = Int64(min(Double(balance) + earned, Double(self.rate)))
+        balance = Int64(min(Double(balance) + earned, Double(rate)))
     }
 
     mutating func spend(_ bytes: Int) {
