@@ -92,8 +92,8 @@ extension NodeMetrics {
         }
         return [
             MetricFamily(
-                name("connection_count", "connection_count"), .gauge, "Connections.", listeners,
-                counts),
+                name("connection_count", "connection_count"), .gauge,
+                "Number of open connections.", listeners, counts),
             MetricFamily(
                 name("connection_creation_total", "connection_creation_total"), .counter,
                 "Total number of connections accepted.", listeners, opened),

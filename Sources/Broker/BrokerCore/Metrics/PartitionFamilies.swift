@@ -178,7 +178,7 @@ extension NodeMetrics {
             ) {
                 $0.isPreferredLeader ? 1 : 0
             },
-            gauge("replicas", "Replicas.") { $0.replicaCount },
+            gauge("replicas", "Number of replicas of the partition.") { $0.replicaCount },
             gauge("in_sync_replica", "Number of in-sync replicas of the partition.") {
                 $0.inSyncCount
             },
