@@ -1,6 +1,6 @@
 /// An AMQP frame on a connection that uses a single channel.
 public struct AMQPFrame: Sendable, Hashable {
-    /// Nil for a heart-beat.
+    /// The frame's command; nil for a heartbeat frame, which is empty.
     public let performative: Performative?
     /// The message bytes that a `transfer` frame carries.
     public let payload: [UInt8]

@@ -16,17 +16,17 @@ public struct AMQPMessage: Sendable, Hashable {
     /// Named metadata that servers and clients attach to the message.
     public var annotations: [AMQPEntry] = []
 
-    /// A string, a number, a UUID or bytes.
+    /// The message ID: a string, a number, a UUID or bytes.
     public var id = AMQPValue.null
     public var to: String?
     public var subject: String?
     public var replyTo: String?
-    /// Has the same possible types as `id`.
+    /// The correlation ID: a string, a number, a UUID or bytes.
     public var correlationID = AMQPValue.null
     public var contentType: String?
-    /// Milliseconds since 1970.
+    /// The time at which the message expires, in milliseconds since 1970.
     public var expiryTime: Int64?
-    /// Milliseconds since 1970.
+    /// The time at which the message was created, in milliseconds since 1970.
     public var creationTime: Int64?
 
     public var applicationProperties: [AMQPEntry] = []

@@ -18,15 +18,15 @@ public enum AMQPValue: Sendable, Hashable {
     case char(UInt32)
     /// Milliseconds since 1970.
     case timestamp(Int64)
-    /// 16 bytes.
+    /// A UUID as 16 bytes.
     case uuid([UInt8])
     case binary([UInt8])
     case string(String)
-    /// A name that a specification defines.
+    /// An AMQP symbol: an ASCII name from a constrained set, such as an error condition.
     case symbol(String)
     case list([AMQPValue])
     case map([AMQPEntry])
-    /// Values of one type.
+    /// An array, whose elements all have the same type, unlike those of a list.
     case array([AMQPValue])
     /// A descriptor and the value that it describes.
     indirect case described(AMQPValue, AMQPValue)

@@ -16,7 +16,7 @@ public struct IncomingLink {
     /// The maximum number of unsettled messages.
     private let limit: Int
     private let messageLimit: Int
-    /// The number of messages received, continuing from the server's initial count.
+    /// The link's delivery count: the server's initial count plus the messages received since.
     private var deliveryCount: UInt32
     /// The number of messages that the server may still send.
     private var credit = 0
@@ -73,7 +73,7 @@ public struct IncomingLink {
         return Delivery(id: message.id, isSettled: message.isSettled, bytes: message.bytes)
     }
 
-    /// Records that `count` messages have been settled.
+    /// Records that `count` messages have been settled (acknowledged), which frees link credit.
     public mutating func settle(_ count: Int) { unsettled -= count }
 
     /// Returns a flow frame that grants more credit, or nil if the increase is too small to be

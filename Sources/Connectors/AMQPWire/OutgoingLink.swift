@@ -9,7 +9,8 @@ public struct OutgoingLink {
     /// The number of frames sent in the session, and the remaining session window.
     private var nextOutgoing: UInt32 = 0
     private var window: Int
-    /// Constant, because the server sends only dispositions, which do not count as transfers.
+    /// The ID of the next transfer expected from the server. It never changes, because the server
+    /// sends no messages on this session.
     private let nextIncoming: UInt32
     /// The unsent frames of the current message.
     private var rest: ArraySlice<AMQPFrame> = []
@@ -19,13 +20,14 @@ public struct OutgoingLink {
 
     public init(handle: UInt32, frameLimit: UInt32, answering begin: Performative.Begin) {
         self.handle = handle
-        // 512 is the minimum that the protocol allows.
+        // AMQP requires every peer to accept frames of at least 512 bytes.
         self.frameLimit = min(max(Int(frameLimit), 512), AMQPParser.frameLimit)
         nextIncoming = begin.nextOutgoing
         window = Int(begin.incomingWindow)
     }
 
-    /// Whether another message can be started.
+    /// Whether another message can be sent now: the previous one is fully sent, and both link
+    /// credit and session window remain.
     public var hasRoom: Bool { rest.isEmpty && credit > 0 && window > 0 }
 
     /// Starts sending a message.

@@ -46,7 +46,8 @@ public enum Performative: Sendable, Hashable {
         public let name: String
         public let handle: UInt32
         public let isReceiver: Bool
-        /// Nil if the server rejects the link; a `detach` with the reason follows.
+        /// The link's source. In the server's response it is nil if the server rejects a receiving
+        /// link; a `detach` with the reason follows.
         public let source: Terminus?
         public let target: Terminus?
         /// The initial delivery count; set only by senders.
@@ -84,7 +85,7 @@ public enum Performative: Sendable, Hashable {
 
     public struct Transfer: Sendable, Hashable {
         public let handle: UInt32
-        /// Nil in all but the first frame of a message.
+        /// The message's delivery ID. Only the first frame of a message is required to carry it.
         public let delivery: UInt32?
         public let tag: [UInt8]
         public let isSettled: Bool
@@ -116,7 +117,7 @@ public enum Performative: Sendable, Hashable {
 
 /// The error that ended a connection, session or link, or caused a message to be rejected.
 public struct Failure: Sendable, Hashable {
-    /// Such as `amqp:not-found`.
+    /// The AMQP error condition, such as `amqp:not-found`.
     public let condition: String
     public let description: String
 
@@ -130,9 +131,9 @@ public struct Failure: Sendable, Hashable {
 public enum Outcome: Sendable, Hashable {
     case accepted
     case rejected(Failure?)
-    /// The message was not processed.
+    /// The receiver did not process the message, which can be redelivered.
     case released
-    /// The delivery attempt failed.
+    /// The receiver did not process the message, and it counts as a failed delivery attempt.
     case modified
     /// Any other, non-terminal state.
     case other

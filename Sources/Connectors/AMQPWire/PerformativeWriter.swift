@@ -13,7 +13,7 @@ extension Performative {
             .composite(
                 0x11,
                 [
-                    // `remote-channel` is set by the responding server; there is only one channel.
+                    // Leave `remote-channel` null: only the peer that responds to `begin` sets it.
                     .null, .uint(begin.nextOutgoing), .uint(begin.incomingWindow), .uint(.max),
                 ])
         case .attach(let attach): attach.value

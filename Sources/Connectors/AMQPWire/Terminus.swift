@@ -4,13 +4,13 @@ public struct Terminus: Sendable, Hashable {
     private static let selectorKey = "jms-selector"
     private static let selectorCode: UInt64 = 0x0000_468C_0000_0004
 
-    /// Nil for the connector's own end.
+    /// The address of the queue or topic; nil for the connector's own end of the link.
     public var address: String?
     /// Whether the server retains messages while no receiver is attached.
     public var isDurable = false
     /// The JMS selector that filters messages; empty to receive all.
     public var selector = ""
-    /// `queue` or `topic`.
+    /// The capabilities that tell the server the destination's type: `queue` or `topic`.
     public var capabilities: [String] = []
 
     public init(_ address: String? = nil) { self.address = address }
@@ -31,6 +31,8 @@ public struct Terminus: Sendable, Hashable {
         }
     }
 
+    /// Returns the terminus encoded as an AMQP source or target.
+    ///
     /// - Parameter code: 0x28 for a source, 0x29 for a target.
     func value(_ code: UInt64) -> AMQPValue {
         let address = address.map { AMQPValue.string($0) } ?? .null

@@ -8,7 +8,7 @@ extension AMQPValue {
 
     func write(to bytes: inout [UInt8]) {
         switch self {
-        // RabbitMQ 3 supports only the compact encodings of these.
+        // Use the compact encodings of booleans and small ulongs: RabbitMQ 3 supports no others.
         case .boolean(let value): bytes.append(value ? 0x41 : 0x42)
         case .ulong(let number) where number < 256: bytes += [0x53, UInt8(number)]
         default:

@@ -70,7 +70,7 @@ public final class ByteConnection: Sendable {
         channel.closeFuture.whenComplete { _ in clock.cancel() }
     }
 
-    /// False once the connection has ended, though bytes may be left to read.
+    /// Whether the connection is still open. Received bytes may remain to be read after it ends.
     public var isOpen: Bool { inbox.isOpen }
 
     /// Switches a plaintext connection to TLS. The handshake continues in the background; if it
@@ -90,7 +90,8 @@ public final class ByteConnection: Sendable {
         } catch { throw ConnectionFailure("cannot start TLS with \(address): \(error.reason)") }
     }
 
-    /// Makes a waiting `read` return no bytes once per `interval`.
+    /// Makes a waiting `read` return an empty array once per `interval`, so that the reader can do
+    /// periodic work on an idle connection.
     public func wakeReader(every interval: Duration) {
         state.withLock { $0.wake = (TimeAmount(interval), .now() + TimeAmount(interval)) }
     }

@@ -56,7 +56,7 @@ final class Inbox: Sendable {
         state.withLock { $0.reader.take() }?.resume(returning: .cancelled)
     }
 
-    /// Resumes a waiting reader with no bytes.
+    /// Wakes the task that is waiting for data, if any, by returning an empty buffer to it.
     func wake() {
         state.withLock { $0.reader.take() }?.resume(returning: .bytes(ByteBuffer()))
     }
@@ -72,7 +72,7 @@ final class Inbox: Sendable {
         if let (reader, outcome) = waiting { reader.resume(returning: outcome) }
     }
 
-    /// Ends the stream. Only the first reason is kept.
+    /// Marks the connection as ended and fails the waiting read. Only the first reason is kept.
     func end(_ reason: String, isUntrusted: Bool = false) {
         let failure = ConnectionFailure(
             "connection to \(address) failed: \(reason)", isUntrusted: isUntrusted)
@@ -83,7 +83,8 @@ final class Inbox: Sendable {
         reader?.resume(returning: .ended(failure))
     }
 
-    /// Returns whether socket reads must pause until `releaseRead` returns true.
+    /// Returns whether the buffer is full. Socket reads then pause until `releaseRead` returns
+    /// true.
     func holdsRead() -> Bool {
         state.withLock { state in
             state.isReadHeld = state.buffer.readableBytes >= readAhead
@@ -137,7 +138,7 @@ final class InboxHandler: ChannelDuplexHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // Many servers close TLS without sending `close_notify`.
+        // Ignore an unclean TLS shutdown: many servers close without sending `close_notify`.
         if case NIOSSLError.uncleanShutdown? = error as? NIOSSLError { return }
         inbox.end(error.reason, isUntrusted: TLSFailure.isUntrustedCertificate(error))
         context.close(promise: nil)

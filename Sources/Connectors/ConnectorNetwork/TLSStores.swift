@@ -3,12 +3,12 @@ public import NIOSSL
 
 /// A connector's trust store and key store, as PEM, PKCS12 or JKS files.
 public struct TLSStores: Sendable {
-    /// A file with its password.
+    /// The path of a key store or trust store, with its password.
     public struct Store: Sendable {
         let path: String
         let password: String
 
-        /// Returns nil if the path is empty.
+        /// Returns nil if the path is empty, which means that the store is not configured.
         public init?(_ path: String, password: String) {
             guard !path.isEmpty else { return nil }
             self.path = path

@@ -29,7 +29,8 @@ struct BulkItem {
     /// Whether the action has an external version. Elasticsearch then rejects older versions, so
     /// replays are harmless.
     let isVersioned: Bool
-    /// The action and its document, on one line each.
+    /// The action's part of the `_bulk` body: a metadata line and, except for a delete, a document
+    /// line.
     let lines: [UInt8]
 }
 
@@ -68,8 +69,8 @@ struct BulkItems {
         return item(record, action, resource, id, version, body)
     }
 
-    /// Handles a tombstone. Documents whose ids are not record keys are never deleted, because no
-    /// tombstone identifies them.
+    /// Handles a tombstone according to `behavior.on.null.values`. Nothing is deleted unless the
+    /// document ID is the record key, because the tombstone could not identify the document.
     private func deletion(
         _ record: SinkRecord, _ resource: Resource
     ) throws(DataError) -> BulkItem? {
@@ -83,7 +84,8 @@ struct BulkItems {
                         + "streams; set behavior.on.null.values=ignore to skip such records"
                 )
             }
-            // Updates use internal versioning, so the version may be ahead of the offset.
+            // Delete without an external version in upsert mode: Elasticsearch versions upserted
+            // documents itself, so their version may exceed the record's offset.
             let version = isUpsert ? nil : try version(record)
             return item(record, .delete, resource, try id(record), version, nil)
         default:

@@ -3,13 +3,13 @@ import MartletConnect
 
 /// The outcome of one bulk action.
 enum BulkOutcome: Equatable {
-    /// The index contains the record or a newer version.
+    /// The action succeeded, or the index already has this or a newer version of the document.
     case done
     /// The action failed with a retriable error.
     case later(String)
     /// The index rejected this particular document.
     case refused(String)
-    /// The action failed with an error that any document would cause.
+    /// The action failed with a fatal error that is not caused by this particular document.
     case failed(String)
 }
 
@@ -86,7 +86,7 @@ enum BulkResponse {
     }
 }
 
-/// Divides actions into requests.
+/// Splits bulk actions into `_bulk` requests within the count and size limits.
 enum BulkRequests {
     /// - Parameters:
     ///   - count: the maximum number of actions per request.

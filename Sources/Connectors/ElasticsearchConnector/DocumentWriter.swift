@@ -101,7 +101,8 @@ struct DocumentWriter {
             let value = try plain(entry.value, schema?.valueSchema)
             entries.append(ConnectMap.Entry(entry.key, value))
         }
-        // A schemaless map is written as a plain JSON object.
+        // Write a map as a JSON object if it has no schema, or has string keys and
+        // `compact.map.entries` is set. Otherwise write an array of key-value pairs.
         guard let keySchema = schema?.keySchema,
             keySchema.type != .string || !settings.compactsMaps
         else { return .map(ConnectMap(uniqueEntries: entries)) }

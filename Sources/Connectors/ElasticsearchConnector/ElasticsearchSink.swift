@@ -16,8 +16,8 @@ public actor ElasticsearchSink: SinkConnector {
     private var existing = UTF8Set()
     /// Indices that have a mapping.
     private var mapped = UTF8Set()
-    /// The finished records of the current write, which a retry skips. The value is the reason if
-    /// the record was rejected.
+    /// The records of the current batch that are already written, skipped or rejected, so that a
+    /// retry does not send them again. The value is the reason if the record was rejected.
     private var settled: [RecordPosition: String?] = [:]
 
     public init(_ settings: ElasticsearchSettings, _ task: TaskContext) throws {
@@ -47,7 +47,8 @@ public actor ElasticsearchSink: SinkConnector {
         if !reasons.isEmpty { throw RejectedRecords(reasons) }
     }
 
-    /// Returns the record's action, or nil if the record is settled without a request.
+    /// Returns the record's bulk action, or nil if the record is skipped or rejected without a
+    /// request. Creates the target index if necessary.
     private func action(_ record: SinkRecord) async throws -> BulkItem? {
         let resource = names[record.topic]
         let action: BulkItem?
@@ -63,7 +64,8 @@ public actor ElasticsearchSink: SinkConnector {
         return action
     }
 
-    /// Skips a record, or passes it to the worker's error handling.
+    /// Drops a bad record if `isDropped` is set and there is no dead letter queue. Otherwise marks
+    /// it as rejected, so that the worker applies `errors.tolerance`.
     private func reject(_ place: RecordPosition, _ reason: String, isDropped: Bool) {
         guard isDropped, !settings.hasDeadLetters else {
             settled[place] = .some(reason)

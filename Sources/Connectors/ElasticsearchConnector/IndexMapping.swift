@@ -25,7 +25,7 @@ enum IndexMapping {
         // An array's type is that of its elements.
         case .array: return schema.valueSchema.flatMap { field($0, compactsMaps) }
         case .map:
-            // The object's field names are not known in advance.
+            // Map it as a dynamic object, because its keys are not known in advance.
             if compactsMaps, schema.keySchema?.type == .string {
                 return .members(["type": .string("object")])
             }

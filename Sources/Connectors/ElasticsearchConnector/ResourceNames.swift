@@ -60,7 +60,7 @@ struct ResourceNames {
         return try names(entries, key)
     }
 
-    /// - Parameter entries: each `topic:name`.
+    /// Parses a config's `topic:name` entries into a map from topic to index or data stream name.
     private static func names(
         _ entries: [String], _ key: String
     ) throws(RunFailure) -> [String: String] {

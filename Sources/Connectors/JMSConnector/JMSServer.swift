@@ -9,7 +9,7 @@ struct JMSServer: Sendable {
     let wire: JMSURL.Wire
     let username: String
     let password: HiddenText
-    /// The context for addresses that use TLS.
+    /// The TLS context; nil if no address uses TLS.
     let tls: NIOSSLContext?
     /// The config key names of these settings, for error messages.
     let keys: Keys
@@ -47,7 +47,8 @@ struct JMSServer: Sendable {
         }
     }
 
-    /// Prepares to write to a queue or a topic; throws as `read` does.
+    /// Connects a writer to a queue or a topic. Throws `RetriableError` for transient failures, and
+    /// `RunFailure` for configuration errors.
     func write(to destination: JMSDestination) async throws -> any JMSWriter {
         switch wire {
         case .stomp:
@@ -65,7 +66,8 @@ struct JMSServer: Sendable {
                 try await AMQPSession(connection, to: address, of: self), destination)
         }
         if writer.mayLoseMessages {
-            // Only a receiver gets an error for a missing queue, so probe with one.
+            // Check that the queue exists by briefly attaching a receiver: RabbitMQ 3 reports a
+            // missing queue only to receivers.
             do { await (try await readByAMQP(Subscription(looking: destination))).close() } catch {
                 writer.abandon()
                 throw error

@@ -4,7 +4,8 @@ import MartletConnect
 import NIOSSL
 import Synchronization
 
-/// A connection that has subscribed. One task reads; any thread may acknowledge.
+/// An MQTT connection that is subscribed to the connector's topics. One task reads; any thread may
+/// acknowledge.
 final class MQTTSession: Sendable {
     private let connection: ByteConnection
     private let parser = Mutex(MQTTParser())

@@ -6,11 +6,11 @@ import ConnectCore
 struct ColumnType: Sendable {
     typealias Reader = @Sendable (ArraySlice<UInt8>) -> ConnectValue
 
-    /// The schema for a non-null value.
+    /// The column's Connect schema, before it is marked as optional.
     var schema: SchemaBuilder
     /// Parses a value from its text format.
     var read: Reader
-    /// The substitute for a required value that is unknown.
+    /// The zero value that is written for a NOT NULL column whose value is not in the WAL.
     var zero: ConnectValue
     /// The schema's default if the column's default is computed; null for none.
     var computedDefault: ConnectValue
@@ -31,7 +31,8 @@ struct ColumnType: Sendable {
 
     // MARK: Mapping by PostgreSQL type
 
-    /// Returns nil for a type that records cannot represent; such columns are omitted.
+    /// Maps a PostgreSQL type to its Connect type. Returns nil for an unsupported type, whose
+    /// columns are omitted from records.
     init?(_ oid: UInt32, _ modifier: Int32, _ types: PostgresTypes, _ forms: HandlingModes) {
         guard let (entry, modifier) = types.resolve(oid, modifier) else { return nil }
         if entry.element != 0 {
@@ -396,7 +397,7 @@ extension ColumnType {
             text.append("'")
             rest.removeFirst()
         }
-        // Only a cast may follow.
+        // The expression is a constant only if nothing but a cast follows the quoted string.
         let isCast = rest.hasPrefix("::") && !rest.contains { "|+*/'".contains($0) }
         return rest.isEmpty || isCast ? text : nil
     }

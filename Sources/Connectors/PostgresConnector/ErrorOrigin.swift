@@ -14,8 +14,8 @@ struct ErrorOrigin {
 
     private subscript(kind: Unicode.Scalar) -> String? { fields[UInt8(ascii: kind)] }
 
-    /// Returns the cause of a data or constraint error if it is not the row that was written to
-    /// `table`; nil if it can be the row.
+    /// Returns the cause of a data or constraint error that the row written to `table` is not
+    /// responsible for, such as a failed trigger; nil if the row may be responsible.
     func causeOutsideRow(
         of table: TableName, _ connection: PostgresConnection
     ) async throws -> String? {
@@ -25,7 +25,8 @@ struct ErrorOrigin {
             return "a trigger or function failed"
         }
         let target = "to_regclass(\(table.quoted.asText))"
-        // Values of records are parsed as the column's type; these routines narrow a bigint.
+        // An overflow in these server routines, which cast a bigint to a smaller type, cannot come
+        // from a record's value. Check whether it comes from a sequence default.
         if ["int84", "int82"].contains(self["R"]) {
             let sequences = try await connection.query(
                 """

@@ -94,7 +94,8 @@ actor JDBCSink<Name: ClassName>: SinkConnector {
                 throw RunFailure("cannot write to \(table) because \(cause): \(failure)")
             }
             rejected[rows.remove(at: done).place] = failure.description
-            // The server skipped the statements after the failure, so they were never prepared.
+            // Discard all prepared statements: the server skipped the Parse messages after the
+            // failure, so the cache may list statements that do not exist.
             try await connection.query("DEALLOCATE ALL")
             statements = [:]
         }

@@ -4,23 +4,24 @@ import PostgresWire
 /// The WAL read position, stored as each record's source offset with the same field names as in
 /// Debezium.
 struct LogPosition: Sendable, Equatable {
-    /// The end of the previous transaction.
+    /// The LSN at which the last committed transaction ends.
     var lastCommit: LSN?
     var place: LSN
     var transaction: UInt32?
-    /// In µs since 1970.
+    /// The transaction's commit time, or the snapshot's start time, in µs since 1970.
     var time: Int64
     /// The number of the transaction's changes so far. The LSN is not enough, because rows of one
     /// statement share it.
     var event = 0
     /// The transactions visible to the snapshot, kept while the WAL may still contain some of them.
     var visible: VisibleTransactions?
-    /// Non-nil during the snapshot; true for its last record.
+    /// Nil while streaming. During the initial snapshot, false, and true for its last record.
     var isSnapshotDone: Bool?
     /// The furthest position that may be confirmed to the slot once this offset is stored. A slot
     /// beyond it was moved by another client. Nil in offsets of Debezium and of earlier releases.
     var flushLimit: LSN?
-    /// `PostgresSourceSettings.tableFilterHash` of the task that stored the offset.
+    /// A hash of the table include and exclude lists of the task that stored the offset, which
+    /// shows whether they have changed since.
     var tableFilterHash: String?
     /// Whether Debezium stored the offset.
     private(set) var isFromDebezium = false
@@ -35,7 +36,7 @@ struct LogPosition: Sendable, Equatable {
         self.time = time
     }
 
-    /// Returns nil if the offset has no LSN.
+    /// Parses a stored source offset. Returns nil if it has no LSN.
     init?(_ offset: ConnectMap) {
         guard let place = offset["lsn"]?.integer else { return nil }
         self.place = LSN(UInt64(bitPattern: place))
@@ -105,6 +106,8 @@ struct VisibleTransactions: Sendable, Equatable, CustomStringConvertible {
         "\(xmin):\(next):\(running.sorted().map(String.init).joined(separator: ","))@\(end)"
     }
 
+    /// Returns whether the snapshot already contains a transaction's changes.
+    ///
     /// - Parameter transaction: the lower 32 bits of the transaction id, as in the WAL.
     func contains(_ transaction: UInt32) -> Bool {
         // The upper 32 bits (the epoch) equal the snapshot's or differ by one.

@@ -5,7 +5,8 @@ import MartletConnect
 import PostgresWire
 import Synchronization
 
-/// The most recently stored offset. The server retains its WAL until an offset is stored.
+/// The source offset that Connect stored most recently. Only that offset is confirmed to the
+/// replication slot, so the server retains all later WAL.
 final class StoredOffset: Sendable {
     private let offset = Mutex<ConnectMap?>(nil)
 
@@ -29,13 +30,12 @@ struct LogReader {
     private var snapshot: IncrementalSnapshot?
     /// The relation id of the signal table, once the stream has announced it.
     private var signals: UInt32?
-    /// Set for `provide.transaction.metadata`.
+    /// Builds the transaction metadata; nil unless `provide.transaction.metadata` is enabled.
     private var events: TransactionEvents?
     /// Messages that arrived together with the response to START_REPLICATION.
     private var early: [ServerMessage]
 
     private var position: LogPosition
-    /// Set within a transaction.
     private var isInTransaction = false
     /// The transaction in which the previous run stopped, and how many of its changes were sent.
     private var resumePosition: LogPosition?
@@ -47,7 +47,7 @@ struct LogReader {
         get { position.processed }
         set { position.flushLimit = newValue }
     }
-    /// The value of `end` in the last offset that was handed to the worker.
+    /// The processed WAL position (`end`) in the last source offset handed to the Connect worker.
     private var emittedEnd: LSN?
     /// The position that was confirmed to the slot.
     private var done = LSN(0)
@@ -142,7 +142,8 @@ struct LogReader {
     private mutating func send(_ made: [ConnectRecord], _ found: inout [SourceRecord]) {
         let tables = snapshot?.progress.entries ?? []
         var position = position
-        // Until its last record is stored, the whole change must be replayed after a restart.
+        // Give all but the last record of a change the previous change's offset, so that a restart
+        // before the last record is stored replays the whole change.
         if made.count > 1 { position.event -= 1 }
         for (index, record) in made.enumerated() {
             if index == made.count - 1 { position.event = self.position.event }
@@ -156,8 +157,8 @@ struct LogReader {
         if !made.isEmpty { emittedEnd = end }
     }
 
-    /// Stores progress that no record carries, so that the slot can advance while only other tables
-    /// change.
+    /// Emits an offset without a record if the WAL position has advanced, so that the slot can
+    /// advance while only uncaptured tables change.
     private mutating func recordProgress(_ found: inout [SourceRecord]) {
         guard !isInTransaction, emittedEnd != end else { return }
         position.place = max(position.place, end)
@@ -174,8 +175,8 @@ struct LogReader {
         let clock = WallClock.microseconds - WallClock.postgresEpoch
         log.send(ClientMessage.standbyStatus(received: end, done: done, clock: clock))
         guard isReply, done < end else { return }
-        // A server that is shutting down waits until all is flushed, or, if the client reports no
-        // flush position, until all is received.
+        // Send a second status without a flush position. A server that is shutting down then waits
+        // only until all WAL is received, instead of until it is confirmed as flushed.
         log.send(ClientMessage.standbyStatus(received: end, done: LSN(0), clock: clock))
     }
 
@@ -271,7 +272,8 @@ struct LogReader {
         self.snapshot = snapshot
     }
 
-    /// Counts a change. Returns false if it was already sent and needs no further processing.
+    /// Advances the position past a change. Returns false if the snapshot or the previous run
+    /// already emitted it, unless it must still be counted for the transaction metadata.
     private mutating func isNew(_ place: LSN) -> Bool {
         position.place = place
         position.event += 1
@@ -296,6 +298,8 @@ struct LogReader {
         settings.skips(operation) ? nil : formats[relation]
     }
 
+    /// Builds the records of a change and emits them, unless the previous run already did.
+    ///
     /// - Parameter table: nil for a message.
     private mutating func add(
         _ found: inout [SourceRecord], _ table: TableName?,
@@ -312,7 +316,8 @@ struct LogReader {
         send(made, &found)
     }
 
-    /// A partitioned table counts as truncated only if all of its partitions were.
+    /// Returns the captured tables that a TRUNCATE affects. A partitioned table counts as truncated
+    /// only if all of its partitions were.
     private func truncatedTables(_ ids: [UInt32]) async throws -> [TableFormat] {
         var tables: [TableFormat] = []
         var parents: Set<TableName> = []

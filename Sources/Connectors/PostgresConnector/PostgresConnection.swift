@@ -60,7 +60,7 @@ final class PostgresConnection: Sendable {
                 ServerAddress(host: address.host, port: address.port), tls: nil,
                 timeout: .seconds(address.connectTimeoutSeconds), readAhead: readAhead)
         } catch { throw PostgresError(error) }
-        // A statement may run for any length of time.
+        // Disable the read timeout, because a statement may run for any length of time.
         socket.keepAlive(idleTimeout: nil)
         do {
             if address.encryption.isRequested { try await negotiateTLS(socket, address) }
@@ -115,7 +115,8 @@ final class PostgresConnection: Sendable {
 
     private func prepareSession(_ address: PostgresAddress) async throws {
         if let requiresPrimary = address.requiresPrimary {
-            // The option readOnly makes the session read-only on a primary, too.
+            // Ignore a read-only setting that comes from this client: the `readOnly` option sets it
+            // on a primary, too.
             let rows = try await query(
                 """
                 SELECT pg_is_in_recovery() OR (setting = 'on' AND source <> 'client')
@@ -224,7 +225,8 @@ final class PostgresConnection: Sendable {
 }
 
 extension PostgresError {
-    /// A certificate that fails verification is a permanent error. Other I/O errors are retried.
+    /// Converts a connection failure. An untrusted certificate is fatal; other failures are
+    /// retriable.
     fileprivate init(_ failure: ConnectionFailure) {
         self =
             failure.isUntrusted
@@ -246,7 +248,8 @@ extension String {
     /// The string as an SQL string literal.
     var asText: String { enclosed(in: UInt8(ascii: "'")) }
 
-    /// Works on bytes: a quote followed by a combining mark is not a quote `Character`.
+    /// Quotes the string and doubles the quotes within it. It scans bytes, because a quote followed
+    /// by a combining mark would not match as a `Character`.
     private func enclosed(in quote: UInt8) -> String {
         var bytes = [quote]
         for byte in utf8 {

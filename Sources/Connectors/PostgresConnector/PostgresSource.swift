@@ -33,13 +33,15 @@ struct PostgresSource: SourceConnector {
         try requireValidConfig(Self.check(settings))
         self.settings = settings
         self.task = task
-        // A table that was added to the lists must be published before the task reports RUNNING.
+        // In mode `filtered`, update the publication now, so that newly included tables are
+        // published before the task reports RUNNING.
         guard settings.publications == .filtered else { return }
         do {
             let control = try await PostgresConnection.open(settings.address())
             lateTables.add(try await Publication(settings, control, task.log).update())
         } catch {
-            // `SlotSession` repeats the update, and then retries or fails the task.
+            // Only warn: the update is repeated before streaming starts, where an error is retried
+            // or fails the task.
             task.log.warning("cannot update the publication yet: \(error)")
         }
     }

@@ -78,7 +78,7 @@ struct PostgresSourceSettings: ConnectorSettings {
     var skipsUnchanged: Bool
     var initialStatements: String?
 
-    /// The statement for each entry of `overriddenTables`.
+    /// The custom snapshot SELECT of each table in `snapshot.select.statement.overrides`.
     private(set) var snapshotStatements: UTF8Dictionary<String> = [:]
     private(set) var masks = ColumnMaskRules()
     private var driverOptions = DriverOptions()
@@ -191,7 +191,7 @@ struct PostgresSourceSettings: ConnectorSettings {
     mutating func take(_ config: [String: String]) {
         skipped = skipped.map { $0.lowercased() }
         for (key, path) in Self.patternLists {
-            // The decoder has split the list at escaped commas too.
+            // Split the raw value again, because the config decoder also splits at escaped commas.
             let text = config[key.rawValue] ?? self[keyPath: path].joined(separator: ",")
             self[keyPath: path] = NamePattern.list(text)
         }
@@ -471,7 +471,7 @@ extension PostgresSourceSettings {
             host: host, port: port, database: database, user: user,
             password: password.map { Secret($0.text) }, encryption: encryption,
             rootCertificate: rootCertificate, certificate: certificate, key: certificateKey)
-        // The server splits the statements itself.
+        // Only unescape `;;`: the server splits the text into statements itself.
         address.initialStatements = initialStatements?.replacing(";;", with: ";")
         try driverOptions.apply(to: &address)
         return address

@@ -38,7 +38,7 @@ struct PostgresTypes: Sendable {
         self.entries = entries
     }
 
-    /// For tests.
+    /// Creates a type catalog from given entries instead of querying a database, for tests.
     init(_ entries: [UInt32: Entry]) { self.entries = entries }
 
     /// Resolves domains to their base type, and returns it with the effective modifier.

@@ -7,7 +7,7 @@ enum SQLText {
     /// The time zone in which dates and times are written.
     struct Zones: Sendable {
         let zone: TimeZoneOffsets
-        /// False writes dates in UTC.
+        /// Whether the time zone also applies to DATE values; if false, they are written in UTC.
         let appliesToDates: Bool
     }
 
@@ -68,7 +68,8 @@ enum SQLText {
         return text + [UInt8(ascii: "\"")]
     }
 
-    /// The local time with its offset, which columns without a time zone ignore.
+    /// Formats a date, time or timestamp in the configured time zone. Times include the UTC offset,
+    /// which columns without a time zone ignore.
     private static func time(_ instant: Int64, _ schema: ConnectSchema, _ zones: Zones) -> String {
         let isUTC = schema.logicalType == .date && !zones.appliesToDates
         let offset = isUTC ? 0 : zones.zone.local(microseconds: instant &* 1000).offset

@@ -34,14 +34,16 @@ struct SlotSession {
                 "another client is consuming the slot \(settings.slot): give each connector its "
                     + "own slot.name")
         }
-        // The previous task can still store an offset and advance the slot.
+        // Wait until the slot is released: the previous task could still store an offset and
+        // advance it.
         if slot?.isActive == true {
             throw RetriableError("the slot \(settings.slot) is active for another connection")
         }
         canResume = try Self.canResume(changes, slot)
         publication = Publication(settings, control, changes.log)
         let lateTables = try await publication.update() + changes.lateTables.take()
-        // With unchanged lists, the previous task would have captured these tables.
+        // Fail if non-empty tables were published only now although the table filters are
+        // unchanged: their changes should have been captured, and were missed.
         if canResume, !lateTables.isEmpty, ![.always, .initialOnly].contains(settings.snapshots),
             changes.start?.tableFilterHash == settings.tableFilterHash
         {
@@ -65,6 +67,8 @@ struct SlotSession {
         (confirmed, snapshotName) = (start, row[2].string)
     }
 
+    /// Returns whether streaming can resume from the stored offset without a new snapshot.
+    ///
     /// - Throws: `RunFailure` for a gap that the snapshot mode does not repair.
     private static func canResume(_ changes: PostgresChanges, _ slot: ReplicationSlot?) throws
         -> Bool

@@ -97,7 +97,7 @@ struct SnapshotReader {
         let format = try TableFormat(selecting: table, known, ancestors: ancestors, settings, types)
         format.warnOfUnmaskedColumns(log)
         let (rows, available) = try await source(of: table, known)
-        // Excluded columns are not read, so they need no privilege.
+        // Select NULL in place of excluded columns, so that the user needs no privilege on them.
         let list = known.columns.enumerated().map { place, column in
             format.usesColumn(at: place) && available.contains(column.name)
                 ? column.name.asName : "NULL"
@@ -114,7 +114,7 @@ struct SnapshotReader {
         guard let statement = settings.snapshotStatement(for: table) else {
             return (try await table.fromClause(connection), UTF8Set(known.columns.map(\.name)))
         }
-        // The line break ends a trailing comment.
+        // The line break keeps a trailing SQL comment from hiding the closing parenthesis.
         let rows = "(\(statement)\n) AS selected"
         let columns = try await connection.select("SELECT * FROM \(rows) LIMIT 0").columns
         return (rows, UTF8Set(columns.map(\.name)))

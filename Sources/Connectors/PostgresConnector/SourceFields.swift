@@ -11,7 +11,7 @@ struct SourceFields {
     /// `true`, `last` and so on for the initial snapshot, `false` for streamed changes, and
     /// `incremental` for an incremental snapshot.
     var snapshot = "false"
-    /// The end of the previous transaction.
+    /// The LSN at which the last committed transaction ends.
     var lastCommit: LSN?
     var place: LSN
     var transaction: UInt32?

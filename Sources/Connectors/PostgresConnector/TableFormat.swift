@@ -12,7 +12,7 @@ struct TableFormat: Sendable {
         let type: ColumnType
         let isRequired: Bool
         var schema: ConnectSchema
-        /// Nil in keys, which are never masked.
+        /// The mask that applies to the column; nil if it has none. Record keys are never masked.
         var mask: (rule: ColumnMask, type: DeclaredType)?
     }
 
@@ -125,7 +125,8 @@ struct TableFormat: Sendable {
                 schema: try schema.build())
             found.append((built, index))
         }
-        // A partition can order its columns differently from the table whose name it is sent under.
+        // Sort the columns in the catalog's order: a partition can order them differently from the
+        // parent table under whose name its changes are produced.
         if found.allSatisfy({ $0.index != nil }) {
             found.sort { ($0.index ?? 0) < ($1.index ?? 0) }
         }

@@ -1,8 +1,8 @@
 import ConnectWorkerCore
 import KafkaText
 
-/// A key of the original connector or driver that changes results or protection, and that is not
-/// implemented. Only its default is accepted.
+/// A config key of Debezium, the JDBC connectors or the JDBC driver that is not implemented and
+/// cannot be ignored, because it affects results or security. Only its default is accepted.
 struct UnsupportedKey: Sendable {
     let name: String
     private let accepted: [String]

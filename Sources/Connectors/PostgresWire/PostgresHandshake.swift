@@ -79,7 +79,8 @@ public struct PostgresHandshake: Sendable {
         }
     }
 
-    /// A server that skips the end of SCRAM may be an impostor that does not know the password.
+    /// The error for a server that skips the final SCRAM message, and so may be an impostor that
+    /// does not know the password.
     private static let incompleteSCRAM = PostgresError.login(
         "the server ended the SCRAM exchange without proving that it knows the password")
 

@@ -53,8 +53,8 @@ public struct S3Settings: ConnectorSettings, BucketSettings {
     var schemaAffix: String
     var usesHive: String
 
-    /// Read in `take` instead of being decoded, because decoding trims whitespace, which is
-    /// significant here.
+    /// `format.bytearray.separator`, the text between records. It is read from the raw config,
+    /// because decoding would trim its whitespace.
     var separator = "\n"
 
     enum CodingKeys: String, CodingKey {

@@ -61,7 +61,8 @@ public actor S3Sink: SinkConnector {
 
     public func close(_ partitions: [TopicPartition]) async {
         for partition in partitions {
-            // The next owner, even if it is this task, starts at the last committed offset.
+            // Discard the partition's retry state and open files: its next owner, even if it is
+            // this task, starts at the last committed offset.
             accepted[partition] = nil
             refused[partition] = nil
             guard let open = files.removeValue(forKey: partition) else { continue }
@@ -150,7 +151,8 @@ public actor S3Sink: SinkConnector {
     private func object(
         for record: SinkRecord, _ entry: Rotation.Entry, in open: OpenFiles
     ) throws -> PendingObject {
-        // Transforms may have routed records of one partition to different topics.
+        // Keep one file per topic and directory, because transforms may route the records of one
+        // partition to different topics.
         let place = "\(record.topic)\(settings.directoryDelimiter)\(entry.directory)"
         if let object = open.objects[place] { return object }
         let key = settings.objectKey(record, directory: place, fileExtension: format.fileExtension)
@@ -217,8 +219,9 @@ public actor S3Sink: SinkConnector {
 
     // MARK: Commits
 
-    /// Finishes the files whose scheduled rotation is due. Failures are retried at the next write
-    /// or commit instead of thrown, because the worker would then reread everything.
+    /// Uploads the files whose wall-clock rotation is due. A failure is logged and retried at the
+    /// next write or commit, because throwing would make the worker redeliver all uncommitted
+    /// records.
     public func flush() async {
         let now = Self.now
         for (partition, open) in files where open.isEnding || open.rotation.isDue(now) {

@@ -62,8 +62,8 @@ package final class ConsoleResponder: HTTPResponder {
             && path.hasPrefix("/console/api/")
     }
 
-    /// Returns the bytes that serving `path` needs in addition to those of the request body: the
-    /// fetch buffer of a search or of a record's lookup.
+    /// Returns the memory in bytes that a request to `path` needs besides its body: the consumer's
+    /// fetch buffer for a record search or lookup, otherwise 0.
     package func workingMemory(for path: String) -> Int {
         let parts = path.split(separator: "/").dropFirst(2)
         guard parts.first == "topics", let action = parts.dropFirst(2).first else { return 0 }

@@ -1,7 +1,7 @@
 import Hummingbird
 import KafkaText
 
-/// The name of a header, whose type Hummingbird does not export by name.
+/// The type of an HTTP header name, which Hummingbird does not export directly.
 typealias HeaderName = HTTPFields.Element.Name
 
 /// Prevents cross-site request forgery, and keeps the console's page from running or loading

@@ -7,13 +7,14 @@ import RESTCore
 import RegistryService
 import Synchronization
 
-/// Serves the paths of a `GatewayPart` with its own Kafka clients.
+/// The HTTP handler of the schema registry or the web console, with its own Kafka clients.
 protocol PartResponder: HTTPResponder<BasicRequestContext> {
-    /// The limits on its request bodies.
+    /// The size limits for the request bodies that this handler accepts.
     var bodyLimits: BodyLimits { get }
-    /// Returns the bytes that serving `path` needs in addition to those of the request body.
+    /// Returns the memory in bytes that a request to `path` needs in addition to its body.
     func workingMemory(for path: String) -> Int
-    /// Returns the response, in the part's format, to a request that the gateway rejects for it.
+    /// Formats an error that the gateway raises, such as an oversized body, as the registry's or
+    /// the console's clients expect it.
     func response(rejecting error: RESTError) -> Response
     func close() async
 }
@@ -40,17 +41,18 @@ extension RegistryResponder: PartResponder {
     }
 }
 
-/// A component of the gateway that serves its own paths and takes precedence over the REST API.
-/// Each user gets a responder on their first request, so an unused gateway has no clients, and the
-/// cluster's ACLs determine what each user sees.
+/// The schema registry or the web console within the gateway. Its paths take precedence over the
+/// REST API. Each user gets an HTTP handler (responder) on their first request, so an unused
+/// gateway has no Kafka clients, and the cluster's ACLs determine what each user sees.
 final class GatewayPart: Sendable {
     let owns: @Sendable (_ path: String) -> Bool
     /// Whether all requests run as the gateway itself, regardless of their credentials.
     let isShared: Bool
-    /// Performs the authorization checks that the responder's clients would not trigger.
+    /// Checks the user's permissions for requests that Kafka would not authorize itself, such as
+    /// schema lookups from memory and calls to the Connect worker.
     let admit: @Sendable (UserClients, _ path: String) async throws -> Void
     private let make: @Sendable (BasicCredentials?) throws -> any PartResponder
-    /// The responders by user name.
+    /// Each user's HTTP handler and the credentials that its Kafka clients use, by user name.
     private let responders = Mutex<
         [UTF8Key?: (login: BasicCredentials?, responder: any PartResponder)]
     >([:])
@@ -68,9 +70,9 @@ final class GatewayPart: Sendable {
         self.make = make
     }
 
-    /// Creates the registry part. All users share one responder if the gateway can act as itself.
-    /// Otherwise users need read access to the schemas topic, which is rechecked regularly because
-    /// schemas are served from memory.
+    /// Creates the gateway's schema registry. All users share one instance if the gateway has its
+    /// own Kafka credentials or needs none. Otherwise each user needs read access to the schemas
+    /// topic, which is rechecked regularly because schemas are served from memory.
     static func registry(_ access: ClientAccess) -> GatewayPart {
         GatewayPart(owns: RegistryResponder.owns, isShared: access.canActWithoutUser) { user, _ in
             try await user.check(.read(UTF8Key(RegistrySettings.defaultTopic)))
@@ -84,7 +86,8 @@ final class GatewayPart: Sendable {
         let (settings, access) = (api.settings, api.access)
         return GatewayPart(owns: ConsoleResponder.owns, isShared: !access.authenticatesUsers) {
             user, path in
-            // Requests without credentials act as the gateway, which may use its own worker.
+            // Managing connectors requires ALTER on the cluster, except for requests without
+            // credentials, which run as the gateway itself.
             guard user.login != nil, ConsoleResponder.isForConnectors(path) else { return }
             try await user.check(.alterCluster)
         } _: { login in
@@ -96,7 +99,7 @@ final class GatewayPart: Sendable {
         }
     }
 
-    /// Returns whether Kafka has not rejected the credentials; true while it is unreachable.
+    /// Returns false if Kafka rejects the credentials; true if it accepts them or is unreachable.
     private static func isStillValid(_ login: BasicCredentials?, _ users: Users) async -> Bool {
         do { return try await users.acting(for: login) { _ in true } } catch {
             return RESTService.restError(error).status != 401
@@ -106,7 +109,7 @@ final class GatewayPart: Sendable {
     /// How long a console request waits for schemas to load. Until then, data is shown as bytes.
     private static let schemaTimeout = Duration.seconds(5)
 
-    /// Returns a schema source backed by the registry part.
+    /// Returns the console's source of schemas, which uses the gateway's schema registry.
     private static func schemaSource(for login: BasicCredentials?, _ api: RESTService)
         -> SchemaSource
     {
@@ -134,7 +137,7 @@ final class GatewayPart: Sendable {
         }
     }
 
-    /// Returns the responder of the registry part.
+    /// Returns the schema registry instance that serves a user.
     func registryResponder(for login: BasicCredentials?) throws -> RegistryResponder {
         guard let responder = try responder(for: login) as? RegistryResponder else {
             preconditionFailure("the registry part must have a registry responder")
@@ -142,6 +145,9 @@ final class GatewayPart: Sendable {
         return responder
     }
 
+    /// Returns a user's HTTP handler. It is created on first use, and replaced if the user's
+    /// password has changed.
+    ///
     /// - Parameter login: credentials that the cluster has accepted; nil for the gateway's own.
     func responder(for login: BasicCredentials?) throws -> any PartResponder {
         let login = isShared ? nil : login
@@ -151,13 +157,14 @@ final class GatewayPart: Sendable {
             if let known, known.login == login { return known.responder }
             let responder = try make(login)
             responders[user] = (login, responder)
-            // The old responder uses the user's previous password.
+            // Close the replaced handler: its Kafka clients still use the user's previous password.
             if let known { Task { await known.responder.close() } }
             return responder
         }
     }
 
-    /// Closes the responder of credentials that Kafka has rejected, and with it its connections.
+    /// Closes the HTTP handler, and with it the Kafka connections, of a user whose credentials
+    /// Kafka has rejected.
     func closeResponder(for login: BasicCredentials) {
         let user = UTF8Key(login.user)
         let responder = responders.withLock { responders in

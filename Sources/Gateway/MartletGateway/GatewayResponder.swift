@@ -71,9 +71,11 @@ final class GatewayResponder: HTTPResponder {
         }
     }
 
-    /// Reads the body within the memory budget, and passes the request to the part's responder.
+    /// Reads the body within the memory budget, and passes the request to the registry or the
+    /// console.
     ///
-    /// - Parameter authentication: nil for a part that is open to all.
+    /// - Parameter authentication: nil if the request runs as the gateway, without user
+    ///   credentials.
     private func serve(
         _ request: Request, _ context: BasicRequestContext, _ responder: any PartResponder,
         _ authentication: Authentication?
@@ -88,7 +90,8 @@ final class GatewayResponder: HTTPResponder {
             let working = responder.workingMemory(for: request.uri.path)
             try await memory.grow(to: memory.bytes + working)
         } catch { return responder.response(rejecting: error) }
-        // The client decides how long its body takes to arrive.
+        // Verify the credentials again: they may have been revoked while a slow client sent its
+        // body.
         try await authentication?.verify()
         var response = try await responder.respond(to: request, context: context)
         response.retain(memory)

@@ -42,11 +42,10 @@ final class KnownCodecs: Sendable {
     }
 }
 
-/// The budget that all records of one request or stream share when they are decoded.
+/// The limit on schema decoding work that all records of one request or stream share.
 package final class DecodingSession: Sendable {
     fileprivate let budget = Mutex(SchemaBudget())
 
-    /// Creates a session with a full budget.
     package init() {}
 }
 

@@ -45,7 +45,8 @@ final class RegistryLog: Sendable {
         contents.withLock { $0.cachedResponses[uri] }
     }
 
-    /// Like `decide`, but caches the response.
+    /// Evaluates a GET request against the current state, and caches a successful response by its
+    /// URI.
     func lookUp(_ request: RegistryRequest, uri: String) throws(RegistryError) -> RegistryDecision {
         let position = contents.withLock { $0.position }
         let decision = try decide(request)

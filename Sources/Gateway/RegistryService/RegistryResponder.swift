@@ -94,7 +94,8 @@ package final class RegistryResponder: HTTPResponder {
     func decide(_ requested: RegistryRequest) async throws(RegistryError) -> RegistryDecision {
         try await waitUntilReady()
         let decision = try contents.decide(requested)
-        // The decision may be stale if another registry is writing, so the writer repeats it.
+        // Hand a request that changes state to the writer, which evaluates it again: another
+        // registry may have written in the meantime.
         return decision.records.isEmpty ? decision : try await writer.write(requested)
     }
 

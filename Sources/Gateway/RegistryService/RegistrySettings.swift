@@ -12,12 +12,13 @@ package struct RegistrySettings: Sendable {
     package var replicationFactor = 3
     /// `kafkastore.init.timeout.ms`: how long a request waits for the topic to be read.
     package var startTimeout = Duration.seconds(60)
-    /// The timeout for a change.
+    /// The timeout for writing a change to the registry's topic and reading it back.
     package var writeTimeout = Duration.seconds(30)
 
     package init(network: NetworkSettings) { self.network = network }
 
     var partition: TopicPartition { TopicPartition(topic: topic, partition: 0) }
-    /// Shared by all registries on the topic. Only the last one to initialize it can write.
+    /// The transactional ID that all registries on the topic share. Only the last one to initialize
+    /// it can write.
     var transactionalID: String { "martlet-schema-registry-\(topic)" }
 }

@@ -82,8 +82,8 @@ final class RegistryWriter: Sendable {
                 case .failed(let error): failure = error
                 }
             }
-            // The transaction's outcome is unknown. The next initialization ends it and reveals the
-            // result.
+            // Discard the producer, because its transaction's outcome is unknown. The next
+            // producer's `initTransactions` completes or aborts that transaction.
             if let old = producer.take() { Task { try? await old.close() } }
             attempt += 1
             guard Self.isTransient(failure), .now < deadline else {

@@ -18,6 +18,8 @@ actor AccessToken {
     /// Discards the cached token, so that the next request fetches a new one.
     func forget() { known = nil }
 
+    /// Returns the cached access token, or fetches a new one if it has expired.
+    ///
     /// - Throws: `RunFailure` if the server issues no token, `RetriableError` if it is unavailable.
     func value() async throws -> String {
         if let known, known.end > .now { return known.token }

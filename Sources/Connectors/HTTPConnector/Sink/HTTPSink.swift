@@ -28,13 +28,14 @@ public actor HTTPSink: SinkConnector {
     private let reports: ResponseReports?
     private var texts: RecordTexts
     private var body: RequestBody
-    /// The finished records of the current write, which a retry skips. The value is the reason if
-    /// the record was rejected.
+    /// The records of the current batch that are already sent, skipped or rejected, so that a retry
+    /// does not send them again. The value is the reason if the record was rejected.
     private var settled: [RecordPosition: String?] = [:]
-    /// The number of consecutive failures of the next request, and the time of its next retry.
+    /// The number of retries of the current HTTP request so far, and the time of the next retry.
     private var attempts = 0
     private var nextAttempt: ContinuousClock.Instant?
-    /// A batch of the current write was rejected, so its remaining records are sent one at a time.
+    /// Whether the server rejected a request with several records. The remaining records of the
+    /// current write are then sent one per request, to find the bad ones.
     private var isUnbatched = false
 
     public init(_ settings: HTTPSinkSettings, _ task: TaskContext) async throws {
@@ -63,7 +64,8 @@ public actor HTTPSink: SinkConnector {
         await report { try await $0.close() }
     }
 
-    /// Flushes the reports, which must be written before their records count as delivered.
+    /// Waits until the success and error reports are in the reporter topics, which must happen
+    /// before the offsets of their records are committed.
     public func flush() async throws {
         await report { try await $0.flush() }
         try reports?.checkErrorReports()
@@ -139,7 +141,8 @@ public actor HTTPSink: SinkConnector {
 
     // MARK: Requests
 
-    /// Returns false if the server rejected several records at once; none is settled then.
+    /// Sends one HTTP request. Returns false if the server rejected the content of a request with
+    /// several records, which the caller must then resend one by one.
     private func send(_ request: PlannedRequest) async throws -> Bool {
         let payload = request.contents.isEmpty ? [] : body.joined(request.contents)
         var response: HTTPCalls.Reply?
@@ -155,7 +158,7 @@ public actor HTTPSink: SinkConnector {
             }
             response = found
             reason = "\(request.method) \(request.url): \(found.status) \(found.text)"
-            // The token may have been revoked.
+            // After a 401, discard the cached OAuth token: it may have been revoked.
             if found.status == 401 { await token?.forget() }
         } catch let error as RetriableError { reason = error.description }
         let isRetried = response.map { retriedCodes.contains($0.status) } ?? true
@@ -177,11 +180,12 @@ public actor HTTPSink: SinkConnector {
         return true
     }
 
-    /// Whether a status rejects the content of a request, and not every request.
+    /// Returns whether an HTTP error status is caused by the request's records, as opposed to a
+    /// problem that would fail every request.
     private func isCausedByRecord(_ status: Int, _ request: PlannedRequest) -> Bool {
         switch status {
         case 400, 409, 413, 422: true
-        // These concern the URL, which must then depend on the record.
+        // These statuses concern the URL, so the record is at fault only if the URL depends on it.
         case 404, 410, 414: url.identifiesRecord || request.method == "DELETE"
         default: false
         }

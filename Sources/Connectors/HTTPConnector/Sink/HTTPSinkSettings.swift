@@ -45,12 +45,12 @@ public struct HTTPSinkSettings: ConnectorSettings {
     var keyPassword: HiddenText
     var hostNameCheck: String
 
-    /// Read in `take` instead of being decoded, because decoding trims whitespace, which is
-    /// significant here.
+    /// The text before, after and between the records of a request body. These keys are read from
+    /// the raw config, because decoding would trim their whitespace.
     var batchPrefix = ""
     var batchSuffix = ""
     var batchSeparator = ","
-    /// Keys under `reporter.`.
+    /// The `reporter.*` config entries, which configure the success and error topics.
     var reports: [String: String] = [:]
 
     enum CodingKeys: String, CodingKey {
@@ -94,8 +94,9 @@ public struct HTTPSinkSettings: ConnectorSettings {
         case hostNameCheck = "https.ssl.endpoint.identification.algorithm"
     }
 
-    /// The keys that `take` reads, followed by keys that are accepted but ignored: records are
-    /// always sent in order, and the retry backoff always grows.
+    /// Prefixes of the undocumented keys that are accepted: those that `take` reads, then those
+    /// that are ignored. Records are always sent in order, and `retry.backoff.policy` has no
+    /// effect.
     public static let prefixes = [
         "batch.prefix", "batch.suffix", "batch.separator", "reporter.", "confluent.",
         "deletes.send.in.order", "retry.backoff.policy", "regex.replacements", "regex.separator",

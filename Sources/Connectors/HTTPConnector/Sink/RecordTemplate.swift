@@ -32,11 +32,13 @@ struct RecordTemplate {
         parts.contains { if case .key = $0 { true } else { false } }
     }
 
-    /// Whether the text depends on the record's key or value.
+    /// Whether the template refers to the record's key or to a field of its value.
     var identifiesRecord: Bool {
         hasKey || parts.contains { if case .field = $0 { true } else { false } }
     }
 
+    /// Returns the template with its variables replaced by the record's topic, key and fields.
+    ///
     /// - Parameter encode: applied to each value substituted from the record.
     /// - Throws: `DataError` if the record lacks the key or field.
     func text(

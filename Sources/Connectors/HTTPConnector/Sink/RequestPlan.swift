@@ -11,7 +11,8 @@ struct PlannedRequest {
 /// Batches the records of a write into requests, up to the configured batch size.
 struct RequestPlan {
     private(set) var requests: [PlannedRequest] = []
-    /// The index of the request that is being filled, by the bytes of its URL and batch key.
+    /// For each combination of URL and batch key, the index of the request that collects its
+    /// records.
     private var open: [[UInt8]: Int] = [:]
     private let method: String
     private let size: Int

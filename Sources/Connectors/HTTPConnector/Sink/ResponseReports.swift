@@ -12,7 +12,8 @@ final class ResponseReports: Sendable {
         let replicationFactor: Int16
         let partitions: Int32
 
-        /// Returns nil if the configured topic name is empty.
+        /// Reads the `reporter.KIND.topic.*` keys. Returns nil if the topic name is empty, which
+        /// disables these reports.
         init?(_ kind: String, _ config: [String: String], connector: String) {
             let prefix = "reporter.\(kind).topic."
             let pattern =
@@ -36,7 +37,8 @@ final class ResponseReports: Sendable {
     /// The first failed write to the error topic, which may hold a record's only copy.
     private let errorTopicFailure = Mutex<ClientError?>(nil)
 
-    /// Returns nil if no bootstrap servers or no topics are configured.
+    /// Creates the reporter topics and their producer. Returns nil if no bootstrap servers or no
+    /// topics are configured.
     ///
     /// - Throws: `RunFailure` when a topic cannot be created.
     init?(_ config: [String: String], _ task: TaskContext) async throws {
@@ -114,7 +116,8 @@ final class ResponseReports: Sendable {
 
     private func fail(_ error: ClientError) { errorTopicFailure.withLock { $0 = $0 ?? error } }
 
-    /// - Throws: `RunFailure` if any error report was lost, so that no offset passes its record.
+    /// Throws `RunFailure` if a write to the error topic has failed, so that the offset of the
+    /// unreported record is not committed.
     func checkErrorReports() throws(RunFailure) {
         guard let errors, let error = errorTopicFailure.withLock({ $0 }) else { return }
         throw RunFailure("cannot write to reporter.error.topic.name=\(errors.name): \(error)")

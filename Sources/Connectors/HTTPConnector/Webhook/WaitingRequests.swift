@@ -74,7 +74,7 @@ final class WaitingRequests: Sendable {
         }
     }
 
-    /// Completes the request of a record that was delivered or skipped.
+    /// Lets the HTTP request of a record succeed, once the record is in Kafka or was filtered out.
     func end(_ record: SourceRecord) {
         guard let id = record.sourceOffset[Self.offsetKey]?.integer else { return }
         let found = state.withLock { state in

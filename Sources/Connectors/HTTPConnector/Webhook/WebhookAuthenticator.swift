@@ -17,6 +17,8 @@ struct WebhookAuthenticator {
         self.allowed = allowed
     }
 
+    /// Returns whether a request carries valid credentials, or none are required.
+    ///
     /// - Parameter header: returns a header's value, given its lowercase name.
     func allows(_ header: (String) -> String?) -> Bool {
         if allowed.isEmpty { return true }

@@ -32,7 +32,8 @@ public struct WebhookSettings: ConnectorSettings {
         case bodyLimit = "max.request.size"
     }
 
-    /// Accepted but ignored: records are sent to Kafka as they arrive, without polling.
+    /// Keys that are accepted but ignored: records are sent to Kafka as they arrive, without
+    /// polling.
     public static let prefixes = ["poll.interval"]
 
     public static let documentation: [SettingText] = [

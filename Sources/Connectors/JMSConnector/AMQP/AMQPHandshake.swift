@@ -20,7 +20,8 @@ struct AMQPHandshake {
     /// TLS certificate).
     mutating func authenticate() async throws {
         do { try await negotiate(on: .login) } catch let error as ConnectionFailure {
-            // A server for another protocol may simply wait for more bytes.
+            // Suggest checking the port: a server for another protocol may never respond to the
+            // AMQP header, which causes a timeout.
             throw RetriableError(
                 "\(server.keys.url): \(error); check that port \(address.port) is the server's "
                     + "AMQP 1.0 port, which is usually 5672"

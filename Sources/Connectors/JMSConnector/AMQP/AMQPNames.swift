@@ -14,8 +14,8 @@ struct AMQPNames: Sendable {
         let isRabbitMQ = properties["product"]?.text == "RabbitMQ"
         confirmsUnsupportedFeatures =
             isRabbitMQ && properties["version"]?.text?.hasPrefix("3.") == true
-        // ActiveMQ advertises its prefixes. With `/queue/`, RabbitMQ would declare a queue whose
-        // settings may conflict with an existing one.
+        // ActiveMQ advertises its address prefixes. For RabbitMQ, use `/amq/queue/`: `/queue/`
+        // would declare the queue, with settings that may conflict with an existing one.
         queuePrefix = properties["queue-prefix"]?.text ?? (isRabbitMQ ? "/amq/queue/" : "")
         topicPrefix = properties["topic-prefix"]?.text ?? (isRabbitMQ ? "/topic/" : "")
     }

@@ -41,7 +41,6 @@ final class AMQPSession: Sendable {
             idleTimeout: .milliseconds(2 * Self.idleLimit))
     }
 
-    /// False once the connection has ended.
     var isOpen: Bool { connection.isOpen }
 
     func send(_ performative: Performative, payload: [UInt8] = []) {
@@ -62,7 +61,8 @@ final class AMQPSession: Sendable {
             case .begin(let response): begin = response
             case .attach(let response):
                 let end = attach.isReceiver ? response.source : response.target
-                // Without a terminus, a frame with the reason follows.
+                // A response without a source or target means that the server rejected the link.
+                // Keep reading: the `detach` with the reason follows.
                 if let begin, end != nil { return (begin, response) }
             default: break
             }
@@ -125,7 +125,8 @@ final class AMQPSession: Sendable {
     func close() async {
         connection.keepAlive(idleTimeout: .seconds(5))
         send(.close(nil))
-        // If the server does not respond, messages may be redelivered, but none is lost.
+        // Read until the server closes the connection. After a timeout, messages may be
+        // redelivered, but none is lost.
         while (try? await connection.read()) != nil {}
         connection.close()
     }

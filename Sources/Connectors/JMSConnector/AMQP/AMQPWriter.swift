@@ -27,7 +27,8 @@ final class AMQPWriter: JMSWriter {
 
     var isOpen: Bool { session.isOpen }
 
-    /// Whether the server accepts messages for a queue that does not exist.
+    /// Whether the server would silently accept and discard messages if the queue did not exist, as
+    /// RabbitMQ 3 does.
     var mayLoseMessages: Bool { names.confirmsUnsupportedFeatures && destination.kind == .queue }
 
     func write(_ messages: [OutgoingMessage]) async throws -> [Int: String] {
@@ -112,11 +113,13 @@ final class AMQPWriter: JMSWriter {
         case "amqp:resource-limit-exceeded", "amqp:resource-locked", "amqp:internal-error",
             "com.microsoft:server-busy", "com.microsoft:timeout":
             throw RetriableError(reason)
-        // Artemis reports every other exception of its own as "failed".
+        // Other standard or Azure conditions, and the "failed" that Artemis uses for all its
+        // remaining exceptions, are not caused by the message, so they fail the task.
         case let name
         where name == "failed" || ["amqp:", "com.microsoft:"].contains(where: name.hasPrefix):
             throw RunFailure(reason)
-        // An application's own condition: by the specification, the message is invalid.
+        // Treat an application-defined condition as a bad message, which is what the AMQP
+        // specification means by a rejection.
         default: return reason
         }
     }

@@ -9,7 +9,7 @@ enum JMSValue: Sendable, Equatable {
     case long(Int64)
     case float(Float)
     case double(Double)
-    /// Nil for null.
+    /// A string; nil represents a null value.
     case string(String?)
     case bytes([UInt8])
 

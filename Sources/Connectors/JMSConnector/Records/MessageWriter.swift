@@ -3,7 +3,7 @@ import MartletConnect
 /// A message for the server.
 struct OutgoingMessage: Sendable {
     enum Body: Sendable {
-        /// In UTF-8.
+        /// The body of a JMS text message, in UTF-8.
         case text([UInt8])
         case bytes([UInt8])
     }
@@ -13,7 +13,8 @@ struct OutgoingMessage: Sendable {
         /// The value's string form, for protocols without typed properties.
         let text: String
     }
-    /// The message id, which is the same when the record is redelivered.
+    /// The JMS message ID, derived from the record's topic, partition and offset, so that it is the
+    /// same when the record is sent again.
     let id: String
     let body: Body
     let isPersistent: Bool

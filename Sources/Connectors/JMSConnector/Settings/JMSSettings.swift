@@ -99,7 +99,8 @@ struct DestinationKeys: Codable, Sendable {
 }
 
 extension SettingText {
-    /// The `character.encoding` setting. Both protocols always use UTF-8.
+    /// The `character.encoding` setting, which accepts only UTF-8 because AMQP and STOMP require
+    /// it.
     static let encoding = SettingText(
         "character.encoding", default: "UTF-8", allowed: .oneOfIgnoringCase(["UTF-8", "UTF8"]),
         "The character set of text messages. Only UTF-8 is supported.")

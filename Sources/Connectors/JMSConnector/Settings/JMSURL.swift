@@ -22,7 +22,7 @@ struct JMSURL {
         address.scheme.hasSuffix("ssl") || address.scheme == "amqps"
     }
 
-    /// Returns nil if the string is not such a URL.
+    /// Parses a server URL. Returns nil if it is malformed, or mixes AMQP and STOMP addresses.
     init?(_ text: String) {
         var urls = text[...]
         if text.hasPrefix("failover:") {

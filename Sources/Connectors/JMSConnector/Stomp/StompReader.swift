@@ -12,7 +12,8 @@ final class StompReader: JMSReader {
             [
                 "id": subscription.durableName ?? "0",
                 "destination": subscription.destination.stompName, "ack": "client-individual",
-                // ActiveMQ's name for the limit, and RabbitMQ's.
+                // Limit the unacknowledged messages, with the headers of both ActiveMQ and
+                // RabbitMQ.
                 "activemq.prefetchSize": limit, "prefetch-count": limit,
             ])
         if !subscription.selector.isEmpty {

@@ -51,14 +51,13 @@ final class StompSession: Sendable {
     private func keepAlive(_ offer: String) {
         let times = offer.split(separator: ",").map { Int(Int32(clamping: Int($0) ?? 0)) }
         let (sends, wants) = times.count == 2 ? (times[0], times[1]) : (0, 0)
-        // Allow twice the interval, to account for network delay.
+        // Time out after twice the server's heartbeat interval, to allow for network delay.
         let limit = sends == 0 ? nil : Duration.milliseconds(2 * max(sends, Self.beat))
         let every = wants == 0 ? nil : Duration.milliseconds(max(wants, Self.beat))
         connection.keepAlive(
             heartbeat: [UInt8(ascii: "\n")], every: every.map { $0 / 2 }, idleTimeout: limit)
     }
 
-    /// False once the connection has ended.
     var isOpen: Bool { connection.isOpen }
 
     func send(_ frame: StompFrame) { connection.write(frame.encoded) }
@@ -118,7 +117,7 @@ final class StompSession: Sendable {
     /// Disconnects after the server has processed everything sent, or after a timeout.
     func close() async {
         connection.keepAlive(idleTimeout: .seconds(5))
-        // If the server does not respond, messages may be redelivered, but none is lost.
+        // Ignore a failed DISCONNECT: messages may then be redelivered, but none is lost.
         _ = try? await confirm(StompFrame("DISCONNECT", []), receipt: "bye")
         connection.close()
     }

@@ -1,8 +1,8 @@
-/// A message of a subscription.
+/// An MQTT message that the server has published to the connector.
 struct MQTTMessage: Sendable, Equatable {
     let topic: String
     let payload: [UInt8]
-    /// 0 for at most once, 1 for at least once, 2 for exactly once.
+    /// The quality of service: 0 for at most once, 1 for at least once, 2 for exactly once.
     let qos: UInt8
     /// The packet id; 0 with QoS 0.
     let id: UInt16
@@ -38,7 +38,7 @@ enum ClientPacket {
     case disconnect
 
     struct ConnectRequest {
-        /// Empty to have the server generate one.
+        /// The MQTT client ID; empty to have the server generate one.
         let clientID: String
         let isCleanSession: Bool
         /// The keep-alive interval in seconds.

@@ -5,11 +5,11 @@
 /// after a reconnection.
 struct PendingAcknowledgements {
     enum Reply: Equatable {
-        /// The message is new.
+        /// The message is new and must be produced to Kafka.
         case deliver
         /// The message is already in Kafka; send this acknowledgement.
         case send([UInt8])
-        /// The message is in flight to Kafka.
+        /// The message duplicates one that is still being produced to Kafka, so it is ignored.
         case ignore
     }
     private struct Message {
@@ -61,7 +61,7 @@ struct PendingAcknowledgements {
         }
     }
 
-    /// Handles the server's release of an id.
+    /// Handles PUBREL: forgets the packet ID of a QoS 2 message, which the server may now reuse.
     ///
     /// - Returns: the PUBCOMP packet to send.
     mutating func release(_ id: UInt16) -> [UInt8] {

@@ -32,7 +32,7 @@ extension PostgresSourceSettings {
         !skips("m") && Self.passes(messagePrefix, messagePrefixes, messagePrefixesExclude)
     }
 
-    /// Whether the initial snapshot reads a captured table.
+    /// Whether the initial snapshot reads a captured table, by `snapshot.include.collection.list`.
     func wantsSnapshot(of table: TableName) -> Bool {
         Self.passes(table.description, snapshotTables, [])
     }

@@ -90,7 +90,8 @@ enum ColumnMask: Sendable, Equatable {
         .string(String(decoding: digest.hexDigits(of: bytes).prefix(column.length), as: UTF8.self))
     }
 
-    /// Counts UTF-16 units, as Java does. Java's encoders write half a surrogate pair as `?`.
+    /// Truncates a string to `length` UTF-16 units, as Java does. A split surrogate pair becomes
+    /// `?`, as in Java's encoders.
     private static func truncated(_ text: String, to length: Int) -> String {
         guard text.utf8.count > length else { return text }
         var units = Array(text.utf16.prefix(length))
@@ -122,7 +123,8 @@ enum ColumnMask: Sendable, Equatable {
 
 /// The `column.mask.*` and `column.truncate.*` keys of a config.
 struct ColumnMaskRules: Sendable {
-    /// Every key with one of these prefixes is either a valid mask or an error.
+    /// The prefixes of the column mask keys. A key with such a prefix that is not a valid mask is a
+    /// config error.
     static let prefixes = ["column.mask.", "column.truncate."]
 
     private var rules: [(mask: ColumnMask, patterns: [String])] = []

@@ -10,7 +10,7 @@ struct DeclaredType: Sendable {
         "bool": 1, "char": 1, "int2": 5, "int4": 10, "oid": 10, "int8": 19, "float4": 8,
         "float8": 17, "date": 13, "interval": 49,
     ]
-    /// Lengths without fractional seconds.
+    /// The JDBC column sizes of the time types, not counting fractional seconds.
     private static let timeLengths = ["time": 8, "timetz": 14, "timestamp": 22, "timestamptz": 28]
 
     /// Resolves domains to their base type. An array has the length of its elements.

@@ -4,9 +4,11 @@ import Synchronization
 final class LateTables: Sendable {
     private let tables = Mutex<[TableName]>([])
 
-    /// Keeps tables until the task's first session can compare them with the stored offset.
+    /// Remembers tables that were added to the publication at task start, until the first
+    /// replication session checks whether their earlier rows were missed.
     func add(_ added: [TableName]) { tables.withLock { $0 += added } }
 
-    /// Returns the tables once, so that a session after a reconnection does not report them.
+    /// Returns and clears the remembered tables, so that they are not reported again after a
+    /// reconnection.
     func take() -> [TableName] { tables.withLock { exchange(&$0, with: []) } }
 }

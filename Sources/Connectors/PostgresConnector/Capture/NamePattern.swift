@@ -30,7 +30,8 @@ enum NamePattern {
                 let remedy = #"Write a comma within a pattern as \, and a literal brace as \{"#
                 return (key, "\(key): '\(pattern)' has an unbalanced brace. \(remedy)")
             }
-            // Java reads `[[:digit:]]` as a list of characters, so a filter would silently miss.
+            // Reject POSIX classes: Java reads `[[:digit:]]` as a list of characters, so the filter
+            // would silently match the wrong names.
             if pattern.contains(#/\[:\^?[a-z]+:\]/#) {
                 problem = #"write a POSIX class as in Java, such as \p{Digit}"#
             }
@@ -45,7 +46,8 @@ extension String {
     /// Whether the whole string matches a pattern, ignoring case but not Unicode normalization.
     /// An invalid pattern, which validation rejects, matches nothing.
     func matches(_ pattern: String) -> Bool {
-        // Most patterns are plain names, and compiling a regular expression is slow.
+        // Compare plain names directly, ignoring case and with `.` as a wildcard, because compiling
+        // a regular expression is slow.
         if pattern.isPlainName, isPlainName {
             return utf8.elementsEqual(pattern.utf8) {
                 $1 == UInt8(ascii: ".") || $0 | 32 == $1 | 32

@@ -7,9 +7,10 @@ struct Publication {
     private let settings: PostgresSourceSettings
     private let control: PostgresConnection
     private let log: Logger
-    /// The catalog as it was when a check last found every captured table published.
+    /// The database's tables at the last check that found every captured table in the publication.
+    /// While they are unchanged, further checks are skipped.
     private var verifiedTables: [PublicationCoverage.Table]?
-    /// The catalog as it was at the last check.
+    /// The database's tables and their publication membership at the previous check.
     private var previousTables: [PublicationCoverage.Table] = []
 
     /// The row of `pg_publication`.
@@ -38,8 +39,10 @@ struct Publication {
 
     /// Creates the publication if it is missing. In mode `filtered`, also updates its tables.
     ///
-    /// - Returns: the tables that already had rows when they were added to an existing publication.
-    /// - Throws: `RunFailure` if the server or the mode does not allow that.
+    /// - Returns: the tables that were not empty (had data pages) when they were added to an
+    ///   existing publication.
+    /// - Throws: `RunFailure` if `wal_level` is not `logical`, or the publication cannot be created
+    ///   or altered.
     func update() async throws -> [TableName] {
         let level = try await control.query("SHOW wal_level").first?[0].string
         guard level == "logical" else {
@@ -175,7 +178,7 @@ struct Publication {
                 """
             ).first?.isTrue(0) ?? false
         } catch let error as PostgresError where ["42P01", "42501"].contains(error.code) {
-            // The table was dropped meanwhile, or the user may not read it.
+            // Skip the check if the table was dropped meanwhile, or the user may not read it.
             log.warning("cannot check whether rows of \(table.name) were missed: \(error)")
             return false
         }

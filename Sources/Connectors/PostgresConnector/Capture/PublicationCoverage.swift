@@ -30,7 +30,7 @@ struct PublicationCoverage {
         tablesByName = Dictionary(tables.map { ($0.name, $0) }) { first, _ in first }
     }
 
-    /// The table, then the partitioned tables above it.
+    /// Returns a table followed by its ancestors in the partition hierarchy, nearest first.
     private func lineage(_ table: Table) -> [Table] {
         Array(sequence(first: table) { $0.parent.flatMap { tablesByName[$0] } })
     }
@@ -77,7 +77,7 @@ struct PublicationCoverage {
         }.map(\.name)
     }
 
-    /// Captured tables that the publication names, and did not send earlier.
+    /// Returns the captured tables that were added to the publication since the `earlier` check.
     func newlyListed(since earlier: [Table]) -> [Table] {
         let published = Set(earlier.filter(\.isPublished).map(\.id))
         return leaves.filter {
@@ -85,7 +85,7 @@ struct PublicationCoverage {
         }
     }
 
-    /// Captured tables that no publication can send.
+    /// The captured tables that are unlogged, so that their changes never appear in the WAL.
     var unlogged: [TableName] {
         tables.filter { !$0.isLogged }.map(\.name).filter(settings.includes)
     }
@@ -122,7 +122,8 @@ struct PublicationCoverage {
             above.formUnion(ancestors)
             if let destination = destination(table) { destinations.insert(destination) }
         }
-        // Reading a parent would also read the rows of its excluded partitions.
+        // Omit partitioned tables that have an excluded partition, whose rows would be read too,
+        // unless changes are produced under their name.
         let parents = above.subtracting(aboveExcluded).union(destinations)
         return tables.filter {
             parents.contains($0.name) || lineage($0).contains(where: \.isPublished)

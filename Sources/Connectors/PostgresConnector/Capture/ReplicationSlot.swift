@@ -67,14 +67,15 @@ enum SlotGap: Equatable, CustomStringConvertible {
         } else if offset.flushLimit != nil, slot.confirmed > offset.processed {
             self = .ahead(slot: slot.confirmed, offset: offset.processed)
         } else if offset.isFromDebezium, slot.restart > offset.place {
-            // The check that Debezium applies to its own offsets.
+            // For an offset written by Debezium, compare the slot's `restart_lsn`, as Debezium
+            // does.
             self = .ahead(slot: slot.restart, offset: offset.place)
         } else {
             return nil
         }
     }
 
-    /// Completes a sentence that starts with the slot's name.
+    /// The problem as part of an error message, to be placed after the slot's name.
     var description: String {
         switch self {
         case .missing: "no longer exists, so the changes after the stored offset are lost"

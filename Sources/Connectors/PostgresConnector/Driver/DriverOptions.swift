@@ -12,7 +12,8 @@ struct DriverOptions: Sendable {
         "sslpassword", "sslrootcert", "targetServerType", "user",
     ]
 
-    /// Driver tuning, and parameters of features that other options would have to enable.
+    /// Options that are accepted but ignored: driver tuning, and parameters of features that only
+    /// an unsupported option could enable.
     private static let irrelevant = [
         "adaptiveFetch", "adaptiveFetchMaximum", "adaptiveFetchMinimum", "allowEncodingChanges",
         "assumeMinServerVersion", "autosave", "binaryTransfer", "binaryTransferDisable",
@@ -134,7 +135,7 @@ struct DriverOptions: Sendable {
         }
     }
 
-    /// Nil for an option that is unset or empty.
+    /// Returns a driver option's value; nil if it is unset or empty.
     private subscript(name: String) -> String? {
         options[name].flatMap { $0.value.isEmpty ? nil : $0.value }
     }

@@ -62,7 +62,8 @@ extension PostgresAddress {
             let given = String(decoding: nameBytes, as: UTF8.self)
             let name = aliases[given.lowercased()] ?? given
             guard DriverOptions.names.contains(name) else {
-                // After a password, this may be the part that follows an unescaped ampersand.
+                // Do not log an unknown name that follows a password: it may be the rest of a
+                // password with an unescaped ampersand.
                 ignoredOptions.append(followsPassword ? "an option after the password" : name)
                 continue
             }
@@ -80,20 +81,21 @@ extension PostgresAddress {
         }
     }
 
-    /// Logs the URL options that the driver does not define either.
+    /// Warns of URL options that are ignored because PostgreSQL's JDBC driver does not define them.
     func warnOfIgnoredOptions(_ log: Logger) {
         for name in ignoredOptions {
             log.warning("\(JDBCError.urlKey): ignoring \(name), which is not a driver option")
         }
     }
 
-    /// Rejects a password that a wrong separator has put into a part that errors can quote.
+    /// Returns a part of the URL, or throws if it contains `password=` because of a wrong
+    /// separator. Error messages could otherwise quote the password.
     private static func withoutPassword(_ part: String) throws(JDBCError) -> String {
         guard part.lowercased().contains("password=") else { return part }
         throw JDBCError("the options must follow a ? and be separated by &")
     }
 
-    /// Without a separator, the second part is empty.
+    /// Splits at the first separator. If there is none, the second part is empty.
     private static func split(
         _ bytes: some Collection<UInt8>, at separator: Unicode.Scalar
     ) -> (Substring.UTF8View, Substring.UTF8View) {
@@ -130,7 +132,7 @@ enum JDBCConnectionKeys {
     /// The prefix of keys that are passed to the driver.
     static let driverPrefix = "connection."
 
-    /// Shared keys that are rejected.
+    /// The keys of both JDBC connectors that are rejected unless they have their default value.
     static let unsupported = [
         UnsupportedKey(
             "jdbc.credentials.provider.class",
@@ -138,6 +140,6 @@ enum JDBCConnectionKeys {
             "Supply connection.password through a config provider")
     ]
 
-    /// All keys that these two lists account for.
+    /// The names of all driver pass-through keys (`connection.*`) and unsupported keys.
     static let names = DriverOptions.names.map { driverPrefix + $0 } + unsupported.map(\.name)
 }

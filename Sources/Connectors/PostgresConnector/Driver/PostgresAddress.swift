@@ -24,19 +24,19 @@ struct PostgresAddress: Sendable {
     var user: String
     var password: Secret?
     var encryption = Encryption.prefer
-    /// PEM files.
+    /// The paths of the PEM files with the trusted CA certificates and the client certificate.
     var rootCertificate: String?
     var certificate: String?
-    /// A PEM file, or a DER file if its name ends in `.pk8` or `.der`.
+    /// The path of the client's private key: PEM, or DER if the name ends in `.pk8` or `.der`.
     var key: String?
-    /// Decrypts a PEM key.
+    /// The password of an encrypted PEM private key.
     var keyPassword: Secret?
     var trust = Trust.bySSLMode
     var connectTimeoutSeconds: Int64 = 10
     var applicationName = "martlet"
     /// Additional parameters of the startup message.
     var parameters: [(String, String)] = []
-    /// Run on every new connection, except for replication connections.
+    /// SQL statements to run on every new connection, except for replication connections.
     var initialStatements: String?
     /// Whether the server must be writable (true) or read-only (false); nil accepts both.
     var requiresPrimary: Bool?
@@ -63,7 +63,7 @@ struct PostgresAddress: Sendable {
             ?? (FileManager.default.fileExists(atPath: fallback) ? fallback : nil)
     }
 
-    /// - Throws: an error if a certificate or key cannot be loaded.
+    /// Creates the client's TLS context. Throws if a certificate or key cannot be loaded.
     func tls() throws -> NIOSSLContext {
         var roots: TrustStore?
         if trust == .bySSLMode, verification != .none {

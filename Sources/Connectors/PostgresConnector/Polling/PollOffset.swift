@@ -34,8 +34,8 @@ struct PollOffset: Sendable, Equatable {
         return map
     }
 
-    /// Returns the source partitions under which a table's offset may be stored: this connector's,
-    /// then those of other versions.
+    /// Returns the source partitions under which a table's offset may be stored: the current form,
+    /// then the forms that other versions of the JDBC source connectors use.
     static func partitions(of table: TableName, in database: String) -> [ConnectMap] {
         [
             partition(of: table), ["protocol": "1", "table": .string("\(database).\(table)")],

@@ -16,7 +16,7 @@ struct PolledType {
         self.read = read
     }
 
-    /// Returns nil for a type that those connectors omit.
+    /// Maps a result column's type. Returns nil for a type that the JDBC source connectors omit.
     init?(
         _ column: ResultColumn, _ types: PostgresTypes, _ settings: PollingSettings,
         _ zone: TimeZoneOffsets
@@ -66,7 +66,8 @@ struct PolledType {
 
     private static let text = PolledType(.string) { .string(string($0)) }
 
-    /// Strips the dollar sign and commas of `money` values.
+    /// The mapping to float64. It also parses `money` values, by dropping the dollar sign and
+    /// commas.
     private static let double = PolledType(.float64) { text in
         Double(string(ArraySlice(text.filter { $0 != 36 && $0 != 44 }))).map { .float64($0) }
             ?? .null

@@ -6,7 +6,7 @@ import PostgresWire
 
 /// A polled table or the configured query, and its read position.
 struct TablePoll {
-    /// Nil for the query.
+    /// The polled table; nil if a custom query is polled.
     let table: TableName?
     let topic: String
     private let partition: ConnectMap

@@ -15,7 +15,8 @@ struct TableSearch {
         "f": "FOREIGN TABLE",
     ]
     private static let systemKinds = ["r": "SYSTEM TABLE", "v": "SYSTEM VIEW"]
-    /// Table types of other databases, accepted because portable configs may list them.
+    /// `table.types` values of other databases, which are accepted because portable configs may
+    /// list them.
     private static let elsewhere = ["GLOBAL TEMPORARY", "LOCAL TEMPORARY", "ALIAS", "SYNONYM"]
 
     static func supportsType(_ type: String) -> Bool {

@@ -9,7 +9,7 @@ struct TrackedColumns: Sendable, Equatable {
     /// The timestamp columns; the first non-null one applies.
     var times: [String] = []
 
-    /// Uses the configured column names as they are, for a query.
+    /// Takes the column names from the config without checking them, as for a custom query.
     init(_ settings: PollingSettings) {
         if settings.mode.hasNumbers { number = settings.incrementingColumn }
         if settings.mode.hasTimes { times = settings.timeColumns }

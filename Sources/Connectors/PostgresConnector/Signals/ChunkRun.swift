@@ -4,7 +4,7 @@ import Synchronization
 
 /// A chunk read that runs concurrently with WAL streaming.
 final class ChunkRun: Sendable {
-    /// The prefix of both watermark ids.
+    /// The prefix of the IDs of the chunk's opening and closing watermark rows in the signal table.
     let id: String
     private let work: Task<Result<SnapshotChunk, DataError>, any Error>
     private let outcome: Outcome
@@ -56,7 +56,7 @@ struct ChangesInWindow {
 struct RecentTransactions {
     private var numbers: [UInt32] = []
     private var next = 0
-    /// Exceeds the number of sessions that can be committing concurrently.
+    /// The number of transactions kept, which exceeds the number that can be committing at once.
     private static let limit = 1024
 
     mutating func add(_ number: UInt32) {

@@ -26,7 +26,7 @@ struct IncrementalSnapshot {
     /// The most recently started run, even if abandoned, because it may still be using the reader.
     private var lastRun: ChunkRun?
     private var isPaused = false
-    /// Non-nil between the watermarks.
+    /// The changes streamed since the chunk's opening watermark; nil outside the watermark window.
     private var changes: ChangesInWindow?
     private var recent = RecentTransactions()
 
@@ -170,7 +170,8 @@ struct IncrementalSnapshot {
     /// Records a transaction that starts in the WAL stream.
     mutating func note(transaction: UInt32) { recent.add(transaction) }
 
-    /// Records the keys of a table's streamed changes while a window is open.
+    /// Records the keys of the changes streamed between a chunk's watermarks, so that the chunk's
+    /// older rows with those keys are dropped.
     mutating func note(_ records: [ConnectRecord], of table: TableName) {
         guard changes != nil, table == progress.tables.first?.name else { return }
         for record in records {

@@ -1,4 +1,4 @@
-/// An element of a key, typed as in Debezium's connector.
+/// A column value of a primary key, with the Java type that Debezium stores in its offsets.
 enum JavaValue: Sendable, Hashable {
     case null
     case integer(Int32)

@@ -4,7 +4,7 @@ import KafkaText
 /// The command in a row of the signal table.
 enum Signal: Equatable {
     struct Condition: Equatable {
-        /// A pattern for tables.
+        /// A regular expression for the tables to which the SQL filter applies.
         let tables: String
         let filter: String
     }
@@ -23,7 +23,8 @@ enum Signal: Equatable {
     static let openType = "snapshot-window-open"
     static let closeType = "snapshot-window-close"
 
-    /// - Throws: `DataError` if the row is not a valid signal.
+    /// Parses the `type` and `data` columns of a signal row. Throws `DataError` if they are
+    /// invalid.
     init(type: String, data: String?) throws(DataError) {
         switch type {
         case Self.openType: self = .opens

@@ -18,7 +18,7 @@ struct SnapshotProgress: Sendable, Equatable {
     var lastKey: [JavaValue]?
     /// The largest key when the table's snapshot started. Later rows are captured from the WAL.
     var maximumKey: [JavaValue]?
-    /// Id of the last signal.
+    /// The ID of the last signal that added tables to the snapshot.
     private(set) var signal: String?
     /// The serialized table list, cached because every row's offset includes it.
     private var tablesText = ""
@@ -67,7 +67,7 @@ struct SnapshotProgress: Sendable, Equatable {
         ]
     }
 
-    /// Returns nil if the offset has no incremental snapshot.
+    /// Restores the progress from a source offset. Returns nil if it has no incremental snapshot.
     init?(_ offset: ConnectMap) {
         guard let text = offset[Self.prefix + "_collections"]?.string,
             let found = PlainJSON.value(Array(text.utf8))?.array, !found.isEmpty

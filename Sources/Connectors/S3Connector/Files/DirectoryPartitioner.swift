@@ -21,7 +21,8 @@ struct DirectoryPartitioner {
     private enum Rule {
         case partition
         case fields([String])
-        /// The duration of one directory in milliseconds, and its name pattern.
+        /// Time-based directories: the time span of each in milliseconds, and the date pattern of
+        /// its path.
         case time(Int64, DatePattern)
     }
 

@@ -21,7 +21,8 @@ protocol FileBody {
 /// A file body of consecutive records, in blocks that are compressed independently.
 struct BlockBody: FileBody {
     private let packing: BlockFormat
-    /// Blocks end only by size, so that the same records always produce the same bytes.
+    /// The size in bytes at which a block ends. Nothing else ends a block early, so that the same
+    /// records always produce the same bytes.
     private static let pieceSize = 256 << 10
     private var piece: [UInt8] = []
     private var pieceCount = 0

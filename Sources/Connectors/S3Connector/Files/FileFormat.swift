@@ -98,7 +98,8 @@ struct FileFormat {
         )
     }
 
-    /// Returns the Avro schema, or nil if it has names that are valid in Parquet but not in Avro.
+    /// Returns the Avro schema to embed in a Parquet file's metadata, or nil if the schema has
+    /// names that are valid in Parquet but not in Avro.
     private static func avroText(of schema: ConnectSchema) -> String? {
         do throws(DataError) { return try AvroSchemaGenerator.text(schema) } catch { return nil }
     }

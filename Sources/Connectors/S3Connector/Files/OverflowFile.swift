@@ -1,7 +1,8 @@
 import Foundation
 import MartletConnect
 
-/// A temporary file for content that does not fit in memory. It is deleted when the process ends.
+/// A temporary file for upload data that does not fit in memory. It is deleted when it is closed or
+/// the process ends.
 final class OverflowFile {
     private let file: UnsafeMutablePointer<FILE>
     /// The number of bytes not yet freed.

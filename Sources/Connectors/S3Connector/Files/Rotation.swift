@@ -21,8 +21,8 @@ struct Rotation {
         let interval: Int64?
         /// The wall-clock rotation period in milliseconds; nil for no schedule.
         let schedule: Int64?
-        /// Whether directories are time-based, so that a record for a later directory finishes the
-        /// earlier files.
+        /// Whether directories are time-based. With `rotate.interval.ms`, a record for a later
+        /// directory then finishes the open files.
         let isByTime: Bool
         /// Whether record timestamps are wall-clock times, so that the interval also finishes the
         /// files of idle topics.
@@ -80,7 +80,8 @@ struct Rotation {
         return entry.time > latest.time && !entry.directory.hasSameBytes(as: latest.directory)
     }
 
-    /// Accounts for a written record.
+    /// Updates the record count, timestamps and schemas that decide rotation, after a record is
+    /// written.
     mutating func add(_ entry: Entry, now: Int64) {
         if first == nil {
             first = entry.offset

@@ -64,7 +64,7 @@ extension ConnectSchema {
         case (nil, .map):
             let key = try (keySchema ?? .string).parquetType()
             let value = try (valueSchema ?? .optionalString).parquetType()
-            // A map with other keys than strings becomes a list of entries, as in Avro.
+            // A map whose keys are not strings becomes a list of key-value entries, as in Avro.
             return key == .string
                 ? .map(key, value) : .list(.group([.init("key", key), .init("value", value)]))
         }

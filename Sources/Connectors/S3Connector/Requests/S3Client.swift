@@ -16,7 +16,7 @@ struct S3Client {
         self.settings = settings
         address = try S3Address(settings)
         encryption = try Self.customerKey(settings)
-        // Fail at startup instead of at the first file.
+        // Look up the credentials now, so that missing ones fail the task at startup.
         _ = try Credentials.find(settings, environment: ProcessInfo.processInfo.environment)
         var options = HTTPOptions()
         options.proxy = try settings.httpProxy
@@ -28,8 +28,8 @@ struct S3Client {
     /// Verifies that the bucket exists.
     func check() async throws {
         let response = try await send("HEAD", "")
-        // A user with write access may lack permission for this request. A redirect indicates
-        // another region.
+        // Accept a 403, because a user with write access may lack permission for HeadBucket. A
+        // redirect means that the bucket is in another region.
         if response.status < 300 || response.status == 403 { return }
         let region = response.header("x-amz-bucket-region").map { "; its s3.region is \($0)" } ?? ""
         let reason =
@@ -74,7 +74,8 @@ struct S3Client {
         let code = S3Response(response.body).errorCode
         if response.status == 200, code == nil { return }
         if code == "NoSuchUpload" {
-            // An earlier request may have completed the upload and lost its response.
+            // Check whether the object exists with this number of parts: an earlier request may
+            // have completed the upload and lost its response.
             let found = try await send("HEAD", key)
             if found.status == 200, found.header("etag")?.contains("-\(parts.count)\"") == true {
                 return

@@ -1,7 +1,7 @@
 /// An entry of a bucket listing.
 struct StoredObject: Sendable {
     let key: String
-    /// In bytes.
+    /// The object's size in bytes.
     let size: Int
     /// The ETag, which changes with the content.
     let tag: String

@@ -15,7 +15,7 @@ struct FilePosition: Equatable {
         (self.file, self.count, self.isComplete) = (file, count, isComplete)
     }
 
-    /// Returns nil if the offset is malformed.
+    /// Parses a stored source offset. Returns nil if it is malformed.
     init?(_ offset: ConnectMap) {
         guard let file = offset["lastFileRead"]?.string, let number = offset["fileOffset"],
             let count = number.integer ?? number.string.flatMap({ Int64($0) }), count >= 0,
@@ -36,7 +36,8 @@ struct FilePosition: Equatable {
     /// completely.
     func done(of key: String) -> Int? {
         if key.hasSameBytes(as: file) { return isComplete ? nil : count }
-        // Bucket listings are sorted by the bytes of the keys.
+        // Files are read in the byte order of their keys, so those before the last file are
+        // complete.
         return file.utf8.lexicographicallyPrecedes(key.utf8) ? 0 : nil
     }
 }

@@ -79,7 +79,8 @@ public struct S3Records: AsyncSequence {
         /// The continuation token of the bucket listing; nil at its end.
         private var nextPage: String?
         private var hasListed = false
-        /// The read positions, by `SourceFile.lane`.
+        /// The current read position in each source partition, by its string ID
+        /// (`SourceFile.lane`).
         private var positions = UTF8Dictionary<FilePosition>()
 
         init(source: S3Records) { self.source = source }

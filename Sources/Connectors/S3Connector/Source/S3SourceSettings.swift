@@ -28,8 +28,8 @@ public struct S3SourceSettings: ConnectorSettings, BucketSettings {
     var pollInterval: Int64
     var onError: String
 
-    /// Read in `take` instead of being decoded, because decoding trims whitespace, which is
-    /// significant here.
+    /// `format.bytearray.separator`, the text between records. It is read from the raw config,
+    /// because decoding would trim its whitespace.
     var separator = "\n"
     /// This task's index and the number of tasks.
     var share = (task: 0, count: 1)

@@ -5,12 +5,12 @@ import MartletConnect
 struct SourceFile {
     let object: StoredObject
     let topic: String
-    /// Nil lets the producer choose.
+    /// The Kafka partition to write to; nil lets the producer choose.
     let partition: Int32?
     /// The key under which offsets are stored. Files that share it are read sequentially, in name
     /// order.
     let sourcePartition: ConnectMap
-    /// Identifies the source partition as a string.
+    /// The source partition as a string, whose hash assigns the file to a task.
     let lane: String
 }
 

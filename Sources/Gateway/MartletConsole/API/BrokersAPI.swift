@@ -134,7 +134,7 @@ extension ConsoleAPI {
         return try await changed {
             for result in try await admin.electLeaders(.preferred, partitions).values {
                 do throws(ClientError) { try result.get() } catch {
-                    // The preferred replica is already the leader.
+                    // Ignore ELECTION_NOT_NEEDED: the preferred replica is already the leader.
                     guard error.kafkaError == .electionNotNeeded else { throw error }
                 }
             }

@@ -19,7 +19,8 @@ extension ConsoleAPI {
         let name = call.name("name")
         switch call.name("kind") {
         case "topics": return .topic(name)
-        // The cluster-wide default has an empty name, which a path cannot contain.
+        // In the URL, `default` stands for the cluster-wide broker defaults, whose resource name is
+        // empty.
         case "brokers": return ConfigResource(.broker, name == "default" ? "" : name)
         case "groups": return .group(name)
         default:

@@ -7,9 +7,9 @@ struct ConsoleAPI: Sendable {
     let clients: ClusterClients
     let snapshots: ClusterSnapshotCache
     let rebalance: RebalanceRun
-    /// Nil if no Connect worker is configured.
+    /// The client for the Connect worker's REST API; nil if no worker is configured.
     let connect: ConnectClient?
-    /// Nil if no schema registry is configured.
+    /// The source of schemas for decoding records; nil if no schema registry is configured.
     let schemas: SchemaSource?
 
     var admin: Admin { clients.admin }

@@ -145,8 +145,8 @@ extension RouterGroup<BasicRequestContext> {
         on(path, method: method) { request, context in
             let call = try await ConsoleCall(request, context)
             do { return Response(try await handler(call)) } catch {
-                // Reading a feature that the cluster lacks is not an error: the page displays a
-                // notice.
+                // If a GET needs a feature that the cluster lacks (501), respond with 200 and the
+                // reason, which the page displays as a notice.
                 let rejection = ConsoleError(error)
                 guard method == .get, rejection.status == 501 else { throw rejection }
                 return Response(

@@ -14,7 +14,8 @@ struct ListPage: Sendable {
     private let from: Int
     private let count: Int
 
-    /// - Throws: `ConsoleError` 400 for an invalid number.
+    /// Parses the search, sort and paging parameters. Throws `ConsoleError` 400 for an invalid
+    /// number.
     init(_ query: [String: String], sort: String) throws(ConsoleError) {
         search = (query["search"] ?? "").lowercased()
         finder = ByteSearch(for: search.utf8)

@@ -26,7 +26,8 @@ extension ConsoleAPI {
         }
         let layout = try await layout()
         if let flaw = layout.flaw(of: goals) { throw ConsoleError(400, flaw) }
-        // Planning takes seconds on a large cluster, and must not block the connections' thread.
+        // Plan in a detached task: it takes seconds on a large cluster, and must not block the
+        // event loop that serves the connections.
         let plan = await Task.detached { RebalancePlanner.plan(layout, goals) }.value
         let (before, after) = (layout.holdings, layout.applying(plan).holdings)
         let brokers = layout.brokers.map { broker -> JSONValue in

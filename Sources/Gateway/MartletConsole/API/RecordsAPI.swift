@@ -9,12 +9,13 @@ extension ConsoleAPI {
     private static let wholeBytes = 4 << 20
     /// The size in bytes of the fetch buffer of one search or lookup.
     static let readerBytes = 32 << 20
-    /// The number of offsets before the end of each partition at which following starts, so that no
-    /// record is missed between a search and following.
+    /// How many offsets before each partition's end the live tail starts, so that records produced
+    /// just after the preceding search are not missed.
     private static let overlap: Int64 = 5
 
     func addRecordRoutes(to api: RouterGroup<BasicRequestContext>) {
-        // A search is read-only. It uses a body because a topic may have any number of partitions.
+        // A search is read-only, but uses POST because it carries an offset range for each
+        // partition.
         api.json(.post, "topics/:topic/search") { try await search($0) }
         api.json(.post, "topics/:topic/records") { try await produce($0) }
         api.json(.get, "topics/:topic/records/:partition/:offset") { try await record($0) }
@@ -204,7 +205,7 @@ private struct SearchStart {
         case time(Int64)
     }
     let position: Position
-    /// Nil for all partitions.
+    /// The partition to search; nil for all partitions.
     let partition: Int32?
 
     var isBackward: Bool { if case .newest = position { true } else { false } }

@@ -63,7 +63,7 @@ extension ConsoleAPI {
 
     private func known(_ name: String) async throws -> ClusterSnapshot.Topic {
         if let topic = try await snapshots.current().topic(name) { return topic }
-        // The topic may have been created after the last snapshot.
+        // Refresh the cached cluster snapshot: the topic may have been created after it was taken.
         await snapshots.forget()
         guard let topic = try await snapshots.current().topic(name) else {
             throw ConsoleError(

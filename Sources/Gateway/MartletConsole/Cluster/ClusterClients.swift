@@ -10,12 +10,13 @@ final class ClusterClients: Sendable {
 
     let settings: NetworkSettings
     let admin: Admin
-    /// The fetch shared by all followers of topics.
+    /// The fetcher that all live tails of topics share, so that they need not each fetch from the
+    /// brokers.
     let fetch: SharedFetch
     private let log: Logger
     private let producer = Mutex<Producer?>(nil)
 
-    /// - Throws: `invalidSetting`.
+    /// Creates the admin client. Throws `invalidSetting` if the settings are invalid.
     init(_ settings: NetworkSettings, log: Logger) throws(ClientError) {
         var settings = settings
         settings.clientID = "martlet-console"

@@ -7,7 +7,7 @@ struct ClusterSnapshot: Sendable {
         let leader: BrokerID?
         let replicas: [BrokerID]
         let inSync: [BrokerID]
-        /// Nil if the leader did not report it.
+        /// The log start and end offsets; nil if the leader did not report them.
         var start: Int64?
         var end: Int64?
         /// Records per second since an earlier snapshot; nil if there is none.
@@ -55,7 +55,7 @@ struct ClusterSnapshot: Sendable {
     }
 
     let cluster: ClusterDescription
-    /// Sorted by name.
+    /// The topics, sorted by name.
     let topics: [Topic]
     /// The log directories of each broker by path, without their replicas.
     let disks: [BrokerID: Result<[String: LogDirDescription], ClientError>]

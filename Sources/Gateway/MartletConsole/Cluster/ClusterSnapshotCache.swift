@@ -19,7 +19,8 @@ actor ClusterSnapshotCache {
     private var latest: (snapshot: ClusterSnapshot, time: ContinuousClock.Instant, took: Duration)?
     private var running: (task: Task<ClusterSnapshot, any Error>, number: Int)?
     private var number = 0
-    /// The latest end offsets, and earlier ones that precede them by at least `rateSpan`.
+    /// Two samples of the partitions' end offsets, taken at least `rateSpan` apart, from which
+    /// records per second are computed.
     private var marks: (older: EndOffsetsSample?, newer: EndOffsetsSample?)
 
     /// - Parameter isSecured: whether the clients authenticate, so that ACLs may hide topics.

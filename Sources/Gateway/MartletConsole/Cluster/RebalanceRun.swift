@@ -18,7 +18,7 @@ actor RebalanceRun {
     private let admin: Admin
     private let isAuthenticated: @Sendable () async -> Bool
     private var work: Task<Void, Never>?
-    /// Nil before the first plan.
+    /// The progress of the latest rebalance; nil if none has been started.
     private(set) var progress: Progress?
 
     /// - Parameter isAuthenticated: returns false once the user's credentials are rejected, which
@@ -52,7 +52,7 @@ actor RebalanceRun {
         }
     }
 
-    /// Stops starting moves. Moves in progress continue.
+    /// Stops the rebalance from starting further reassignments. Those in progress continue.
     func stop() async {
         work?.cancel()
         await work?.value
@@ -85,11 +85,12 @@ actor RebalanceRun {
                 try await begin(next)
                 started += next.count
             } catch let error as ClientError where error.isRetriable {
-                // Brokers may be temporarily offline.
+                // Try again at the next poll, because brokers may be temporarily offline.
                 continue
             }
         }
-        // A preferred replica that cannot lead yet is elected in the controller's next round.
+        // Elect the preferred leaders and ignore per-partition errors: the controller's periodic
+        // leader rebalance elects a replica that cannot lead yet.
         _ = try await admin.electLeaders(.preferred, moves.map(\.0))
     }
 }

@@ -18,10 +18,10 @@ struct GroupView: Sendable {
     let state: String
     let assignor: String
     let epoch: Int32?
-    /// Consumer and classic groups only.
+    /// The group coordinator's broker ID, which is known only for consumer and classic groups.
     let coordinator: BrokerID?
     let members: [Member]
-    /// Streams groups only.
+    /// The subtopologies of a streams group; empty for other group types.
     var topology: [StreamsGroupDescription.Subtopology] = []
 
     /// - Throws: `ClientError` if the group cannot be described.

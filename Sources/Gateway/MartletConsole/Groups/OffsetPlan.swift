@@ -23,9 +23,9 @@ struct OffsetPlan: Sendable {
     static let maxCount = 20_000
 
     let target: Target
-    /// Nil for all topics with committed offsets.
+    /// The topic whose offsets are reset; nil for all topics with committed offsets.
     let topic: String?
-    /// A partition of `topic`; nil for all.
+    /// The partition of `topic` whose offset is reset; nil for all of its partitions.
     let partition: Int32?
 
     init(_ body: BodyFields) throws(ConsoleError) {
@@ -79,7 +79,7 @@ struct OffsetPlan: Sendable {
                 case .offset(let offset): offset
                 case .shift(let count): committed[id].map { $0.saturatingSum(count) }
                 }
-            // There is no committed offset to shift.
+            // When shifting, skip partitions that have no committed offset.
             guard let requested else { return nil }
             return Row(
                 id: id, committed: committed[id], new: min(max(requested, start), end), end: end)

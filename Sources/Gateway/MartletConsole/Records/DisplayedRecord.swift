@@ -6,9 +6,10 @@ import MartletClient
 struct DisplayedRecord: Sendable {
     /// The estimated memory in bytes of a header, not counting its key and value.
     private static let headerOverhead = 128
-    /// All headers together may take this multiple of the limit for one value.
+    /// The size limit for all displayed headers together, as a multiple of the limit for one value.
     private static let headersFactor = 4
-    /// The JSON of a key or value with a schema may take this multiple of the limit.
+    /// The size limit for the JSON decoded from a key or value with a schema, as a multiple of the
+    /// limit for raw bytes.
     private static let decodedFactor = 8
 
     let json: JSONValue
@@ -48,7 +49,7 @@ struct DisplayedRecord: Sendable {
         guard let bytes else { return .null }
         var content: JSONObject = ["size": .integer(bytes.count)]
         if let data = schemas?(bytes) {
-            // The JSON of data within the limit is longer than the data, but still shown whole.
+            // Decoding expands data, so allow more JSON if the raw bytes are within the limit.
             let maxBytes = bytes.count <= limit ? limit * Self.decodedFactor : limit
             content["data"] = .string(String(decoding: cut(data.json, maxBytes), as: UTF8.self))
             if data.json.count > maxBytes { content["isDataCut"] = .boolean(true) }

@@ -33,7 +33,8 @@ struct RangeReader {
                 }
                 if !isWanted { open[batch.partition] = nil }
             } else {
-                // A range may end with a transaction marker, which appears in no batch.
+                // Check the consumer's positions too: a range may end with a transaction marker,
+                // which appears in no batch.
                 for (id, range) in open {
                     let position = try consumer.position(of: id)?.rawValue ?? range.lowerBound
                     if position >= range.upperBound { open[id] = nil }

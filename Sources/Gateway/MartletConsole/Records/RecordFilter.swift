@@ -28,9 +28,10 @@ struct RecordFilter: Sendable {
     }
     struct Term: Sendable, Equatable {
         let part: Part
-        /// Lower case unless `isWhole`.
+        /// The bytes to match, in lower case for a substring search and unchanged for an exact
+        /// match.
         let text: [UInt8]
-        /// Nil for a term that requires an exact match.
+        /// The prepared substring search; nil for a term that requires an exact match.
         private let search: ByteSearch?
 
         init(part: Part, text: [UInt8], isWhole: Bool) {
@@ -104,7 +105,8 @@ struct RecordFilter: Sendable {
         return Term(part: part, text: isWhole ? Array(text.utf8) : lowered(text), isWhole: isWhole)
     }
 
-    /// Returns nil if `name` is not a part; the colon or equals sign is then ordinary text.
+    /// Parses the prefix of a filter term, such as `key` or `header.NAME`. Returns nil if it names
+    /// no part of a record; the colon or equals sign is then ordinary text.
     private static func part(_ name: Substring) -> Part? {
         switch name {
         case "key": return .key

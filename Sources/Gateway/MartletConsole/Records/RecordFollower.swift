@@ -5,9 +5,9 @@ import Synchronization
 
 /// Streams a topic's records as they are produced.
 struct RecordFollower: Sendable {
-    /// The maximum number of concurrent followers, each of which has its own consumer.
+    /// The maximum number of concurrent live record streams, each of which has its own consumer.
     static let maxCount = 300
-    /// The current number of followers.
+    /// The number of live record streams that are open.
     static let count = Atomic(0)
 
     /// The maximum number of records per event. The newest are sent; the rest are only counted.

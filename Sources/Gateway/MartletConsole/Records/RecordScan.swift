@@ -9,11 +9,12 @@ struct RecordScan {
     /// The number of records in a chunk across all partitions, which bounds memory use.
     private static let initialChunkRecords = 5_000
     private static let maxChunkRecords = 100_000
-    /// The chunk size without a filter.
+    /// The maximum number of records read at once, across all partitions, by a search without a
+    /// filter.
     private static let unfilteredChunkRecords = 20_000
     /// The maximum number of bytes of a key, value or header that a list shows.
     static let shownBytes = 4096
-    /// No new chunk is started after this time.
+    /// The time after which a search returns its results so far, instead of reading more records.
     private static let timeout = Duration.seconds(1)
 
     /// A record that matches the filter.
@@ -21,7 +22,8 @@ struct RecordScan {
         let partition: Int32
         let offset: Int64
         let timestamp: Int64
-        /// Nil once `maxKeptBytes` is reached; the record is read again if it is returned.
+        /// The record as displayed. Nil if the memory limit for kept matches was reached; the
+        /// record is then fetched again if it is returned.
         var shown: DisplayedRecord?
     }
 
@@ -58,7 +60,8 @@ struct RecordScan {
         var chunkRecords = Self.initialChunkRecords
         repeat {
             let requested = limit - given.count
-            // The newest records may all be in one partition.
+            // Without a filter, read the full requested count from each partition, because the
+            // newest records may all be in one.
             let width =
                 filter.isEmpty
                 ? min(requested, Self.unfilteredChunkRecords / max(1, rest.count))
@@ -149,6 +152,9 @@ struct RecordScan {
         return given
     }
 
+    /// Removes the searched offsets (`part`) from a partition's remaining range, but keeps the
+    /// offsets from the first match that was not returned.
+    ///
     /// - Parameter left: the matches in `part` that were not returned.
     private mutating func shrink(
         _ number: Int32, _ part: Range<Int64>, _ left: [Match]

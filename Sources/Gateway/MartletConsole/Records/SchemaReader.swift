@@ -17,7 +17,7 @@ package struct SchemaSource: Sendable {
     /// The registry's storage topic. If it does not exist, no data has a schema, and the registry
     /// is not queried, since it would create the topic.
     let topic: String
-    /// Returns nil while the registry is unavailable.
+    /// Returns the decoder for data with a schema, or nil while the registry is unavailable.
     let reader: @Sendable () async throws -> SchemaReader?
 
     package init(

@@ -2,7 +2,7 @@ import Hummingbird
 import NIOCore
 import RESTCore
 
-/// What a route accepts as a request body.
+/// The size limits for a route's request body.
 struct BodyLimits: Sendable {
     /// The maximum number of JSON values in a body of the REST API or the registry.
     static let defaultMaxValues = 250_000
@@ -16,13 +16,15 @@ struct BodyLimits: Sendable {
 
 /// Estimates of the memory that a request needs, in bytes.
 enum MemoryCost {
-    /// For each byte of a body that is being read: a buffer doubles as it grows.
+    /// The memory per byte of a body that is being received: its buffer doubles as it grows.
     static let perBufferedByte = 2
-    /// For each byte of a body that is being processed: the buffer, and two copies of its data.
+    /// The memory per byte of a body that is being processed: the buffer, and two copies of its
+    /// data.
     static let perProcessedByte = 4
-    /// For each value in a parsed JSON tree.
+    /// The memory in bytes per value of a parsed JSON tree.
     static let perValue = 128
-    /// For each record: its place in the request, in the producer and in the response.
+    /// The memory overhead in bytes per produced record, in the request, the producer and the
+    /// response.
     static let perRecord = 512
 }
 
@@ -43,7 +45,8 @@ extension Request {
             }
             cost += count * MemoryCost.perValue
         } else {
-            // Every record is an object, so this is an upper bound.
+            // Count opening braces as an upper bound on the records, each of which is a JSON
+            // object.
             let objects = bytes.count { $0 == UInt8(ascii: "{") }
             cost += min(objects, ProduceBody.maxRecords) * MemoryCost.perRecord
         }

@@ -26,7 +26,7 @@ final class MemoryBudget: Sendable {
         var total = 0
         /// The reservation that may exceed the limit.
         var overdrawn: Int?
-        /// In ascending order of `id`.
+        /// The reservations that are waiting for memory, oldest (lowest `id`) first.
         var waiters: [Waiter] = []
 
         mutating func set(_ id: Int, to bytes: Int) {

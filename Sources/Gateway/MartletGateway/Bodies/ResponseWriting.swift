@@ -30,7 +30,8 @@ private struct SlicingWriter: ResponseBodyWriter {
         while rest.readableBytes > 0,
             let slice = rest.readSlice(length: min(rest.readableBytes, Self.sliceBytes))
         {
-            // A slice would keep the whole buffer alive while it waits in the channel.
+            // Copy the slice, which would otherwise keep the whole buffer alive while it waits in
+            // the channel.
             let copy = ByteBuffer(bytes: slice.readableBytesView)
             try await inTime { try await $0.write(copy) }
         }

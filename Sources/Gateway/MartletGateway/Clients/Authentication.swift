@@ -6,8 +6,8 @@ import Synchronization
 /// A successful check is trusted for a few seconds, and concurrent requests share one check. A
 /// rejection is final: a later request with the same credentials gets a new instance.
 final class Authentication: Sendable {
-    /// How long a successful check is trusted. With the time that the next check takes, a changed
-    /// password has to take effect within 5 s.
+    /// How long a successful credential check is cached. Together with the duration of the next
+    /// check, it must let a password change take effect within 5 s.
     static let defaultValidity = Duration.seconds(3)
 
     /// Verifies the credentials; throws 401 if they are rejected.
@@ -19,7 +19,8 @@ final class Authentication: Sendable {
         var rejection: RESTError?
         var observers: [Int: @Sendable (RESTError) -> Void] = [:]
         var nextObserver = 0
-        /// Repeats the check while there are observers.
+        /// The task that periodically rechecks the credentials while a stream, a long poll or a
+        /// consumer instance is observing them.
         var monitor: Task<Void, Never>?
     }
 
@@ -54,7 +55,8 @@ final class Authentication: Sendable {
     }
 
     private func run(_ check: Check) async -> RESTError? {
-        // The password may change while the response is in flight, so time counts from here.
+        // Count the validity from the start of the check, because the password may change while the
+        // check is in flight.
         let end = ContinuousClock.now + validity
         var failure: RESTError?
         do { try await check() } catch { failure = error }
@@ -128,7 +130,8 @@ final class Authentication: Sendable {
                     throw CancellationError()
                 })
         } catch { result = .failure(error) }
-        // Another observer may have ended the operation first, by closing its consumer.
+        // Report a credential rejection in preference to the operation's result: the rejection may
+        // have ended the operation indirectly, by closing its consumer.
         if let rejection = state.withLock({ $0.rejection }) { throw rejection }
         return try result.get()
     }

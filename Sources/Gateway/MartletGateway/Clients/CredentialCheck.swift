@@ -7,8 +7,8 @@ import Synchronization
 /// connections open when a password changes, so a request on one of those proves nothing.
 final class CredentialCheck: Sendable {
     private let access: ClientAccess
-    /// The broker of the last successful check, then the others that it listed. They keep checks
-    /// working while the bootstrap servers are offline.
+    /// The brokers to try first: the one that last accepted credentials, then the others in its
+    /// metadata. They keep checks working while the bootstrap servers are offline.
     private let knownBrokers = Mutex<[BrokerAddress]>([])
 
     init(_ access: ClientAccess) { self.access = access }

@@ -57,7 +57,7 @@ final class IdleTable<Key: Hashable & Sendable, Value: Sendable>: Sendable {
 
     func leave(_ key: Key) {
         state.withLock { state in
-            // The value that was entered may have been removed and replaced since.
+            // The entry may have been removed or replaced since `enter`, so its use count can be 0.
             guard let uses = state.entries[key]?.uses else { return }
             state.entries[key]?.uses = max(0, uses - 1)
             state.entries[key]?.idleSince = .now

@@ -4,8 +4,8 @@ import KafkaSecurity
 import KafkaText
 import MartletClient
 
-/// A permission that the gateway checks explicitly, because none of the user's Kafka requests would
-/// check it in time.
+/// A permission that the gateway checks explicitly, because the broker would enforce it too late or
+/// not at all, as for schemas that are served from memory.
 enum Permission: Hashable {
     case read(UTF8Key)
     case alterCluster

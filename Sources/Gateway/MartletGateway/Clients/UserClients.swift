@@ -7,7 +7,7 @@ import Synchronization
 /// The clients that act on behalf of one user, each created on first use.
 final class UserClients: Sendable {
     let access: ClientAccess
-    /// Nil for the gateway's own credentials.
+    /// The user's credentials; nil if the clients use the gateway's own.
     let login: BasicCredentials?
     let authentication: Authentication
     let fetch: SharedFetch

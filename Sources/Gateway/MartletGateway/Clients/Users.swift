@@ -4,7 +4,7 @@ import RESTCore
 struct Users: Sendable {
     private let access: ClientAccess
     private let credentials: CredentialCheck
-    /// By credentials; nil for the gateway's own.
+    /// The cached Kafka clients, by user credentials. The nil key holds the gateway's own clients.
     private let table: IdleTable<BasicCredentials?, UserClients>
 
     init(_ access: ClientAccess, idleTimeout: Duration) {
@@ -20,7 +20,8 @@ struct Users: Sendable {
         for login: BasicCredentials?, _ body: (UserClients) async throws -> Value
     ) async throws -> Value {
         try access.check(login)
-        // A background check may have rejected a password that has been set again since.
+        // Evict cached clients whose credentials were rejected, so that they are checked again: the
+        // password may have been restored since.
         if access.authenticatesUsers { table.evict(login) { $0.authentication.isRejected } }
         guard let clients = table.enter(login, orAdd: { newClients(login) }) else {
             throw RESTError(503, "The gateway is stopping")

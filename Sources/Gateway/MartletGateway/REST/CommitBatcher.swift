@@ -8,7 +8,7 @@ import RESTCore
 /// Batches the auto-commits of manually assigned instances. They are not group members, so one
 /// request can commit for all of a user's instances in a group (ADR 22).
 actor CommitBatcher {
-    /// A group as used by one user.
+    /// A consumer group ID together with the credentials of the user who commits to it.
     struct Group: Hashable, Sendable {
         let id: UTF8Key
         let login: BasicCredentials?
@@ -33,7 +33,7 @@ actor CommitBatcher {
         let group = instance.group
         if waiting[group] == nil {
             Task {
-                // This task is never cancelled.
+                // The sleep cannot throw, because this task is never cancelled.
                 try? await Task.sleep(for: delay)
                 await settle(group)
                 begin(group)

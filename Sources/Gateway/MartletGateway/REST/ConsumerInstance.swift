@@ -17,7 +17,7 @@ struct ConsumerName: Hashable, Sendable {
     }
 }
 
-/// A consumer that persists across requests.
+/// A REST Proxy v2 consumer instance: a Kafka consumer that persists across HTTP requests.
 ///
 /// With auto-commit, the records of a read are committed within `auto.commit.interval.ms` of the
 /// next read, when partitions are revoked, and on close. A client that fails before its next read
@@ -25,7 +25,7 @@ struct ConsumerName: Hashable, Sendable {
 actor ConsumerInstance {
     struct Options: Sendable {
         var format = EmbeddedFormat.binary
-        /// Set only for formats that use schemas.
+        /// The decoder for keys and values with a schema; nil for the binary and JSON formats.
         var schemas: SchemaRecords?
         var timeout = Duration.seconds(1)
         var minBytes = 1
@@ -36,7 +36,7 @@ actor ConsumerInstance {
     nonisolated let group: CommitBatcher.Group
     private let settings: ConsumerSettings
     private let log: Logger
-    /// Created by the first subscription or assignment.
+    /// The Kafka consumer, which is created by the first subscription or assignment.
     private var reader: SharingConsumer?
     private var consumer: Consumer? { reader?.consumer }
     private let fetch: SharedFetch
@@ -48,15 +48,16 @@ actor ConsumerInstance {
     private var rest: ConsumerBatch?
     /// The uncommitted position of each partition after the records returned so far.
     private var read: [TopicPartition: CommittedOffset] = [:]
-    /// The value of `read` when the last read began. Requesting more records acknowledges those.
+    /// The offsets that can be auto-committed: the positions when the latest read request started.
+    /// By requesting more records, the client acknowledges the earlier ones.
     private var handled: [TopicPartition: CommittedOffset] = [:]
     /// The delayed auto-commit of a group member.
     private var committer: Task<Void, Never>?
-    /// Whether this manually assigned instance is registered for the next joint commit.
+    /// Whether this manually assigned instance is registered for its group's next batched commit.
     private var awaitsBatchedCommit = false
     private var isReading = false
     private var isClosed = false
-    /// Ends the observation of the owner's credentials.
+    /// Stops the periodic recheck of the credentials of the user who created the instance.
     private var stopObserving: (@Sendable () -> Void)?
 
     init(
@@ -196,7 +197,8 @@ actor ConsumerInstance {
         recordCommitted(offsets)
     }
 
-    /// Returns this instance's offsets for the joint commit that is starting.
+    /// Removes and returns the offsets that this instance contributes to its group's batched
+    /// commit.
     func joinBatchedCommit() -> [TopicPartition: CommittedOffset] {
         awaitsBatchedCommit = false
         guard topics.isEmpty else { return [:] }
@@ -215,9 +217,9 @@ actor ConsumerInstance {
         return try await consumer.committed(partitions ?? consumer.assignment)
     }
 
-    /// Schedules an auto-commit. The delay is jittered per member and group, because one record may
-    /// wake thousands. It is late in the interval, because each commit delays the node's other
-    /// clients.
+    /// Schedules an auto-commit after 80 to 100% of `auto.commit.interval.ms`. The jitter spreads
+    /// the commits of the thousands of instances that one record may wake. The delay is long
+    /// because each commit slows the node's other clients.
     private func commitSoon() async {
         handled = read
         guard options.commitsAutomatically, !read.isEmpty else { return }
@@ -237,12 +239,13 @@ actor ConsumerInstance {
     }
 
     private func commitAutomatically(_ offsets: [TopicPartition: CommittedOffset]) async {
-        // After a rejection, the last read may have ended in a 401 instead of its records.
+        // Do not auto-commit once the credentials are rejected: the last read may have returned a
+        // 401 instead of its records.
         guard options.commitsAutomatically, consumer != nil, !authentication.isRejected else {
             return
         }
         do { try await commit(offsets) } catch {
-            // Another member will receive the records again.
+            // Only log the failure: the uncommitted records will be delivered again.
             log.info("A consumer instance of \(group.id) failed to commit offsets: \(error)")
         }
     }

@@ -3,7 +3,8 @@ import Synchronization
 /// Collects responses that complete in any order and delivers them in request order.
 final class OrderedResponseQueue<Element: Sendable>: Sendable {
     private struct State {
-        /// Nil while a response is pending. Entries before `taken` have been delivered.
+        /// One slot per request, nil while its response is pending. Slots before `taken` have been
+        /// delivered.
         var elements: [Element?] = []
         /// The sequence number of the first entry of `elements`.
         var first = 0

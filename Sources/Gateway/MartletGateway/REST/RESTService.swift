@@ -14,12 +14,12 @@ final class RESTService: Sendable {
     let access: ClientAccess
     let log: Logger
     let users: Users
-    /// Shared with the registry and the console.
+    /// The memory budget for requests in flight, which the registry and the console share.
     let budget = MemoryBudget()
     let commits: CommitBatcher
     let instances: IdleTable<ConsumerName, ConsumerInstance>
     private let registry: GatewayPart
-    /// Cached after the first lookup.
+    /// The Kafka cluster ID, cached after the first lookup.
     private let clusterID = Mutex<String?>(nil)
 
     init(
@@ -56,8 +56,8 @@ final class RESTService: Sendable {
 
         func admin() throws(ClientError) -> Admin { try clients.admin() }
 
-        /// Reads the body, then verifies the credentials again: the client decides how long the
-        /// body takes to arrive.
+        /// Reads the body, then verifies the credentials again: they may have been revoked while a
+        /// slow client sent it.
         func body(_ limits: BodyLimits) async throws(RESTError) -> [UInt8] {
             let bytes = try await http.readBody(limits, reserving: memory)
             try await clients.authentication.verify()
@@ -104,7 +104,8 @@ final class RESTService: Sendable {
         let base = "\(settings.address.scheme)://\(http.head.authority ?? "localhost")"
         let operation = request.route.operation
         if operation == .page || operation == .proxy(.root) {
-            // These need no credentials, but wrong ones are rejected as on every other route.
+            // The OpenAPI document and `/` need no credentials, but wrong ones are rejected as on
+            // every other route.
             if access.authenticatesUsers, let login = try http.login() {
                 try await users.acting(for: login) { _ in }
             }

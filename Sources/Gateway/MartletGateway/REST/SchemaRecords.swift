@@ -9,8 +9,8 @@ import SchemaRegistry
 struct SchemaRecords: Sendable {
     /// The maximum number of JSON values in a key or value that has a schema.
     static let maxValues = 1_000_000
-    /// The bytes of encoded keys and values beyond which a v2 request is not encoded any further.
-    /// Default values can make a record much larger than its JSON.
+    /// The size in bytes of the encoded keys and values at which a v2 produce request fails with
+    /// 413. Schema defaults can make a record much larger than its JSON.
     static let maxEncodedBytes = 64 << 20
 
     let registry: RegistryResponder
@@ -118,7 +118,7 @@ struct SchemaRecords: Sendable {
         _ json: [UInt8]?, _ codec: SchemaCodec, _ path: String,
         _ budget: SchemaBudget = SchemaBudget()
     ) throws(RESTError) -> [UInt8]? {
-        // Every value takes at least one byte.
+        // Count the JSON values only if the text is long enough to exceed the limit.
         if let json, json.count > maxValues, case let count = JSONValueCount.count(in: json),
             count > maxValues
         {

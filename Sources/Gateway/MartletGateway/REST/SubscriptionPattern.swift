@@ -25,7 +25,7 @@ final class SubscriptionPattern: Sendable {
                 "topic_pattern has \(text.utf8.count) bytes; the limit is \(Self.maxBytes). "
                     + "Subscribe to a list of topics instead")
         }
-        // Compiled alone first, because the group around it would balance `a)(b`.
+        // Validate the pattern alone first: the anchoring group would make `a)(b` look balanced.
         _ = try Self.compile(text)
         state = Mutex(State(pattern: try Self.compile("^(?:\(text))$")))
     }
@@ -36,7 +36,7 @@ final class SubscriptionPattern: Sendable {
         }
     }
 
-    /// The 422 for a pattern that has exceeded `maxSteps`; it matches no topic from then on.
+    /// The 422 error, once matching has exceeded `maxSteps`. The pattern then matches no topic.
     var failure: RESTError? { state.withLock { $0.failure } }
 
     /// Returns whether the pattern matches all of `topic`.

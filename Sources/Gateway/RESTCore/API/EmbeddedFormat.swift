@@ -1,14 +1,14 @@
 /// The encoding of keys and values in v2 bodies.
 public enum EmbeddedFormat: String, Sendable, CaseIterable {
-    /// As JSON.
+    /// Keys and values are embedded as JSON.
     case json
-    /// As a base64 string.
+    /// Keys and values are Base64 strings.
     case binary
     case avro
     case jsonSchema = "jsonschema"
     case protobuf
 
-    /// `application/vnd.kafka.json.v2+json`
+    /// The format's media type, such as `application/vnd.kafka.json.v2+json`.
     public var contentType: String { "application/vnd.kafka.\(rawValue).v2+json" }
 
     /// Whether the format requires a schema registry.

@@ -28,7 +28,7 @@ package enum JSONValueCount {
 }
 
 extension RESTError {
-    /// 413: `subject` has more JSON values than `limit`.
+    /// Returns the 413 error for a body, key or value that has more than `limit` JSON values.
     package static func tooManyValues(_ subject: String, count: Int, limit: Int) -> RESTError {
         RESTError(
             413,

@@ -27,16 +27,16 @@ public struct RESTError: Error, Sendable, Equatable {
 }
 
 extension RESTError {
-    /// 404: there is no such path.
+    /// The 404 error for a path that matches no route.
     public static let routeNotFound = RESTError(
         404, "HTTP 404 Not Found: GET /openapi.json lists all routes")
 
-    /// 404, 40401
+    /// Returns the error for an unknown topic: HTTP 404, error code 40401.
     public static func topicNotFound(_ name: String) -> RESTError {
         RESTError(404, 40401, "Topic \(name) not found. GET /topics lists all topics")
     }
 
-    /// 404, 40402
+    /// Returns the error for an unknown partition: HTTP 404, error code 40402.
     public static func partitionNotFound(_ number: Int32, of topic: String) -> RESTError {
         RESTError(
             404, 40402,
@@ -45,7 +45,7 @@ extension RESTError {
         )
     }
 
-    /// 404, 40403
+    /// Returns the error for an unknown consumer instance: HTTP 404, error code 40403.
     public static func consumerNotFound(_ instance: String, in group: String) -> RESTError {
         RESTError(
             404, 40403,
@@ -53,7 +53,7 @@ extension RESTError {
                 + "expired. Create one with POST /consumers/\(group)")
     }
 
-    /// 409, 40902
+    /// Returns the error for a consumer instance name that is in use: HTTP 409, error code 40902.
     public static func consumerExists(_ instance: String, in group: String) -> RESTError {
         RESTError(
             409, 40902,
@@ -61,7 +61,8 @@ extension RESTError {
                 + "or delete it first")
     }
 
-    /// 406, 40601
+    /// Returns the error for an `Accept` header that does not match the consumer instance's format:
+    /// HTTP 406, error code 40601.
     public static func wrongFormat(_ requested: EmbeddedFormat, of own: EmbeddedFormat) -> RESTError
     {
         RESTError(
@@ -70,7 +71,8 @@ extension RESTError {
                 + "\(requested.rawValue): send Accept: \(own.contentType)")
     }
 
-    /// 422, 42203: a key or value that does not fit its format.
+    /// Returns the error for a key or value that does not fit its format: HTTP 422, error code
+    /// 42203.
     public static func invalidData(_ path: String, _ reason: String) -> RESTError {
         RESTError(422, 42203, "\(path): \(reason)")
     }

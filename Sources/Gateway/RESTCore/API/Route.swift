@@ -22,7 +22,8 @@ public struct Route: Sendable {
         let example: JSONValue
         var contentTypes = ["application/json"]
         var isRequired = true
-        /// Whether a dedicated reader parses the body as it arrives.
+        /// Whether the route's handler reads and parses the body itself, as for produced records,
+        /// instead of receiving it validated against `shape`.
         public var isStreamed = false
 
         init(_ shape: Shape, _ example: JSONValue) {
@@ -34,7 +35,7 @@ public struct Route: Sendable {
     /// The response on success.
     struct Reply: Sendable {
         let status: Int
-        /// Nil for no body.
+        /// An example body for the OpenAPI document; nil if the response has no body.
         let example: JSONValue?
         var contentType: String
 
@@ -54,7 +55,6 @@ public struct Route: Sendable {
     let query: [Parameter]
     public let body: Body?
     let reply: Reply
-    /// The parameters of the path.
     let pathParameters: [Parameter]
     /// The literal path segments, with nil for each parameter.
     private let parts: [String?]

@@ -114,7 +114,7 @@ extension Shape {
 }
 
 extension Shape: CustomStringConvertible {
-    /// A phrase for error messages, such as `a whole number`.
+    /// The expected type as a phrase for error messages, such as `an array`.
     public var description: String {
         switch self {
         case .text: "a string"
@@ -144,7 +144,7 @@ extension JSONValue {
         switch self {
         case .string(let text): text
         case .boolean(let value): value ? "true" : "false"
-        // Java writes a parsed number, so `1.50` and `15e-1` both become `1.5`.
+        // Format the parsed number as Java does, so that `1.50` and `15e-1` both become `1.5`.
         case .number(let text) where text.contains(where: ".eE".contains): double.map(javaText)
         case .number(let text): int64.map { "\($0)" } ?? text
         default: nil

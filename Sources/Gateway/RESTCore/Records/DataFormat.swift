@@ -61,7 +61,8 @@ enum EmbeddedJSON {
         } catch { return nil }
     }
 
-    /// - Throws: for a number with a leading zero, which the reader accepts.
+    /// Removes the whitespace outside strings. Throws for a number with a leading zero, which is
+    /// invalid JSON although the parser accepts it.
     private static func compact(_ text: Span<UInt8>) throws(DataError) -> [UInt8] {
         var result: [UInt8] = []
         result.reserveCapacity(text.count)

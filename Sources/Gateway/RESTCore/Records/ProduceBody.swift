@@ -6,7 +6,8 @@ public struct ProduceBody: Sendable {
     /// The maximum number of records in one request.
     package static let maxRecords = 250_000
 
-    /// If the format uses schemas, keys and values are still the request's JSON.
+    /// The records to produce. If the format uses schemas, their keys and values are still the
+    /// request's JSON, and are encoded later.
     public private(set) var records: [ProducerRecord] = []
     public private(set) var keySchema: SchemaChoice?
     public private(set) var valueSchema: SchemaChoice?
@@ -154,7 +155,7 @@ extension JSONReader {
     mutating func integer(in range: ClosedRange<Int64>) -> Int64? {
         guard peek() &- UInt8(ascii: "0") < 10 else { return nil }
         let start = position
-        // The caller reads a malformed number again and reports the error.
+        // On a malformed number, rewind, so that the caller parses it again and reports the error.
         if let value = try? number().small, range.contains(value) { return value }
         position = start
         return nil

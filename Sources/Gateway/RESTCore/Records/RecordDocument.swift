@@ -7,7 +7,8 @@ import KafkaSecurity
 /// `{"partition_id":0,"headers":[…],"key":{"type":"STRING","data":"…"},"value":{…}}`.
 public struct RecordDocument: Sendable, Equatable {
     public var record: ProducerRecord
-    /// Nil if the document has no key. `valueFormat` is analogous.
+    /// The `type` of the key; nil if the document has no key or omits its type. `valueFormat` is
+    /// the same for the value.
     public var keyFormat: DataFormat?
     public var valueFormat: DataFormat?
     /// The schema of a key that has not been encoded from JSON yet. `valueSchema` is analogous.
@@ -107,7 +108,7 @@ public struct RecordDocument: Sendable, Equatable {
             case "headers": record.headers = try Self.headers(&reader, path)
             case "timestamp": record.timestamp = try Self.timestamp(&reader, path)
             case "id" where hasID: try reader.ignore()
-            // Clients may send the document's own length.
+            // Ignore `original_size`, in which clients may send the document's length.
             case "original_size": try reader.ignore()
             default:
                 throw RESTError(

@@ -7,7 +7,8 @@ public struct ACLFields: Sendable, Equatable {
     public var name: String?
     /// Nil matches any pattern type, unless `matches` is set.
     public var pattern: ACLPattern?
-    /// In a filter, selects the ACLs of every pattern that applies to the name.
+    /// Whether the filter's pattern type is MATCH, which selects every ACL that applies to the
+    /// name: literal, wildcard or prefixed.
     public var matches = false
     public var principal: String?
     public var host: String?

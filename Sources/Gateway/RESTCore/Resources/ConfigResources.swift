@@ -8,7 +8,7 @@ public enum ConfigScope: Sendable, Hashable {
     case topic
 }
 
-/// One config as v3 shows it.
+/// A config entry as the REST API v3 returns it.
 public struct ConfigItem: Sendable {
     /// One possible source of a config's value.
     public struct Synonym: Sendable {

@@ -67,7 +67,7 @@ extension RegistryState {
     }
 
     private func freeID(in context: String) throws(RegistryError) -> Int {
-        // Clients store the ID in four bytes.
+        // IDs are limited to `Int32`, because the wire format stores them in four bytes.
         let highest = highestID(in: context)
         guard highest < Int32.max else {
             throw RegistryError(50001, "Context \(context) has run out of schema IDs")
@@ -92,7 +92,8 @@ extension RegistryState {
             ])
             records += self.records(.context(context), value.bytes)
         }
-        // The new version supersedes soft-deleted versions of the same schema.
+        // Write tombstones for earlier soft-deleted versions of the same schema, unless they are
+        // referenced.
         for old in subjects[new.subject] ?? []
         where old.isDeleted && old.id == new.id && old.version < new.version
             && referrers(of: old.location, includesDeleted: true).isEmpty
@@ -136,7 +137,8 @@ extension RegistryState {
             let value = content.metadata?["properties"]?[group]
             versions.removeAll { $0.content.metadata?["properties"]?[group] != value }
         }
-        // One budget for all versions, so that their number does not multiply the allowance.
+        // Share one limit on parsing and comparison work among all versions, so that more versions
+        // do not allow more work.
         let budget = SchemaBudget()
         for version in versions.reversed().prefix(level.isTransitive ? .max : 1) {
             let old = try parse(version.content, of: version.subject, budget: budget)
@@ -168,7 +170,8 @@ extension RegistryState {
     ) -> RegisteredSchema? {
         let versions = (subjects[subject] ?? []).filter { includesDeleted || !$0.isDeleted }
         if let same = versions.last(where: { $0.content == content }) { return same }
-        // A client may have inlined the schemas that the registered one references.
+        // Also match Avro versions with their references resolved, because the client may have
+        // inlined the referenced schemas.
         guard content.language == .avro, content.references.isEmpty else { return nil }
         let budget = SchemaBudget()
         return versions.last { version in
@@ -193,7 +196,8 @@ extension RegistryState {
     ) throws(RegistryError) -> RegisteredSchema {
         let settings = settings(of: subject)
         let last = live(subject).last
-        // Clients need not resend metadata inherited from an earlier version or from settings.
+        // Try the schema as sent, then with the metadata and rules that it would inherit from the
+        // previous version or the config, which clients need not resend.
         var found: RegisteredSchema?
         for given in [request.content, settings.completed(request.content, after: last)]
         where found == nil {

@@ -18,7 +18,8 @@ extension RegistryState {
         }
         var settings = configs[subject?.key] ?? JSONObject()
         for member in request.members {
-            // Requests and responses use different names for this setting.
+            // Requests call this setting `compatibility`; records and responses use
+            // `compatibilityLevel`.
             let name = member.name == "compatibility" ? "compatibilityLevel" : member.name
             guard SubjectSettings.names.contains(name) else { continue }
             settings[name] = member.value == .null ? nil : member.value
@@ -52,6 +53,8 @@ extension RegistryState {
             records(.config(subject?.text), nil), SubjectSettings(object: old).json)
     }
 
+    /// Sets the mode (such as READONLY or IMPORT) of a subject, a context, or the whole registry.
+    ///
     /// - Parameter force: whether to allow IMPORT even if schemas exist.
     func setMode(
         of subject: SubjectName?, _ request: JSONValue, force: Bool

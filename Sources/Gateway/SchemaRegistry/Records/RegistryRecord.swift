@@ -25,7 +25,8 @@ enum RecordKey: Sendable, Hashable {
     case deleteSubject(String)
     case clearSubject(String?)
     case context(String)
-    /// Written to find the topic's end.
+    /// The key of a record without effect, which a writer appends and reads back to catch up with
+    /// the topic.
     case noop
     /// A key type from another version of Confluent's registry, which is ignored.
     case unknown

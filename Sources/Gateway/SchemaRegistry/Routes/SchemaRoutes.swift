@@ -1,7 +1,7 @@
 import KafkaText
 import SchemaLanguages
 
-/// `/schemas…` and `/compatibility…`
+/// The schema registry's routes under `/schemas` and `/compatibility`.
 extension RegistryRoutes {
     func schemas(
         _ request: RegistryRequest, _ state: RegistryState

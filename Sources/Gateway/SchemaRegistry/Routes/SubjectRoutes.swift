@@ -1,7 +1,7 @@
 import KafkaText
 import SchemaLanguages
 
-/// `/subjects…`
+/// The schema registry's routes under `/subjects`.
 extension RegistryRoutes {
     func subjects(
         _ request: RegistryRequest, _ state: RegistryState
@@ -148,7 +148,7 @@ extension RegistryState {
         }.sorted()
     }
 
-    /// A version of a subject.
+    /// Returns a subject's version by number or as `latest`. Throws 404 if it does not exist.
     func version(
         _ name: VersionName, of subject: SubjectName, includesDeleted: Bool,
         isLatestDeleted: Bool = false
@@ -182,7 +182,7 @@ extension RegistryState {
         }
     }
 
-    /// A version as the API shows it.
+    /// Returns the JSON response for a schema version: its subject, version, ID and content.
     func json(
         _ schema: RegisteredSchema, _ request: RegistryRequest,
         budget: SchemaBudget = SchemaBudget()

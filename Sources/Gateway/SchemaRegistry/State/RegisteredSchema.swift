@@ -73,7 +73,7 @@ struct SchemaContent: Sendable, Hashable {
         "disabled",
     ]
 
-    /// Hashes the names and values in sequence.
+    /// Adds the names and values of a schema's metadata or rule set to the MD5 hash for its GUID.
     private static func add(_ value: JSONValue, to hash: inout Insecure.MD5) {
         switch value {
         case .string(let text): hash.update(data: Array(text.utf8))
@@ -82,7 +82,8 @@ struct SchemaContent: Sendable, Hashable {
         case .object(let object) where object["kind"] != nil || object["expr"] != nil:
             for key in ruleKeys { object[key].map { add($0, to: &hash) } }
         case .object(let object):
-            // Clients store guids, so the order of names stays that of `String`; bytes break ties.
+            // Keep sorting names as `String`s, with bytes breaking ties: another order would change
+            // GUIDs that clients have stored.
             let members = object.members.sorted {
                 ($0.name, UTF8Key($0.name)) < ($1.name, UTF8Key($1.name))
             }

@@ -8,9 +8,11 @@ package struct RegistryState: Sendable {
     private(set) var places: [ContextID: [SubjectVersion]] = [:]
     private var ids: [ContentKey: Int] = [:]
     private var guids: [String: [ContextID]] = [:]
-    /// The schemas that may refer to a schema; `referenced(by:in:)` decides.
+    /// For each schema version, the versions that may reference it. Unicode-equivalent subjects
+    /// share an entry, so `referenced(by:in:)` must confirm each candidate.
     private var referrers: [MergedVersion: Set<SubjectVersion>] = [:]
-    /// The registered places, for references that earlier releases stored in another spelling.
+    /// The registered versions, grouped by Unicode-equivalent subject name. It resolves references
+    /// that earlier releases stored with a differently normalized name.
     private var mergedVersions: [MergedVersion: [SubjectVersion]] = [:]
     private var highestIDs: UTF8Dictionary<Int> = [:]
     /// The contexts, excluding the default one.
@@ -37,7 +39,8 @@ package struct RegistryState: Sendable {
         }
     }
 
-    /// A place as earlier releases compared it: Unicode-equivalent subjects are the same.
+    /// A subject and version, compared as earlier releases did: Unicode-equivalent subject names
+    /// are equal.
     private struct MergedVersion: Hashable {
         let subject: String
         let version: Int

@@ -37,7 +37,7 @@ package struct SubjectName: Sendable, Hashable {
             ? SubjectName(context: context, name: text) : other
     }
 
-    /// Whether it stands for all subjects of its context.
+    /// Whether this names a whole context, such as `:.staging:`, instead of one subject.
     var isContext: Bool { name.isEmpty }
 
     /// The context as a subject prefix; empty for the default context.
@@ -76,6 +76,6 @@ extension SubjectName: CustomStringConvertible, Comparable {
         hasher.combine(UTF8Key(name))
     }
 
-    /// The key of its settings and mode.
+    /// The dictionary key under which the subject's config and mode are stored.
     var key: UTF8Key { UTF8Key(text) }
 }

@@ -58,7 +58,7 @@ extension RESTService {
         }
         var settings: ConsumerSettings = try access.settings(for: call.clients.login) {
             $0.group = GroupSettings(id: group)
-            // There may be thousands of instances.
+            // Keep the fetch buffers small, because there may be thousands of instances.
             $0.bufferBytes = 1 << 20
             $0.fetchMaxBytes = 1 << 20
             $0.partitionMaxBytes = 256 << 10
@@ -80,7 +80,8 @@ extension RESTService {
         let instance = ConsumerInstance(settings, options, call.clients, commits, log: log)
         let key = ConsumerName(group: group, instance: name)
         guard instances.add(key, instance) else { throw RESTError.consumerExists(name, in: group) }
-        // Otherwise it would keep its name and its partitions until the idle timeout.
+        // Delete the instance as soon as its owner's credentials are rejected. It would otherwise
+        // keep its name and its partitions until the idle timeout.
         await instance.observeCredentials { [instances, weak instance] in
             instances.evict(key) { $0 === instance }
         }
@@ -202,7 +203,8 @@ extension RESTService {
         func option(_ name: String) -> Int64? {
             call.request.option(name).flatMap { Int64($0) }.flatMap { $0 > 0 ? $0 : nil }
         }
-        // The user may have lost the right to read schemas since the instance was created.
+        // Check again that the user may read schemas: the ACLs may have changed since the instance
+        // was created.
         if format.needsRegistry { _ = try await schemas(call.clients) }
         let timeout = option("timeout").map { Duration.milliseconds($0) }
         let maxBytes = Int(min(option("max_bytes") ?? Self.defaultResponseBytes, 64 << 20))

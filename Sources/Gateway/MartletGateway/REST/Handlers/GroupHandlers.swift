@@ -126,7 +126,7 @@ extension GroupDescription {
             coordinator: coordinator.rawValue)
     }
 
-    /// - Throws: 404.
+    /// Returns the group member named in the request's path. Throws 404 if there is none.
     fileprivate func member(_ call: RESTService.Call) throws(RESTError) -> Member {
         let name = call.request.name("consumer_id")
         guard let member = members.first(where: { $0.id.hasSameBytes(as: name) }) else {

@@ -44,7 +44,7 @@ extension RESTService {
         }
     }
 
-    /// - Throws: 404, 40401.
+    /// Describes a topic. Throws 404 with error code 40401 if it does not exist.
     func known(_ name: String, _ admin: Admin) async throws -> TopicDescription {
         do { return try await describe(name, admin) } catch let error as ClientError {
             guard error.indicatesMissingTopic else { throw error }
@@ -52,7 +52,8 @@ extension RESTService {
         }
     }
 
-    /// - Throws: 404, 40401 or 40402.
+    /// Describes a partition. Throws 404, with error code 40401 for an unknown topic or 40402 for
+    /// an unknown partition.
     private func known(
         _ name: String, _ number: Int32, _ admin: Admin
     ) async throws -> TopicDescription.Partition {

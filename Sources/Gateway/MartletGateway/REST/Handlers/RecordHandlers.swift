@@ -43,7 +43,8 @@ extension RESTService {
                 if error.indicatesMissingTopic { throw RESTError.topicNotFound(topic) }
                 throw error
             }
-            // This throws a more specific error if the topic is missing.
+            // After a metadata timeout, describe the topic, which throws a 404 if it does not
+            // exist.
             _ = try await known(topic, try call.admin())
             throw error
         }
@@ -78,7 +79,8 @@ extension RESTService {
         return RESTResponse(status: Self.status(of: positions), body: .bytes(reply))
     }
 
-    /// Returns 200 unless Kafka denied the write.
+    /// Returns the HTTP status of a v2 produce response: 401 or 403 if any record failed
+    /// authentication or authorization, otherwise 200.
     private static func status(of results: [Result<RecordMetadata, ClientError>]) -> Int {
         for case .failure(let error) in results {
             let status = RESTError(error).status
@@ -176,7 +178,7 @@ extension RESTService {
             do {
                 while case let replies = await queue.next(), !replies.isEmpty {
                     try await output.write(Self.lines(replies))
-                    // Their memory stays reserved while the write waits for the client.
+                    // Keep the responses' memory reserved until the client has accepted the write.
                     withExtendedLifetime(replies) {}
                 }
             } catch {
@@ -203,7 +205,7 @@ extension RESTService {
     /// closes `queue`. An error that ends the stream is its last response.
     private func readRecords(of call: Call, into queue: OrderedResponseQueue<Reply>) async {
         do {
-            // The clients must stay open until the stream ends.
+            // Hold the user's Kafka clients, so that they do not expire before the stream ends.
             try await users.acting(for: call.clients.login) { clients in
                 let producer = try clients.producer()
                 try await clients.authentication.whileValid {
@@ -219,7 +221,8 @@ extension RESTService {
     {
         let topic = call.request.name("topic_name")
         var splitter = DocumentSplitter(limit: settings.bodyLimit)
-        // No record is exempt from waiting: one stream has thousands of them in flight.
+        // Make even small records wait for the memory budget, because one stream can have thousands
+        // of them in flight.
         var next = budget.reservation(exemptBytes: 0)
         let chunks = BodyChunks(call.http.body)
         while let chunk = try await chunks.next(holding: next) {

@@ -14,7 +14,7 @@ extension RESTService {
         }.sorted { $0.name < $1.name }
     }
 
-    /// - Throws: 404, 40403.
+    /// Describes a topic. Throws UNKNOWN_TOPIC_OR_PARTITION (HTTP 404) if it does not exist.
     func describe(_ name: String, _ admin: Admin) async throws -> TopicDescription {
         guard let topic = try await admin.describeTopics([name])[name]?.get() else {
             throw ClientError.broker(.unknownTopicOrPartition, message: nil)
@@ -179,7 +179,7 @@ extension TopicDescription {
             partitionsCount: count ?? partitions.count)
     }
 
-    /// - Throws: 404, 40403.
+    /// Returns a partition of the topic. Throws 404 with error code 40403 if it does not exist.
     fileprivate func partition(_ number: Int32) throws(RESTError) -> Partition {
         guard let partition = partitions.first(where: { $0.partition == number }) else {
             throw RESTError(
