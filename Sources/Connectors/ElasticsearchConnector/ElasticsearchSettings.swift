@@ -141,7 +141,9 @@ extension ElasticsearchSettings {
             "max.connection.idle.time.ms", default: "60000", allowed: .between(-1, 86_400_000),
             importance: .low, "The time in milliseconds after which an idle connection is closed."),
         .init("proxy.host", importance: .low, "The host of the HTTP proxy to connect through."),
-        .init("proxy.port", default: "8080", allowed: .between(1, 65535), importance: .low, ""),
+        .init(
+            "proxy.port", default: "8080", allowed: .between(1, 65535), importance: .low,
+            "The port of the HTTP proxy."),
         .init("proxy.username", importance: .low, "The username for proxy authentication."),
         .init("proxy.password", importance: .low, "The password for proxy authentication."),
     ]
@@ -242,7 +244,7 @@ extension ElasticsearchSettings {
             "The key store file with the client's certificate and private key, in PEM, PKCS12 or "
                 + "JKS format."
         ),
-        .init("elastic.https.ssl.keystore.password", "The password of the trust store."),
+        .init("elastic.https.ssl.keystore.password", "The password of the key store."),
         .init(
             "elastic.https.ssl.key.password",
             "The password of the private key, if it differs from the key store's password."),

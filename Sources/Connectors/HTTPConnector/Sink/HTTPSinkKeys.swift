@@ -126,7 +126,7 @@ extension HTTPSinkSettings {
             "The key store file with the client's certificate and private key, in PEM, PKCS12 or "
                 + "JKS format."
         ),
-        .init("https.ssl.keystore.password", default: "", "The password of the trust store."),
+        .init("https.ssl.keystore.password", default: "", "The password of the key store."),
         .init(
             "https.ssl.key.password", default: "",
             "The password of the private key, if it differs from the key store's password."),

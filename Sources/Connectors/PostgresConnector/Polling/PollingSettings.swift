@@ -209,7 +209,7 @@ struct PollingSettings: ConnectorSettings {
             "Whether to quote table and column names in SQL statements."),
         .init(
             "sql.quote.identifiers", default: "true",
-            "An alias of timestamp.initial, as in Aiven's connector."),
+            "An alias of quote.sql.identifiers, as in Aiven's connector."),
         .init(
             "db.timezone", default: "UTC", "The time zone of timestamp columns without a time zone."
         ),

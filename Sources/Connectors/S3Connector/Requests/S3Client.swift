@@ -88,7 +88,7 @@ struct S3Client {
     func abort(_ key: String, _ upload: String) async throws {
         let response = try await send("DELETE", key, [("uploadId", upload)])
         guard response.status < 300 || response.status == 404 else {
-            throw S3Response.failure(response, "cannot complete the multipart upload of \(key)")
+            throw S3Response.failure(response, "cannot abort the multipart upload of \(key)")
         }
     }
 

@@ -51,6 +51,9 @@ struct OffsetPlan: Sendable {
             let found: TopicDescription = try await api.admin.describeTopics([topic]).result(topic)
             ids = found.partitions.filter { partition == nil || partition == $0.partition }
                 .map { TopicPartition(topic: topic, partition: $0.partition) }
+            if let partition, ids.isEmpty {
+                throw ConsoleError(404, "topic '\(topic)' has no partition \(partition)")
+            }
         }
         guard ids.count <= Self.maxCount else {
             throw ConsoleError(
