@@ -127,32 +127,20 @@ extension S3Settings {
         storage + formats + rotation + folders + unsupported
 
     private static let storage: [SettingText] = [
-        .init(
-            "s3.bucket.name", allowed: .nonEmptyString, importance: .high,
-            "The name of the S3 bucket."),
-        .init("s3.region", default: "us-west-2", "The AWS region of the bucket."),
-        .init(
-            "store.url",
-            "The endpoint URL of an S3-compatible object store, such as http://minio:9000."),
+        .bucketName, .region, .storeURL,
         .init(
             "s3.path.style.access.enabled", default: "true", importance: .low,
             "Whether to use path-style requests, which put the bucket name in the path instead of "
                 + "the host name."
         ),
-        .init(
-            "s3.wan.mode", default: "false", "Whether to use the S3 Transfer Acceleration endpoint."
-        ),
+        .acceleration,
         .init(
             "aws.access.key.id", importance: .high,
             "The AWS access key id. By default, credentials are read from the environment or from "
                 + "~/.aws/credentials."
         ),
         .init("aws.secret.access.key", importance: .high, "The AWS secret access key."),
-        .init(
-            "s3.credentials.provider.class", importance: .low,
-            "The credentials provider class. Only providers for the default sources (config, "
-                + "environment, profile file) are accepted, and all of these sources are searched."
-        ),
+        .credentialsClass,
         .init(
             "s3.part.size", default: "26214400", allowed: .between(5_242_880, 2_147_483_647),
             importance: .high,
@@ -171,19 +159,13 @@ extension S3Settings {
         .init(
             "s3.acl.canned", importance: .low,
             "The canned ACL to apply to new objects, such as private."),
-        .init(
-            "s3.proxy.url", importance: .low,
-            "The URL of the HTTP proxy to connect through, as http://host:port."),
+        .proxyURL,
         .init("s3.proxy.user", importance: .low, "The username for proxy authentication."),
         .init("s3.proxy.password", importance: .low, "The password for proxy authentication."),
     ]
 
     private static let formats: [SettingText] = [
-        .init(
-            "format.class", importance: .high,
-            "The file format: io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
-                + "….parquet.ParquetFormat or ….bytearray.ByteArrayFormat."
-        ),
+        .formatClass,
         .init(
             "s3.compression.type", default: "none", allowed: .oneOfIgnoringCase(["NONE", "GZIP"]),
             importance: .low, "The compression type of JSON and byte array files."),
@@ -229,10 +211,7 @@ extension S3Settings {
     ]
 
     private static let folders: [SettingText] = [
-        .init(
-            "topics.dir", default: "topics", importance: .high,
-            "The top-level directory in the bucket."),
-        .init("directory.delim", default: "/", "The delimiter between directories in object keys."),
+        .topicsDirectory, .directoryDelimiter,
         .init(
             "file.delim", default: "+",
             "The delimiter between the topic, partition and offset in file names."),

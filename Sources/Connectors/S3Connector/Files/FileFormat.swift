@@ -10,9 +10,14 @@ struct FileFormat {
         case bytes = "ByteArrayFormat"
         case parquet = "ParquetFormat"
 
-        init?(name: String) {
+        /// Parses `format.class`, ignoring the Java package.
+        init(name: String) throws(SettingError) {
             guard let kind = Self(rawValue: String(name.split(separator: ".").last ?? "")) else {
-                return nil
+                throw SettingError(
+                    "format.class", name,
+                    "expected io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
+                        + "….parquet.ParquetFormat or ….bytearray.ByteArrayFormat"
+                )
             }
             self = kind
         }
@@ -33,13 +38,7 @@ struct FileFormat {
 
     /// - Throws: `SettingError` for an unsupported format.
     init(_ settings: S3Settings) throws {
-        guard let kind = Kind(name: settings.format) else {
-            throw SettingError(
-                "format.class", settings.format,
-                "expected io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
-                    + "….parquet.ParquetFormat or ….bytearray.ByteArrayFormat"
-            )
-        }
+        let kind = try Kind(name: settings.format)
         // Other formats accept `parquet.codec` but ignore it.
         let name = kind == .parquet ? settings.parquetCodec.lowercased() : "none"
         guard let codec = ParquetCodec(rawValue: name) else {

@@ -57,3 +57,36 @@ extension BucketSettings {
         return errors
     }
 }
+
+/// The documentation of the config keys that the S3 sink and the S3 source have in common.
+extension SettingText {
+    static let bucketName = SettingText(
+        "s3.bucket.name", allowed: .nonEmptyString, importance: .high,
+        "The name of the S3 bucket.")
+    static let region = SettingText(
+        "s3.region", default: "us-west-2", "The AWS region of the bucket.")
+    static let storeURL = SettingText(
+        "store.url",
+        "The endpoint URL of an S3-compatible object store, such as http://minio:9000.")
+    static let acceleration = SettingText(
+        "s3.wan.mode", default: "false", "Whether to use the S3 Transfer Acceleration endpoint."
+    )
+    static let credentialsClass = SettingText(
+        "s3.credentials.provider.class", importance: .low,
+        "The credentials provider class. Only providers for the default sources (config, "
+            + "environment, profile file) are accepted, and all of these sources are searched."
+    )
+    static let proxyURL = SettingText(
+        "s3.proxy.url", importance: .low,
+        "The URL of the HTTP proxy to connect through, as http://host:port.")
+    static let formatClass = SettingText(
+        "format.class", importance: .high,
+        "The file format: io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
+            + "….parquet.ParquetFormat or ….bytearray.ByteArrayFormat."
+    )
+    static let topicsDirectory = SettingText(
+        "topics.dir", default: "topics", importance: .high,
+        "The top-level directory in the bucket.")
+    static let directoryDelimiter = SettingText(
+        "directory.delim", default: "/", "The delimiter between directories in object keys.")
+}

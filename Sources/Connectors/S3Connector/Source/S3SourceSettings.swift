@@ -96,58 +96,37 @@ extension S3SourceSettings {
             "Which files to read: RESTORE_BACKUP reads files written by the S3 sink, GENERIC reads "
                 + "any files that match topic.regex.list."
         ),
-        .init(
-            "s3.bucket.name", allowed: .nonEmptyString, importance: .high,
-            "The name of the S3 bucket."),
-        .init("s3.region", default: "us-west-2", "The AWS region of the bucket."),
-        .init(
-            "store.url",
-            "The endpoint URL of an S3-compatible object store, such as http://minio:9000."),
+        .bucketName, .region, .storeURL,
         .init(
             "s3.path.style.access", default: "true", importance: .low,
             "Whether to use path-style requests, which put the bucket name in the path instead of "
                 + "the host name."
         ),
-        .init(
-            "s3.wan.mode", default: "false", "Whether to use the S3 Transfer Acceleration endpoint."
-        ),
+        .acceleration,
         .init(
             "aws.access.key.id",
             "The AWS access key id. By default, credentials are read from the environment or from "
                 + "~/.aws/credentials."
         ),
         .init("aws.secret.access.key", "The AWS secret access key."),
-        .init(
-            "s3.credentials.provider.class", importance: .low,
-            "The credentials provider class. Only providers for the default sources (config, "
-                + "environment, profile file) are accepted, and all of these sources are searched."
-        ),
+        .credentialsClass,
         .init(
             "s3.sse.customer.key", importance: .low,
             "The customer-provided key (SSE-C) with which the objects were encrypted."),
-        .init(
-            "s3.proxy.url", importance: .low,
-            "The URL of the HTTP proxy to connect through, as http://host:port."),
+        .proxyURL,
         .init("s3.proxy.username", importance: .low, "The username for proxy authentication."),
         .init("s3.proxy.password", importance: .low, "The password for proxy authentication."),
     ]
 
     private static let files: [SettingText] = [
-        .init(
-            "format.class", importance: .high,
-            "The file format: io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
-                + "….parquet.ParquetFormat or ….bytearray.ByteArrayFormat."
-        ),
+        .formatClass,
         .init(
             "format.bytearray.extension", default: ".bin",
             "The file name extension for ByteArrayFormat."),
         .init(
             "format.json.schema.enable", default: "false",
             "Whether each JSON line is an envelope with a schema and a payload."),
-        .init(
-            "topics.dir", default: "topics", importance: .high,
-            "The top-level directory in the bucket."),
-        .init("directory.delim", default: "/", "The delimiter between directories in object keys."),
+        .topicsDirectory, .directoryDelimiter,
         .init(
             "filename.regex", default: #"(.+)\+(\d+)\+.+$"#,
             "The regular expression for the names of files written by the sink. Its second group "

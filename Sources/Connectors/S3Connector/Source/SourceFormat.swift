@@ -10,13 +10,7 @@ struct SourceFormat {
 
     /// - Throws: `SettingError` for a format that cannot be read.
     init(_ settings: S3SourceSettings) throws(SettingError) {
-        guard let kind = FileFormat.Kind(name: settings.format) else {
-            throw SettingError(
-                "format.class", settings.format,
-                "expected io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
-                    + "….parquet.ParquetFormat or ….bytearray.ByteArrayFormat"
-            )
-        }
+        let kind = try FileFormat.Kind(name: settings.format)
         self.kind = kind
         separator = Array(kind == .json ? "\n".utf8 : settings.separator.unescaped.utf8)
         switch kind {
