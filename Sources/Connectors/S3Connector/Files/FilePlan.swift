@@ -1,3 +1,4 @@
+import KafkaText
 import MartletConnect
 
 /// The validated settings for file format, layout and rotation.
@@ -33,8 +34,7 @@ extension S3Settings {
     ///
     /// - Parameter directory: the topic's directory and the subdirectory within it.
     func objectKey(_ record: SinkRecord, directory: String, fileExtension: String) -> String {
-        let digits = String(record.offset)
-        let offset = String(repeating: "0", count: max(0, offsetWidth - digits.count)) + digits
+        let offset = String(record.offset).zeroPadded(to: offsetWidth)
         // Use the original topic, because transforms may route several topics to one directory.
         let name = [record.originalTopic, String(record.originalPartition), offset]
             .joined(separator: fileDelimiter)

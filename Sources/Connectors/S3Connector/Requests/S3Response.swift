@@ -23,10 +23,7 @@ struct S3Response {
 
     /// Returns the text of the first element with the given name.
     func element(_ name: String) -> String? {
-        guard let start = text.firstRange(of: "<\(name)>"),
-            let end = text[start.upperBound...].firstRange(of: "</\(name)>")
-        else { return nil }
-        return Self.unescaped(text[start.upperBound..<end.lowerBound])
+        elements(name).first.map { Self.unescaped($0.text[...]) }
     }
 
     private static let entities: [Substring: Unicode.Scalar] = [
