@@ -29,21 +29,26 @@ enum SQLText {
         case .decimal(let value): return Array("\(value)".utf8)
         case .date(let milliseconds): return Array(time(milliseconds, schema, zones).utf8)
         case .array(let elements):
-            guard let items = schema.valueSchema else {
-                throw DataError("cannot write an array that has no element schema")
-            }
+            let items = try elementSchema(of: schema)
             var text = [UInt8(ascii: "{")]
             for element in elements {
                 if text.count > 1 { text.append(UInt8(ascii: ",")) }
-                text += try quoted(try Self.value(element, items, zones))
+                text += try quoted(Self.value(element, items, zones))
             }
             return text + [UInt8(ascii: "}")]
-        case .map, .struct:
-            throw DataError(
-                "a field of type \(schema.type.rawValue) has no SQL column type; flatten it with a "
-                    + "transform"
-            )
+        case .map, .struct: throw unsupported(schema)
         }
+    }
+
+    private static func elementSchema(of array: ConnectSchema) throws(DataError) -> ConnectSchema {
+        if let schema = array.valueSchema { return schema }
+        throw DataError("cannot write an array that has no element schema")
+    }
+
+    private static func unsupported(_ schema: ConnectSchema) -> DataError {
+        DataError(
+            "a field of type \(schema.type.rawValue) has no SQL column type; flatten it with a "
+                + "transform")
     }
 
     private static func number(_ value: Double, _ text: String) -> [UInt8] {
@@ -56,7 +61,7 @@ enum SQLText {
         return Array(text.utf8)
     }
 
-    private static func quoted(_ element: [UInt8]?) throws(DataError) -> [UInt8] {
+    private static func quoted(_ element: [UInt8]?) -> [UInt8] {
         guard let element else { return Array("NULL".utf8) }
         var text = [UInt8(ascii: "\"")]
         for byte in element {
@@ -110,15 +115,8 @@ enum SQLText {
         case .string: return "TEXT"
         case .bytes: return "BYTEA"
         case .array:
-            guard let items = schema.valueSchema else {
-                throw DataError("cannot write an array that has no element schema")
-            }
-            return try type(items) + "[]"
-        case .map, .struct:
-            throw DataError(
-                "a field of type \(schema.type.rawValue) has no SQL column type; flatten it with a "
-                    + "transform"
-            )
+            return try type(elementSchema(of: schema)) + "[]"
+        case .map, .struct: throw unsupported(schema)
         }
     }
 }

@@ -65,7 +65,7 @@ struct TableColumns: Sendable {
             Column(
                 name: row[0].string ?? "", type: row[1].string.flatMap { UInt32($0) } ?? 0,
                 modifier: row[2].string.flatMap { Int32($0) } ?? -1,
-                isRequired: row[3].string == "t", defaultValue: row[4].string,
+                isRequired: row.isTrue(3), defaultValue: row[4].string,
                 keyIndex: row[5].string.flatMap { Int($0) })
         }
     }

@@ -107,11 +107,11 @@ public enum LogicalMessage: Sendable {
             self = .insert(relation: relation, try RowText(&reader))
         case UInt8(ascii: "U"):
             let relation = try reader.integer(UInt32.self)
-            var kind = try reader.integer(UInt8.self)
+            let kind = try reader.integer(UInt8.self)
             var old: OldRow?
             if kind != UInt8(ascii: "N") {
                 old = OldRow(isWhole: kind == UInt8(ascii: "O"), row: try RowText(&reader))
-                kind = try reader.integer(UInt8.self)
+                _ = try reader.range(1)
             }
             self = .update(relation: relation, old: old, try RowText(&reader))
         case UInt8(ascii: "D"):

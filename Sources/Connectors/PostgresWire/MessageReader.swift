@@ -5,8 +5,6 @@ struct MessageReader {
 
     init(_ bytes: [UInt8]) { self.bytes = bytes }
 
-    var isAtEnd: Bool { position == bytes.count }
-
     /// Consumes the next `count` bytes and returns their range.
     mutating func range(_ count: Int) throws(PostgresError) -> Range<Int> {
         guard count >= 0, count <= bytes.count - position else {

@@ -28,7 +28,7 @@ struct PollSession {
             SELECT (extract(epoch FROM now()) * 1000000)::bigint,
                 \(table.map { "to_regclass(\($0.asText)) IS NOT NULL" } ?? "true")
             """)
-        guard let row = rows.first, row[1].string == "t" else {
+        guard let row = rows.first, row.isTrue(1) else {
             try await connection.query("ROLLBACK")
             return false
         }

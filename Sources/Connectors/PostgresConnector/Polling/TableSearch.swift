@@ -58,7 +58,7 @@ struct TableSearch {
             """)
         let types = Set(settings.types.map { $0.uppercased() })
         return rows.compactMap { row in
-            let kinds = row[3].string == "t" ? Self.systemKinds : Self.kinds
+            let kinds = row.isTrue(3) ? Self.systemKinds : Self.kinds
             guard let type = kinds[row[2].string ?? ""], types.contains(type) else { return nil }
             return TableName(row)
         }.sorted()

@@ -145,20 +145,15 @@ actor ChunkReader {
     private func selectedFormat(
         of table: TableName, _ known: TableColumns, _ connection: PostgresConnection
     ) async throws -> TableFormat {
-        var types = try await types.orLoaded(connection)
-        if !known.columns.allSatisfy({ types.has($0.type) }) {
+        let types: PostgresTypes
+        if let cached = self.types, known.columns.allSatisfy({ cached.has($0.type) }) {
+            types = cached
+        } else {
             types = try await PostgresTypes(connection)
         }
         self.types = types
         let ancestors = try await connection.ancestors(of: table)
         return try TableFormat(selecting: table, known, ancestors: ancestors, settings, types)
-    }
-}
-
-extension PostgresTypes? {
-    fileprivate func orLoaded(_ connection: PostgresConnection) async throws -> PostgresTypes {
-        if let self { return self }
-        return try await PostgresTypes(connection)
     }
 }
 
