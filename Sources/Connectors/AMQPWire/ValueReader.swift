@@ -6,19 +6,17 @@ public struct ValueReader {
     static let countLimit = 1 << 20
 
     private let bytes: ArraySlice<UInt8>
-    private var place: Int
+    /// The index of the next byte.
+    private(set) var position: Int
     private var count = 0
 
     public init(_ bytes: ArraySlice<UInt8>) {
         self.bytes = bytes
-        place = bytes.startIndex
+        position = bytes.startIndex
     }
 
     /// Whether all input has been consumed.
-    public var isAtEnd: Bool { place == bytes.endIndex }
-
-    /// The index of the next byte.
-    var position: Int { place }
+    public var isAtEnd: Bool { position == bytes.endIndex }
 
     /// Decodes the next value.
     public mutating func value() throws(AMQPError) -> AMQPValue { try value(depth: 0) }
@@ -106,16 +104,16 @@ public struct ValueReader {
         case 0xA3, 0xB3: return .symbol(try text(isWide))
         case 0xC0, 0xD0, 0xC1, 0xD1, 0xE0, 0xF0:
             let end = try length(isWide)
-            guard end <= bytes.endIndex - place else { throw Self.tooShort }
-            let limit = place + end
+            guard end <= bytes.endIndex - position else { throw Self.tooShort }
+            let limit = position + end
             let count = try length(isWide)
             // Require at least one byte per element; arrays of zero-width elements are of no use.
-            guard place <= limit, count <= limit - place else {
+            guard position <= limit, count <= limit - position else {
                 throw AMQPError(
                     "an AMQP list declares \(count) elements, which do not fit in \(end) bytes")
             }
             let value = try parts(code, count, depth: depth + 1)
-            guard place == limit else {
+            guard position == limit else {
                 throw AMQPError("the size of an AMQP list does not match its declared size")
             }
             return value
@@ -153,9 +151,9 @@ public struct ValueReader {
     }
 
     private mutating func take(_ length: Int) throws(AMQPError) -> ArraySlice<UInt8> {
-        guard length <= bytes.endIndex - place else { throw Self.tooShort }
-        defer { place += length }
-        return bytes[place..<(place + length)]
+        guard length <= bytes.endIndex - position else { throw Self.tooShort }
+        defer { position += length }
+        return bytes[position..<(position + length)]
     }
 
     private mutating func number<Number: FixedWidthInteger>() throws(AMQPError) -> Number {

@@ -10,12 +10,6 @@ struct AMQPHandshake {
     let server: JMSServer
     private(set) var parser = AMQPParser()
 
-    init(connection: ByteConnection, address: ServerAddress, server: JMSServer) {
-        self.connection = connection
-        self.address = address
-        self.server = server
-    }
-
     /// Authenticates with SASL: PLAIN if a user is configured, otherwise ANONYMOUS or EXTERNAL (the
     /// TLS certificate).
     mutating func authenticate() async throws {

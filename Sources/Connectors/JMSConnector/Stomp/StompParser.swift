@@ -33,9 +33,8 @@ struct StompParser {
             let frame = try Self.frame(head)
             open = (frame, try length(of: frame))
         }
-        guard var (frame, length) = open, let end = try endOfBody(length) else { return nil }
+        guard var frame = open?.frame, let end = try endOfBody(open?.length) else { return nil }
         frame.body = Array(bytes[start..<end])
-        length = nil
         start = end + 1
         searched = start
         open = nil
