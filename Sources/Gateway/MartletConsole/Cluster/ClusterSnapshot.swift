@@ -95,8 +95,9 @@ extension ClusterSnapshot {
         }
         async let directories = admin.describeLogDirs(
             of: cluster.nodes.filter { !$0.isFenced }.map(\.id))
-        async let starts = offsets(admin, partitions, .earliest)
-        let ends = EndOffsetsSample(time: .now, ends: await offsets(admin, partitions, .latest))
+        async let starts = admin.availableOffsets(partitions, .earliest)
+        let ends = EndOffsetsSample(
+            time: .now, ends: await admin.availableOffsets(partitions, .latest))
         var found: [BrokerID: Result<[String: LogDirDescription], ClientError>] = [:]
         do { found = try await directories } catch {
             for node in cluster.nodes {
@@ -121,12 +122,16 @@ extension ClusterSnapshot {
             }, disks: sizes.disks, bytes: sizes.brokers)
         return (snapshot, ends)
     }
+}
 
-    private static func offsets(
-        _ admin: Admin, _ partitions: [TopicPartition], _ spec: OffsetSpec
+extension Admin {
+    /// Lists offsets, omitting partitions that no longer exist or whose leaders do not respond.
+    func availableOffsets(
+        _ partitions: [TopicPartition], _ spec: OffsetSpec
     ) async -> [TopicPartition: Int64] {
+        guard !partitions.isEmpty else { return [:] }
         let specs = Dictionary(partitions.map { ($0, spec) }, uniquingKeysWith: { $1 })
-        guard let found = try? await admin.listOffsets(specs) else { return [:] }
+        guard let found = try? await listOffsets(specs) else { return [:] }
         return found.compactMapValues { try? $0.get().offset?.rawValue }
     }
 }

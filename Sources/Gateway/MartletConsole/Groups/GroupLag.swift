@@ -48,7 +48,7 @@ struct GroupLag: Sendable {
             }
             return await tasks.reduce(into: []) { $0.append($1) }
         }
-        let ends = await ends(Set(found.flatMap { Array($0.2.keys) }))
+        let ends = await admin.availableOffsets(found.flatMap { Array($0.2.keys) }, .latest)
         var summaries = UTF8Dictionary<Summary>()
         for (id, summary, offsets) in found {
             var summary = summary
@@ -70,29 +70,15 @@ struct GroupLag: Sendable {
         for member in view.members {
             for id in member.assignment { readers[id] = member.id }
         }
-        let ids = Set(committed.keys).union(readers.keys)
-        async let starts = offsets(ids, .earliest)
-        let ends = await ends(ids)
+        let ids = Set(committed.keys).union(readers.keys).sorted()
+        async let starts = admin.availableOffsets(ids, .earliest)
+        let ends = await admin.availableOffsets(ids, .latest)
         let firsts = await starts
-        return ids.sorted().map {
+        return ids.map {
             Row(
                 id: $0, committed: committed[$0], start: firsts[$0], end: ends[$0],
                 member: readers[$0])
         }
-    }
-
-    private func ends(_ ids: Set<TopicPartition>) async -> [TopicPartition: Int64] {
-        await offsets(ids, .latest)
-    }
-
-    /// Returns the offsets of the partitions that still exist and whose leaders respond.
-    private func offsets(
-        _ ids: Set<TopicPartition>, _ spec: OffsetSpec
-    ) async -> [TopicPartition: Int64] {
-        guard !ids.isEmpty else { return [:] }
-        let specs = Dictionary(ids.map { ($0, spec) }, uniquingKeysWith: { $1 })
-        guard let found = try? await admin.listOffsets(specs) else { return [:] }
-        return found.compactMapValues { try? $0.get().offset?.rawValue }
     }
 
     /// Returns the age in milliseconds of each partition's oldest unread record, by fetching that
