@@ -67,6 +67,6 @@ struct ConsoleError: Error {
     }
 
     var body: JSONValue {
-        .object(["error": .string(message), "remedy": remedy.map { .string($0) } ?? .null])
+        .object(["error": .string(message), "remedy": .stringOrNull(remedy)])
     }
 }

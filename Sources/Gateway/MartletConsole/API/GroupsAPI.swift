@@ -93,10 +93,8 @@ extension ConsoleAPI {
                     "client": .string(member.clientID), "host": .string(member.host),
                     "epoch": .integer(member.epoch),
                     "partitions": .integer(member.assignment.count),
-                    "topics": .array(
-                        Set(member.assignment.map(\.topic)).sorted().prefix(20)
-                            .map { .string($0) }),
-                    "tasks": .array(member.tasks.prefix(50).map { .string($0) }),
+                    "topics": .strings(Set(member.assignment.map(\.topic)).sorted().prefix(20)),
+                    "tasks": .strings(member.tasks.prefix(50)),
                 ])
             })
     }
@@ -120,7 +118,7 @@ extension ConsoleAPI {
             ])
         }
         responseBody["lag"] = .integer(all.reduce(0) { $0 + ($1.lag ?? 0) })
-        responseBody["topics"] = .array(Set(all.map(\.id.topic)).sorted().map { .string($0) })
+        responseBody["topics"] = .strings(Set(all.map(\.id.topic)).sorted())
         return .object(responseBody)
     }
 

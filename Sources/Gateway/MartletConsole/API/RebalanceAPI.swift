@@ -46,7 +46,7 @@ extension ConsoleAPI {
         return .object([
             "brokers": .array(brokers), "moves": .array(moves),
             "bytes": .integer(plan.changes.reduce(0) { $0 + $1.movedBytes }),
-            "problems": .array(plan.problems.map { .string($0) }),
+            "problems": .strings(plan.problems),
         ])
     }
 

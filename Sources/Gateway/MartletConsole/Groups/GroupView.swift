@@ -97,15 +97,12 @@ struct GroupView: Sendable {
             "assignor": .string(assignor), "epoch": .integer(epoch),
             "coordinator": .integer(coordinator?.rawValue), "members": .integer(members.count),
             "topology": .array(
-                topology.map { part in
-                    func topics(_ names: [String]) -> JSONValue {
-                        .array(names.map { .string($0) })
-                    }
-                    return .object([
-                        "id": .string(part.id), "sources": topics(part.sourceTopics),
-                        "repartitionSources": topics(part.repartitionSourceTopics),
-                        "repartitionSinks": topics(part.repartitionSinkTopics),
-                        "changelogs": topics(part.changelogTopics),
+                topology.map { part -> JSONValue in
+                    .object([
+                        "id": .string(part.id), "sources": .strings(part.sourceTopics),
+                        "repartitionSources": .strings(part.repartitionSourceTopics),
+                        "repartitionSinks": .strings(part.repartitionSinkTopics),
+                        "changelogs": .strings(part.changelogTopics),
                     ])
                 }),
         ]

@@ -83,7 +83,7 @@ package struct RegistryRoutes: Sendable {
             let prefix = request.text("contextPrefix") ?? ""
             let names = [SubjectName.defaultContext] + state.contexts.sortedByBytes()
             let page = request.page(names.filter { $0.hasBytePrefix(prefix) })
-            return RegistryDecision(.array(page.map(JSONValue.string)))
+            return RegistryDecision(.strings(page))
         case ("DELETE", 2):
             return try state.delete(
                 context: SubjectName(":\(request.path[1].normalizedContext):").context)

@@ -86,7 +86,7 @@ extension RegistryRoutes {
             {
                 names.append(version.subject.text)
             }
-            return RegistryDecision(.array(request.page(names).map(JSONValue.string)))
+            return RegistryDecision(.strings(request.page(names)))
         case "versions":
             return RegistryDecision(
                 .array(
@@ -131,7 +131,7 @@ extension RegistryRoutes {
         return RegistryDecision(
             .members([
                 "is_compatible": .boolean(messages.isEmpty),
-                "messages": isVerbose ? .array(messages.map(JSONValue.string)) : nil,
+                "messages": isVerbose ? .strings(messages) : nil,
             ]))
     }
 

@@ -114,8 +114,7 @@ extension RESTService {
                 try await instance.subscribe(to: topics)
             }
         case .subscription:
-            return RESTResponse(
-                .object(["topics": .array(await instance.topics.map { .string($0) })]))
+            return RESTResponse(.object(["topics": .strings(await instance.topics)]))
         case .unsubscribe: await instance.unsubscribe()
         case .assign: try await instance.assign(body.partitions("partitions"))
         default:
