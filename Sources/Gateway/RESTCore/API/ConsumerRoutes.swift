@@ -12,6 +12,12 @@ extension Route {
         return body
     }
 
+    private static func optionalBody(_ body: Body) -> Body {
+        var body = body
+        body.isRequired = false
+        return body
+    }
+
     private static let partition: [Shape.Member] = [
         .init("topic", .text, isRequired: true), .init("partition", .id, isRequired: true),
     ]
@@ -52,14 +58,11 @@ extension Route {
     static let consumers: [Route] = [
         Route(
             "POST", group, .consumer(.create), "Create a consumer instance",
-            body: {
-                var body = v2Body(
+            body: optionalBody(
+                v2Body(
                     newInstance,
                     .object(["name": "reader-1", "format": "json", "auto.offset.reset": "earliest"])
-                )
-                body.isRequired = false
-                return body
-            }(),
+                )),
             Reply(
                 200,
                 .object([
@@ -122,19 +125,12 @@ extension Route {
             "POST", "\(instance)/offsets", .consumer(.commit),
             "Commit the offsets of the last processed records. Without a body, commits all "
                 + "consumed records",
-            body: {
-                var body = v2Body(.object([.init("offsets", offset)]), offsetExample)
-                body.isRequired = false
-                return body
-            }(), Reply(200, .array([]), v2)),
+            body: optionalBody(v2Body(.object([.init("offsets", offset)]), offsetExample)),
+            Reply(200, .array([]), v2)),
         Route(
             "GET", "\(instance)/offsets", .consumer(.committed),
             "List the committed offsets of the partitions in the body. Without a body, lists "
                 + "those of the assigned partitions",
-            body: {
-                var body = somePartitions
-                body.isRequired = false
-                return body
-            }(), Reply(200, offsetExample, v2)),
+            body: optionalBody(somePartitions), Reply(200, offsetExample, v2)),
     ]
 }

@@ -14,8 +14,6 @@ public struct RecordDocument: Sendable, Equatable {
     /// The schema of a key that has not been encoded from JSON yet. `valueSchema` is analogous.
     public var keySchema: SchemaChoice?
     public var valueSchema: SchemaChoice?
-    /// The ID of the entry in a batch response.
-    public var id = ""
 
     /// - Throws: 400 for invalid JSON or a wrong type; 422 for invalid content.
     public init(_ bytes: [UInt8], to topic: String) throws(RESTError) {

@@ -26,12 +26,8 @@ public struct Resources: Sendable {
         _ kind: String, _ path: [String], _ name: [String], _ fields: JSONObject
     ) -> JSONValue {
         let name = (["kafka=\(cluster)"] + name).joined(separator: "/")
-        return item(kind, link: link(path), name, fields)
-    }
-
-    func item(_ kind: String, link: String, _ name: String, _ fields: JSONObject) -> JSONValue {
         let metadata: JSONObject = [
-            "self": .string(link), "resource_name": .string("crn:///\(name)"),
+            "self": .string(link(path)), "resource_name": .string("crn:///\(name)"),
         ]
         var item: JSONObject = [
             "kind": .string(kind), "metadata": .object(metadata), "cluster_id": .string(cluster),

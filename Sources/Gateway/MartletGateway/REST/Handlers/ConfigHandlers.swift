@@ -16,7 +16,7 @@ extension RESTService {
         let name = call.request.name("name")
         switch operation {
         case .list:
-            let entries = try await entries([owner], admin)
+            let entries = try await entries(owner, admin)
             return RESTResponse(
                 resources.configs(
                     entries.map { resources.config($0.item, scope, of: owner.name) }, scope,
@@ -70,16 +70,16 @@ extension RESTService {
     }
 
     private func entries(
-        _ owners: [ConfigResource], names: [String]? = nil, _ admin: Admin
+        _ owner: ConfigResource, names: [String]? = nil, _ admin: Admin
     ) async throws -> [ConfigEntry] {
-        let found = try await admin.describeConfigs(owners, names: names, includingSynonyms: true)
-        return try owners.flatMap { try found[$0]?.get() ?? [] }
+        let found = try await admin.describeConfigs([owner], names: names, includingSynonyms: true)
+        return try found[owner]?.get() ?? []
     }
 
     private func entry(
         _ name: String, _ owner: ConfigResource, _ admin: Admin
     ) async throws -> ConfigEntry {
-        let entries = try await entries([owner], names: [name], admin)
+        let entries = try await entries(owner, names: [name], admin)
         guard let entry = entries.first(where: { $0.name == name }) else {
             throw RESTError(
                 404, "Config \(name) cannot be found. List the configs to see their names")
