@@ -11,6 +11,9 @@ package struct RegistryDecision: Sendable {
     /// Creates a response that changes nothing.
     init(_ json: JSONValue) { body = json.bytes }
 
+    /// Creates a response that changes nothing and whose body is a schema's text.
+    init(schemaText: String) { body = Array(schemaText.utf8) }
+
     init(_ records: [RegistryRecord], _ json: JSONValue) {
         self.records = records
         body = json.bytes

@@ -19,8 +19,7 @@ package struct RegistryRequest: Sendable {
         self.query = query
         self.body = body
         if path.count > 2, path[0] == "contexts" {
-            let name = path[1].drop { $0 == ":" || $0 == "." }.prefix { $0 != ":" }
-            context = ".\(name)"
+            context = path[1].normalizedContext
             self.path = Array(path.dropFirst(2))
         } else {
             context = nil

@@ -154,7 +154,7 @@ package struct RegistryRoutes: Sendable {
 
 extension String {
     /// The context name with a leading dot and without colons.
-    fileprivate var normalizedContext: String {
+    var normalizedContext: String {
         let name = drop { $0 == ":" || $0 == "." }.prefix { $0 != ":" }
         return ".\(name)"
     }

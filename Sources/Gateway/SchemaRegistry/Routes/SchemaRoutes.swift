@@ -15,7 +15,7 @@ extension RegistryRoutes {
         case ("ids"?, 3...4):
             guard let id = Int(request.path[2]) else { throw Self.routeNotFound(request) }
             let schema = try state.schema(id, request)
-            guard request.path.count == 4 else { return try response(schema, id, request, state) }
+            guard request.path.count == 4 else { return try response(schema, request, state) }
             return try part(request.path[3], of: schema, request, state)
         case ("guids"?, 3...4):
             let ids = state.ids(guid: request.path[2])
@@ -53,7 +53,7 @@ extension RegistryRoutes {
     }
 
     private func response(
-        _ schema: RegisteredSchema, _ id: Int, _ request: RegistryRequest, _ state: RegistryState
+        _ schema: RegisteredSchema, _ request: RegistryRequest, _ state: RegistryState
     ) throws(RegistryError) -> RegistryDecision {
         var json = JSONObject()
         if request.text("subject") != nil {
@@ -76,10 +76,7 @@ extension RegistryRoutes {
             .filter { request.flag("deleted") || !$0.isDeleted }
             .sorted { ($0.subject, $0.version) < ($1.subject, $1.version) }
         switch name {
-        case "schema":
-            var decision = RegistryDecision(.null)
-            decision.body = Array(try state.text(schema, request).utf8)
-            return decision
+        case "schema": return RegistryDecision(schemaText: try state.text(schema, request))
         case "subjects":
             var names: [String] = []
             for version in versions where names.last?.hasSameBytes(as: version.subject.text) != true

@@ -92,10 +92,7 @@ extension RegistryRoutes {
         _ state: RegistryState
     ) throws(RegistryError) -> RegistryDecision {
         switch name {
-        case "schema":
-            var decision = RegistryDecision(.null)
-            decision.body = Array(try state.text(version, request).utf8)
-            return decision
+        case "schema": return RegistryDecision(schemaText: try state.text(version, request))
         case "referencedby":
             let users = state.referrers(
                 of: version.location, includesDeleted: request.flag("deleted"))
