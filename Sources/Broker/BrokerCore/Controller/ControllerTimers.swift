@@ -35,19 +35,24 @@ struct ControllerTimers {
         var nextProbe: Int64
     }
 
+    /// Caps configured intervals, which may be `Int64.max`, so that deadlines cannot overflow.
+    private static let maxInterval: Int64 = 1 << 40
+
     init(_ controller: Controller, now: Int64) {
         let configs = controller.brokerConfigs
         let rebalances = configs.flag("auto.leader.rebalance.enable")
         let seconds = configs.number("leader.imbalance.check.interval.seconds")
-        let interval = min(seconds, 1 << 40) * 1000
+        let interval = min(seconds, Self.maxInterval) * 1000
         rebalanceMs = rebalances ? interval : nil
-        uncleanMs = configs.number("unclean.leader.election.interval.ms")
+        uncleanMs = min(configs.number("unclean.leader.election.interval.ms"), Self.maxInterval)
         fastFailoverMs = configs.number("martlet.fast.failover.ms")
         nextRebalance = now + interval
         nextUnclean = now + uncleanMs
         let idle = configs.number("metadata.max.idle.interval.ms")
         idleMs = idle > 0 ? idle : nil
-        tokenCheckMs = controller.settings.delegationTokens?.checkMs
+        tokenCheckMs = controller.settings.delegationTokens.map {
+            min($0.checkMs, Self.maxInterval)
+        }
         nextTokenCheck = now
         recordWrite(now)
     }

@@ -26,6 +26,18 @@ import Testing
 
     // MARK: Static config file
 
+    @Test(arguments: [
+        "unclean.leader.election.interval.ms", "leader.imbalance.check.interval.seconds",
+    ])
+    func controllerAcceptsTheLongestInterval(key: String) throws {
+        let clock = VirtualClock()
+        clock.advance(ms: 1000)
+        let node = try TestNode(clock: clock) { $0.staticConfigs[key] = "\(Int64.max)" }
+        try node.connect().createTopic("words")
+        node.advance(ms: 1000)
+        #expect(try logConfig(node).minInSyncReplicas == 1)
+    }
+
     @Test func normalizesWhitespaceAndCaseOfStaticConfigs() throws {
         let node = try TestNode {
             $0.staticConfigs = [
