@@ -122,7 +122,7 @@ let swiftTargets: [Target] = [
     shell(
         "Connectors/JMSConnector",
         [
-            "AMQPWire", "ConnectorNetwork", "KafkaTLS", "KafkaText", "MartletClient",
+            "AMQPWire", "ConnectorNetwork", "KafkaTLS", "KafkaText", "KafkaWire", "MartletClient",
             "MartletConnect", "NIOSSL",
         ]),
     shell(

@@ -29,6 +29,13 @@ import Testing
         return try #require(record.record.value.value.struct)
     }
 
+    @Test func expirationSaturates() throws {
+        var message = AMQPMessage()
+        message.creationTime = .max
+        message.timeToLive = 1000
+        #expect(try value(message)["expiration"] == .int64(.max))
+    }
+
     @Test func convertsMessagesUsingJMSTypes() throws {
         var message = AMQPMessage()
         message.id = .string("ID:1")

@@ -1,5 +1,6 @@
 import AMQPWire
 import KafkaText
+import KafkaWire
 
 /// Annotations of JMS over AMQP, and their values.
 private enum Annotation {
@@ -33,7 +34,9 @@ extension JMSMessage {
         isRedelivered = message.earlierDeliveries > 0
         type = message.subject
         let lifetime = message.timeToLive.map { Int64($0) }
-        expiration = message.expiryTime ?? lifetime.map { timestamp > 0 ? timestamp + $0 : 0 } ?? 0
+        expiration =
+            message.expiryTime ?? lifetime.map { timestamp > 0 ? timestamp.saturatingSum($0) : 0 }
+            ?? 0
         priority = Int32(message.priority)
         properties = message.applicationProperties.map(JMSProperty.init)
     }

@@ -1,3 +1,4 @@
+import KafkaWire
 import MartletConnect
 
 /// A message for the server.
@@ -62,7 +63,7 @@ struct MessageWriter {
             body: try body(of: record.value),
             isPersistent: settings.deliveryMode.lowercased() == "persistent",
             priority: settings.priority,
-            lifetime: lifetime > 0 ? (lifetime, now + lifetime) : nil)
+            lifetime: lifetime > 0 ? (lifetime, now.saturatingSum(lifetime)) : nil)
         if settings.forwardsKey { message.correlationID = try text(of: record.key) }
         if settings.forwardsMetadata {
             message.properties = [
