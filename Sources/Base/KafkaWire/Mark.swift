@@ -258,7 +258,7 @@
     case leaderRemoved = "leader-removed"
     /// A leader resigns because its removal is committed.
     case removedLeaderResigns = "removed-leader-resigns"
-    /// A voter change is requested while another is in progress.
+    /// The leader rejects a voter change because another is in progress.
     case voterChangeUnderWay = "voter-change-under-way"
     /// A new voter has not caught up with the log yet.
     case newVoterLags = "new-voter-lags"

@@ -8,7 +8,7 @@ import NIOPosix
 import PosixFiles
 import Replication
 
-/// A running node: a combined controller and broker in this process.
+/// A node running in this process: a broker, a controller or both (`process.roles`).
 ///
 /// On a single node, `start` returns once clients are accepted. A node of a cluster accepts clients
 /// once it has found the others and caught up with the metadata (`whenServing`). `stop` returns

@@ -8,7 +8,8 @@ import Replication
 /// The checkpointed recovery point is lowered first, because recovery trusts the data below that
 /// point without validating it.
 struct FollowerTruncation: Sendable {
-    /// The offset to which a follower truncates its log, and how that offset is interpreted.
+    /// Where a follower truncates its log: at the end of an epoch, at an offset, or entirely, to
+    /// restart at an offset.
     struct Target: Sendable {
         enum Kind: Sendable {
             /// The leader reports that this epoch, the last that both logs may share, ends at

@@ -4,9 +4,9 @@ import KafkaText
 public struct ConsumerGroupMetadata: Sendable, Hashable {
     /// `group.id`
     @ComparedByBytes public var groupID: String
-    /// The generation, or the member's epoch; -1 for a group without members.
+    /// The generation, or the member's epoch; -1 if the consumer is not a member of the group.
     public var generation: Int32
-    /// Empty for a group without members.
+    /// The consumer's member id; empty if it is not a member of the group.
     @ComparedByBytes public var memberID: String
     /// `group.instance.id`
     @ComparedByBytes public var instanceID: String?

@@ -40,8 +40,8 @@ public struct StreamsGroupDescription: Sendable, Hashable {
         /// The endpoint that serves the member's interactive queries.
         public var endpoint: BrokerAddress?
         public var tags: [String: String]
-        /// The changelog offsets of restored and caught-up tasks; `taskEndOffsets` has the
-        /// changelogs' end offsets.
+        /// The changelog offset that the member last reported for each task; `taskEndOffsets` has
+        /// the changelogs' end offsets.
         public var taskOffsets: [Task: Offset]
         public var taskEndOffsets: [Task: Offset]
         public var assignment: Assignment

@@ -110,7 +110,8 @@ extension MetadataVersion {
     public var supportsControllerRegistration: Bool { rawValue >= 15 }
     /// Partitions record the log directory of each replica (KIP-858).
     public var supportsDirectories: Bool { rawValue >= 17 }
-    /// Partitions record eligible leader replicas (KIP-966).
+    /// Whether partition records can store eligible leader replicas (KIP-966). A separate feature,
+    /// `eligible.leader.replicas.version`, enables their use.
     public var supportsEligibleLeaderReplicas: Bool { rawValue >= 23 }
     /// Brokers report cordoned log directories (KIP-1066).
     public var supportsCordonedDirectories: Bool { rawValue >= 30 }

@@ -182,7 +182,7 @@ package struct ProtobufCodec: Sendable {
 
     /// Decodes a message to JSON, skipping unknown fields.
     ///
-    /// - Throws: `DataError` with the position of the invalid byte.
+    /// - Throws: `DataError` for invalid data, with the byte position or the field's name.
     package func decode(_ bytes: [UInt8], as message: String, budget: SchemaBudget = SchemaBudget())
         throws(DataError) -> JSONValue
     {

@@ -9,8 +9,8 @@ import SchemaRegistry
 struct SchemaRecords: Sendable {
     /// The maximum number of JSON values in a key or value that has a schema.
     static let maxValues = 1_000_000
-    /// The size in bytes of the encoded keys and values at which a v2 produce request fails with
-    /// 413. Schema defaults can make a record much larger than its JSON.
+    /// A v2 produce request fails with 413 if its encoded keys and values exceed this many bytes
+    /// while more remain to be encoded. Schema defaults can make a record far larger than its JSON.
     static let maxEncodedBytes = 64 << 20
 
     let registry: RegistryResponder

@@ -62,7 +62,7 @@ package struct RegistryState: Sendable {
 
     /// Applies a record from the topic.
     ///
-    /// - Throws: `DataError` for a malformed record, which has no effect.
+    /// - Throws: `DataError` for a malformed record, which changes no schema or setting.
     package mutating func replay(_ record: RegistryRecord) throws(DataError) {
         let key = try RecordKey(record.key)
         let json = try record.value.map { value throws(DataError) in

@@ -1,7 +1,8 @@
 import KafkaText
 
 /// Authorizes operations according to Kafka's rules (KIP-11, KIP-290): a deny ACL overrides all
-/// allow ACLs, and an operation that no ACL allows is denied.
+/// allow ACLs, and an operation that no ACL allows is denied. `Settings` can exempt super users
+/// and resources without ACLs.
 ///
 /// Immutable: a new authorizer is created when the ACLs change.
 public final class Authorizer: Sendable {

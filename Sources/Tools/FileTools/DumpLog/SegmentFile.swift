@@ -74,7 +74,7 @@ final class SegmentFile {
     }
 }
 
-/// The problems found during a dump.
+/// Prints each problem found during a dump, and records whether there was any.
 final class DamageReport {
     /// Whether no problem was found.
     private(set) var isEmpty = true
