@@ -110,8 +110,8 @@ extension JSONSchemaComparison {
         if try matches(old, new) < min(old.count, new.count) {
             found += try incompatibility(
                 "COMBINED_TYPE_SUBSCHEMAS_CHANGED", oldCriterion.rawValue,
-                "a subschema of the \(roles.writer) schema has no compatible subschema in the "
-                    + "\(roles.reader) schema")
+                "a subschema of the \(roles.writer) schema has no compatible subschema of its own "
+                    + "in the \(roles.reader) schema")
         }
         return found
     }

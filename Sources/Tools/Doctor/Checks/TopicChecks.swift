@@ -137,7 +137,8 @@ extension ClusterSnapshot {
                 cause: "\(Formatting.count(partitions.count, "replica")) out of sync for at least "
                     + "\(interval), \(Formatting.bytes(missing)) behind, including "
                     + "\(partitions.sorted()[0])",
-                effect: "if one more broker fails, writes with acks=all may be rejected",
+                effect: "these partitions have fewer in-sync replicas; below min.insync.replicas, "
+                    + "writes with acks=all are rejected",
                 remedy: throttle.map { "remove its replication throttle of \($0) bytes/s" }
                     ?? "check the broker's log for the reason why it does not replicate",
                 command: throttle.map { _ in
