@@ -62,7 +62,7 @@ class RabbitMQ:
 
     def start(self):
         self.process = self.spawn([f"{self.scripts}/rabbitmq-server"])
-        wait_for(self.answers, "answer of RabbitMQ", 240)
+        wait_for(self.answers, "answer of RabbitMQ", 600)
         return self
 
     def answers(self):
