@@ -52,16 +52,14 @@ import Testing
         try driver.core.assign([id], now: driver.now)
         try driver.run { driver.core.positions[id] != nil }
         try driver.core.seek(id, to: Offset(5))
-        try driver.run {
-            driver.outputs.contains {
-                if case .hasCommitted(let offsets) = $0 {
-                    offsets[id]?.offset == Offset(5)
-                } else {
-                    false
-                }
+        func committed() -> [Offset?] {
+            driver.outputs.compactMap { output -> Offset?? in
+                guard case .hasCommitted(let offsets) = output else { return nil }
+                return .some(offsets[id]?.offset)
             }
         }
-        #expect(!driver.core.hasLeft)
+        try driver.run { !committed().isEmpty }
+        #expect(committed() == [Offset(5)])
     }
 
     @Test(arguments: [false, true], [false, true])
