@@ -74,6 +74,13 @@ import ToolTestSupport
         #expect(refused?.contains("a Kafka node is running") == true)
     }
 
+    @Test func suggestsSaslIfNodeClosesConnection() {
+        let reason = "broker 1: the broker closed the connection"
+        for error in [ClientError.disconnected(reason), .timedOut("Metadata; \(reason)")] {
+            #expect(error.cause.contains("may require SASL. Check that security.protocol"))
+        }
+    }
+
     @Test func reportsNonKafkaResponses() throws {
         let closing = try FakeBroker { _ in nil }
         defer { closing.stop() }

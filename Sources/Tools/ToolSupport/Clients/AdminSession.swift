@@ -101,13 +101,22 @@ extension ClientError {
         case .disconnected(let reason):
             Failure(
                 "\(reason).",
-                remedy: "Check that a Kafka node is running and listening at that address.")
+                remedy: Self.securityRemedy(for: reason)
+                    ?? "Check that a Kafka node is running and listening at that address.")
         case .timedOut(let what):
             Failure(
                 "Timed out: \(what).",
-                remedy: "Check that the cluster is reachable and not overloaded.")
+                remedy: Self.securityRemedy(for: what)
+                    ?? "Check that the cluster is reachable and not overloaded.")
         default: Failure(description)
         }
+    }
+
+    /// Returns the remedy if `reason` reports that the node closed the connection, which is the
+    /// only sign of a wrong `security.protocol` that the client receives.
+    private static func securityRemedy(for reason: String) -> String? {
+        guard reason.contains("closed the connection") else { return nil }
+        return "The listener may require SASL. Check that security.protocol matches the listener."
     }
 
     /// Whether a retry may soon succeed, because a node is unreachable or leadership has moved.
