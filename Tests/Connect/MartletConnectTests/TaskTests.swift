@@ -209,3 +209,23 @@ private struct TestSource: SourceConnector {
         await consumer.close()
     }
 }
+
+/// Tests the errors for a `connector.class` that selects no connector.
+@Suite struct ConnectorLookupTests {
+    @Test(arguments: [
+        ("TwinConnector", "ambiguous; use one of the full names a.TwinConnector, b.TwinConnector"),
+        ("Twin", "ambiguous; use one of the full names a.TwinConnector, b.TwinConnector"),
+        ("Other", "the available classes are OnlyConnector, a.TwinConnector, b.TwinConnector."),
+    ])
+    func listsUsableNames(name: String, expected: String) {
+        let connector = ConnectorPlugin(sink: TestSink.self)
+        let plugins = ["b.TwinConnector", "a.TwinConnector", "a.OnlyConnector"].map { className in
+            Plugin<ConnectorPlugin>(className) { _ in connector }
+        }
+        let table = PluginTable(plugins, suffix: "Connector")
+        let error = #expect(throws: (any Error).self) {
+            try table.connector(["connector.class": name])
+        }
+        #expect(String(describing: error).contains(expected))
+    }
+}

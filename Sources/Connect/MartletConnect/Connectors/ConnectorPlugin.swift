@@ -79,11 +79,20 @@ extension PluginTable<ConnectorPlugin> {
 
     /// Returns the connector that a config's `connector.class` selects.
     ///
-    /// - Throws: `ConfigError`, listing the available connectors, if the class is unknown.
+    /// - Throws: `ConfigError`, listing the available connectors, if the class is unknown, or the
+    ///   matching connectors if it is ambiguous.
     func connector(_ config: [String: String]) throws(ConfigError) -> ConnectorPlugin {
         guard let name = config["connector.class"] else { throw .missing(name: "connector.class") }
         if let plugin = self[name] { return try plugin.make([:]) }
-        let known = plugins.map(\.simpleName).sorted().joined(separator: ", ")
+        let matches = plugins.filter { [name, name + "Connector"].contains($0.simpleName) }
+        guard matches.isEmpty else {
+            let names = matches.map(\.className).sorted().joined(separator: ", ")
+            throw .invalidValue(
+                name: "connector.class", value: name,
+                reason: "The connector class name is ambiguous; use one of the full names \(names)")
+        }
+        let usable = plugins.map { self[$0.simpleName] == nil ? $0.className : $0.simpleName }
+        let known = usable.sorted().joined(separator: ", ")
         throw .invalidValue(
             name: "connector.class", value: name,
             reason:
