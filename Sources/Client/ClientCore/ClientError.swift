@@ -71,6 +71,12 @@ public enum ClientError: Error, Equatable, Sendable {
         if case .broker(let error, _) = self { error } else { nil }
     }
 
+    /// Returns the error for a topic whose metadata has the error code `error`.
+    static func metadataError(_ error: KafkaError, topic: String) -> ClientError {
+        guard error == .topicAuthorizationFailed else { return .broker(error, message: topic) }
+        return .broker(error, message: "Not authorized to access topics: [\(topic)]")
+    }
+
     /// Throws unless `code` is 0.
     static func check(_ code: Int16, _ message: String? = nil) throws(ClientError) {
         if code != 0 { throw .broker(KafkaError(code: code), message: message) }

@@ -213,6 +213,8 @@ import Testing
         driver.core.waitForTopic("t", waiter: 10, now: driver.now)
         try driver.run(for: .seconds(2)) { driver.resumed[10] != nil }
         #expect(driver.resumed[10]??.kafkaError == .topicAuthorizationFailed)
+        let denial = driver.resumed[10]??.description
+        #expect(denial?.contains("Not authorized to access topics: [") == true)
         // The producer requests the topic again after an earlier rejection.
         cluster.topicError = nil
         driver.core.waitForTopic("t", waiter: 11, now: driver.now)

@@ -205,7 +205,7 @@ extension ConsumerCore {
             return .success(topic.partitions.indices.map { Int32($0) })
         }
         if let error = topic?.error, !error.isRetriable || wait.deadline <= now {
-            return .failure(.broker(error, message: wait.topic))
+            return .failure(.metadataError(error, topic: wait.topic))
         }
         if let rejection { return .failure(rejection) }
         return wait.deadline <= now

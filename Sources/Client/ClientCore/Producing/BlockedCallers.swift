@@ -87,11 +87,11 @@ struct BlockedCallers {
         let topic = metadata.topics[wait.topic]
         if let topic, topic.error == nil, !topic.partitions.isEmpty { return (nil, ()) }
         if let error = topic?.error, !error.isRetriable {
-            return (.broker(error, message: wait.topic), ())
+            return (.metadataError(error, topic: wait.topic), ())
         }
         if let rejection { return (rejection, ()) }
         guard wait.deadline <= now else { return nil }
-        if let error = topic?.error { return (.broker(error, message: wait.topic), ()) }
+        if let error = topic?.error { return (.metadataError(error, topic: wait.topic), ()) }
         let why = lastProblem.map { "; \($0)" } ?? ""
         return (.timedOut("waiting for the metadata of topic \(wait.topic)\(why)"), ())
     }
