@@ -91,6 +91,9 @@ extension ClientError: CustomStringConvertible {
         case .timedOut(let what): "timed out: \(what)"
         case .unsupportedRequest(let key, let broker):
             "\(broker) does not support any version of \(key.name) that this client supports"
+                + (key == .metadata
+                    ? "; this may be a controller listener, so use the address of a broker listener"
+                    : "")
         case .malformedResponse(let reason): "malformed response: \(reason)"
         case .invalidSetting(let key, let value, let reason): "\(key)=\(value): \(reason)"
         case .recordTooLarge(let bytes, let limit):

@@ -15,6 +15,11 @@ import Testing
                 .unsupportedRequest(.fetch, broker: "broker 1"),
                 "broker 1 does not support any version of Fetch that this client supports"
             ),
+            (
+                .unsupportedRequest(.metadata, broker: "broker 1"),
+                "broker 1 does not support any version of Metadata that this client supports; "
+                    + "this may be a controller listener, so use the address of a broker listener"
+            ),
             (.malformedResponse("Fetch"), "malformed response: Fetch"),
             (.invalidSetting(key: "k", value: "v", reason: "no"), "k=v: no"),
             (
