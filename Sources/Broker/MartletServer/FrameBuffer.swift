@@ -27,6 +27,11 @@ struct FrameBuffer: ~Copyable {
 
         var description: String {
             switch self {
+            // A TLS handshake record starts with content type 22 and major version 3.
+            case .badLength(let size, let limit) where size >> 16 == 0x1603:
+                "invalid request size of \(size) bytes; the limit is \(limit). This looks like a "
+                    + "TLS handshake: check that the client's security.protocol matches the "
+                    + "listener"
             case .badLength(let size, let limit):
                 "invalid request size of \(size) bytes; the limit is \(limit)"
             }

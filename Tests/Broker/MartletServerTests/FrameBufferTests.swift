@@ -49,6 +49,12 @@ import Testing
         #expect(found.readInPlace > 0)
     }
 
+    @Test func recognizesTLSHandshake() {
+        let handshake = FrameBuffer.Fault.badLength(0x1603_0105, limit: 100)
+        #expect(handshake.description.contains("looks like a TLS handshake"))
+        #expect(!FrameBuffer.Fault.badLength(101, limit: 100).description.contains("TLS"))
+    }
+
     @Test(arguments: 1...10) func validatesLengthSplitAtAnyByte(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let largest = [UInt8](repeating: 7, count: 100)

@@ -81,6 +81,12 @@ import ToolTestSupport
         }
     }
 
+    @Test func suggestsPlaintextIfNodeClosesConnectionDuringHandshake() {
+        let error = ClientError.disconnected(
+            "broker 1: the peer closed the connection during the TLS handshake")
+        #expect(error.cause.contains("may not use TLS. Check that security.protocol"))
+    }
+
     @Test func reportsNonKafkaResponses() throws {
         let closing = try FakeBroker { _ in nil }
         defer { closing.stop() }

@@ -116,6 +116,10 @@ extension ClientError {
     /// only sign of a wrong `security.protocol` that the client receives.
     private static func securityRemedy(for reason: String) -> String? {
         guard reason.contains("closed the connection") else { return nil }
+        if reason.contains("during the TLS handshake") {
+            return "The listener may not use TLS. Check that security.protocol matches the "
+                + "listener."
+        }
         return "The listener may require SASL. Check that security.protocol matches the listener."
     }
 
