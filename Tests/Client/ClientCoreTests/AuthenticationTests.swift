@@ -51,6 +51,17 @@ import Testing
         #expect("\(error)".contains("it enables OAUTHBEARER, SCRAM-SHA-512"))
     }
 
+    @Test func reportsListenerWithoutSasl() throws {
+        let cluster = ModelCluster(partitions: 1)
+        cluster.sasl.isEnabled = false
+        let driver = try driver(cluster)
+        driver.core.waitForTopic("t", waiter: 1, now: driver.now)
+        try driver.run(for: .seconds(5)) { driver.resumed[1] != nil }
+        let error = try #require(driver.resumed[1] ?? nil)
+        #expect(error.kafkaError == .illegalSaslState)
+        #expect("\(error)".contains("does not use SASL; set security.protocol"))
+    }
+
     @Test func toleratesOneBrokerRejectingAuthentication() throws {
         let cluster = ModelCluster(partitions: 2)
         cluster.sasl.closed = [0]

@@ -6,6 +6,8 @@ import KafkaSecurity
 /// The broker side of SASL/PLAIN.
 struct ModelSasl {
     var mechanisms = ["PLAIN"]
+    /// Whether the listener uses SASL.
+    var isEnabled = true
     var password = "sesame"
     var lifetime: Int64 = 0
     /// The challenges returned for mechanisms other than PLAIN, in order.
@@ -31,6 +33,9 @@ struct ModelSasl {
         _ request: SaslHandshakeRequest, at node: Int32
     ) -> SaslHandshakeResponse {
         attempts.append(node)
+        guard isEnabled else {
+            return SaslHandshakeResponse(errorCode: KafkaError.illegalSaslState.code)
+        }
         let isOffered = mechanisms.contains(request.mechanism)
         return SaslHandshakeResponse(
             errorCode: isOffered ? 0 : KafkaError.unsupportedSaslMechanism.code,

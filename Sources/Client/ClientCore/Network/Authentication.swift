@@ -158,6 +158,11 @@ extension ClientError {
             switch fault {
             case .malformed: .malformedResponse("\(key): \(fault)")
             case .notServed(let api): .unsupportedRequest(api, broker: "\(key)")
+            case .refused(.saslHandshake, KafkaError.illegalSaslState.rawValue, _):
+                .broker(
+                    .illegalSaslState,
+                    message: "the listener of \(key) does not use SASL; set security.protocol to "
+                        + "PLAINTEXT or SSL, or use the address of a SASL listener")
             case .refused(_, let code, let message):
                 .broker(KafkaError(code: code), message: message)
             case .mechanismRefused(let ours, let theirs):
