@@ -101,7 +101,8 @@ extension SecurityFailure {
         guard error is NIOSSLError || error is BoringSSLError, text.contains("sslError"),
             !text.contains("EOF during handshake")
         else { return nil }
+        let distrust = "it has expired or is not signed by a CA in ssl.truststore.location"
         let isUntrusted = TLSFailure.isUntrustedCertificate(error)
-        self = isUntrusted ? .untrustedCertificate(error.reason) : .tls(error.reason)
+        self = isUntrusted ? .untrustedCertificate(distrust) : .tls(error.reason)
     }
 }

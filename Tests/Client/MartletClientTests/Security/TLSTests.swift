@@ -95,9 +95,10 @@ import Testing
             let untrusted = await #expect(throws: ClientError.self) {
                 try await topics { $0.trusted = .file(other.authority) }
             }
-            guard case .security(.untrustedCertificate) = untrusted else {
+            guard case .security(.untrustedCertificate(let reason)) = untrusted else {
                 return #expect(Bool(false), "\(String(describing: untrusted))")
             }
+            #expect(reason.contains("ssl.truststore.location"))
             await #expect(throws: ClientError.self) {
                 try await topics { $0.trusted = .file("/nowhere.pem") }
             }
