@@ -78,6 +78,7 @@ import Testing
         var registry = TestRegistry()
         for (body, words) in [
             ("{", "The request body is not valid JSON"), (schemaBody(""), "the schema is empty"),
+            (#"{"schema":{"type":"string"}}"#, "must be a JSON string"),
             (schemaBody("{"), "JSON at byte 1"), (schemaBody(#""x""#), "unknown type"),
             (schemaBody(#""int""#, #","schemaType":"XML""#), "unknown schema type XML"),
             (

@@ -68,7 +68,9 @@ extension RegistryState {
     ) throws(RegistryError) -> (content: SchemaContent, schema: ParsedSchema) {
         var content = content
         guard !content.text.allSatisfy(\.isWhitespace) else {
-            throw .invalidSchema("the schema is empty")
+            throw .invalidSchema(
+                "the schema is empty or not a string; \"schema\" must be a JSON string that "
+                    + "contains the text of the schema")
         }
         guard content.references.count <= ReferenceResolver.limit else {
             throw ReferenceResolver.tooMany
