@@ -129,3 +129,15 @@ import ToolSupport
         }
     }
 }
+
+@Suite struct ProducerFailuresTests {
+    @Test func namesSettingThatLimitsRecordSize() {
+        let (failures, console) = (ProducerFailures(), Console(captures: true))
+        failures.note(.recordTooLarge(bytes: 9, limit: 8))
+        failures.report(to: console)
+        let expected =
+            "1 record was not sent: a record of 9 bytes exceeds the limit of 8 bytes. Increase "
+            + "max.request.size"
+        #expect(console.capturedErrors.hasPrefix(expected))
+    }
+}

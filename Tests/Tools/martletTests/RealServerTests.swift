@@ -70,7 +70,7 @@ import ToolTestSupport
                 "producer-perf-test", "--topic", "small", "--num-records", "1", "--record-size",
                 "1000", "--throughput", "-1")
             #expect(sent.out.hasPrefix("0 records sent"))
-            #expect(sent.errors.contains("1 record was not sent."))
+            #expect(sent.errors.contains("1 record was not sent: "))
         }
     }
 

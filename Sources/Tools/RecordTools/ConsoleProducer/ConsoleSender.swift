@@ -67,7 +67,11 @@ final class ProducerFailures: Sendable {
         }
         for (error, count) in pending {
             let what = count == 1 ? "1 record was" : "\(count) records were"
-            console.error("\(what) not sent. \(error)")
+            var message = "\(what) not sent: \(error)"
+            if case .recordTooLarge = error {
+                message += ". Increase max.request.size and, if necessary, buffer.memory."
+            }
+            console.error(message)
         }
     }
 }
