@@ -6,7 +6,8 @@ import Replication
 /// Truncates a follower's log on an I/O thread, unless its role has changed in the meantime.
 ///
 /// The checkpointed recovery point is lowered first, because recovery trusts the data below that
-/// point without validating it.
+/// point without validating it. The cleaner checkpoint is lowered afterwards, before the follower
+/// appends records that have not been compacted.
 struct FollowerTruncation: Sendable {
     /// Where a follower truncates its log: at the end of an epoch, at an offset, or entirely, to
     /// restart at an offset.
@@ -40,6 +41,9 @@ struct FollowerTruncation: Sendable {
                 sometimes(.recoveryPointLowered, when: needsCheckpoint)
                 if needsCheckpoint { try directories.checkpoint(.recoveryPoint, of: directory) }
                 isCut = try cut(at: end, in: directory)
+            }
+            if let directory = lowerCleanedOffset() {
+                try directories.checkpoint(.cleaner, of: directory)
             }
         } catch let error as FileError {
             result.failures.append((cell.logDirectory, error))
@@ -82,5 +86,19 @@ struct FollowerTruncation: Sendable {
             try replica.truncate(to: end)
         }
         return true
+    }
+
+    /// Lowers the cleaned offset to the log end offset if it is higher. Returns the log directory
+    /// whose cleaner checkpoint must then be written.
+    private func lowerCleanedOffset() -> String? {
+        cell.locked { replica in
+            let (partition, directory) = (cell.topicPartition, cell.logDirectory)
+            guard !replica.log.isRetired,
+                let cleaned = directories.cleanedOffset(of: partition, in: directory),
+                cleaned > replica.log.logEndOffset
+            else { return nil }
+            directories.recordCleaned(partition, to: replica.log.logEndOffset, in: directory)
+            return directory
+        }
     }
 }

@@ -1,6 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 import LogStorage
+import Replication
 import Testing
 
 @testable import BrokerCore
@@ -63,6 +64,23 @@ import Testing
         }
         clean(node)
         #expect(checkpoint() == Offset(2))
+    }
+
+    /// The node may restart before the next cleaner run, which would then skip the new records.
+    @Test func followerWritesCleanerCheckpointWhenItTruncates() throws {
+        let node = try makeNode()
+        clean(node)
+        let cell = try #require(node.view.topic(named: "words")?[0])
+        let file = OffsetCheckpoint(.cleaner, in: cell.logDirectory, fileSystem: node.fileSystem)
+        #expect(try file.read()[cell.topicPartition] == Offset(3))
+        let (leader, epoch) = (BrokerID(2), LeaderEpoch(1))
+        cell.locked { _ = $0.becomeFollower(of: leader, epoch: epoch) }
+        let result = FollowerTruncation(
+            cell: cell, leader: leader, epoch: epoch, target: .init(kind: .end, offset: Offset(2)),
+            directories: node.view.directories
+        ).run()
+        #expect(result.failures.isEmpty)
+        #expect(try file.read()[cell.topicPartition] == Offset(2))
     }
 
     @Test func theCleanerCanBeTurnedOff() throws {

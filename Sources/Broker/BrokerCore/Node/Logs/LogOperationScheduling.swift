@@ -93,10 +93,11 @@ extension NodeController {
         if let found = opened.log.setAside { environment.report(NodeEvent(found)) }
         guard directories.isOnline(plan.directory) else { return }
         opened.log.config = config(of: plan.topic.name)
+        // The checkpoint is beyond the log end if the node crashed right after a truncation.
+        let cleaned = min(plan.load.cleanedOffset, opened.log.logEndOffset)
         table.adopt(opened, of: plan.topic)
-        if plan.load.cleanedOffset > .zero {
-            directories.recordCleaned(
-                opened.log.topicPartition, to: plan.load.cleanedOffset, in: plan.directory)
+        if cleaned > .zero {
+            directories.recordCleaned(opened.log.topicPartition, to: cleaned, in: plan.directory)
         }
         directories.countPartitions(1, in: plan.directory)
     }
