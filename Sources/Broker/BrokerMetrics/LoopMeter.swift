@@ -72,6 +72,11 @@ public final class LoopMeter {
         counted.connections[listener, default: (0, 0)].closed += 1
     }
 
+    /// Counts the outcome of an authentication on a listener.
+    public func count(_ outcome: AuthenticationOutcome, on listener: String) {
+        counted.authentications[listener, default: [:]][outcome, default: 0] += 1
+    }
+
     // MARK: Requests
 
     /// Counts a request whose handler starts at `now` (monotonic, ns), which also ends the previous

@@ -6,6 +6,8 @@ public struct LoopMetrics: Sendable {
     private var places = [UInt8](repeating: 0, count: RequestKind.count)
     /// The number of connections accepted and closed, by listener.
     public internal(set) var connections: [String: (opened: Int, closed: Int)] = [:]
+    /// The number of authentications, by listener and outcome.
+    public internal(set) var authentications: [String: [AuthenticationOutcome: Int]] = [:]
 
     public init() {}
 

@@ -88,6 +88,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if let known = event as? ClientIdentity.Known { loop.identified(self, as: known.principal) }
+        if let outcome = event as? HandshakeOutcome { loop.handshakeEnded(self, outcome) }
         context.fireUserInboundEventTriggered(event)
     }
 

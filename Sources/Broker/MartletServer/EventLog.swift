@@ -45,8 +45,8 @@ final class EventLog: @unchecked Sendable {
     }
 
     /// Logs that a connection is closed because of the client's behavior.
-    func connectionClosed(_ id: ConnectionID, _ reason: String) {
-        report(.connection(.closed(id.rawValue, reason: reason)))
+    func connectionClosed(_ id: ConnectionID, _ reason: String, isRoutine: Bool = false) {
+        report(.connection(.closed(id.rawValue, reason: reason, isRoutine: isRoutine)))
     }
 
     /// Logs a transport-level failure of a connection.

@@ -79,6 +79,10 @@ final class LoopShell: @unchecked Sendable {
         core.identified(handler.id, as: principal)
     }
 
+    func handshakeEnded(_ handler: ConnectionHandler, _ outcome: HandshakeOutcome) {
+        core.handshakeEnded(handler.id, succeeded: outcome == .succeeded)
+    }
+
     func closed(_ handler: ConnectionHandler) {
         node.logins.forget(handler.id)
         guard handlers.removeValue(forKey: handler.id) != nil else { return }
@@ -243,8 +247,8 @@ final class LoopShell: @unchecked Sendable {
             if core.isTiming, !response.slices.isEmpty { core.worked(until: clock.monotonicNs) }
             handler.send(response)
             if unflushed.last !== handler { unflushed.append(handler) }
-        case .close(let id, let reason):
-            log.connectionClosed(id, reason)
+        case .close(let id, let reason, let isRoutine):
+            log.connectionClosed(id, reason, isRoutine: isRoutine)
             guard let handler = handlers.removeValue(forKey: id) else { return }
             handler.flush()
             handler.close()

@@ -107,9 +107,11 @@ public final class Server: Sendable {
         }
         let files = DescriptorRecovery(PosixFileSystem()) { log.report($0) }
         var environment = makeSurroundings(files, log)
-        if let path = configuration.auditLog {
-            let audit = try AuditLog(path, pool, log)
-            environment.audit = { audit.note($0) }
+        let audit = try configuration.auditLog.map { try AuditLog($0, pool, log) }
+        let denials = AccessDenials(log)
+        environment.audit = {
+            denials.note($0)
+            audit?.note($0)
         }
         let clock = Clock()
         var seeds = SystemRandomNumberGenerator()
@@ -131,7 +133,8 @@ public final class Server: Sendable {
         acceptor.open(shell)
         // Start monitoring first, so that metrics are available as soon as the node serves.
         let monitoring = Monitoring(
-            configuration, shell, clients, pool, group.next(), log, logger)
+            configuration, shell, clients, security.certificates, denials, pool, group.next(), log,
+            logger)
         shell.start(controller: controller, directories: options.logDirectories)
         for channel in channels { acceptor.accept(on: channel) }
         do {

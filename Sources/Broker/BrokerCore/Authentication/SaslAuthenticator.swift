@@ -43,6 +43,9 @@ final class SaslAuthenticator {
         }
     }
 
+    /// Returns whether the session has expired by `now` (monotonic ns).
+    func hasExpired(at now: Int64) -> Bool { session?.end.map { now >= $0 } ?? false }
+
     /// Whether the next frame is a raw SASL message without a header.
     var expectsHeaderlessMessage: Bool {
         switch exchange {

@@ -49,6 +49,10 @@ extension BrokerLoop {
             }
             let key = api.key
             guard client.login?.admits(key, at: now.monotonicNs) ?? true else {
+                if client.login?.hasExpired(at: now.monotonicNs) == true {
+                    meter.count(.sessionExpired, on: client.listener)
+                    throw WireError.badValue("the SASL session expired without re-authentication")
+                }
                 throw WireError.badValue(
                     "unexpected \(key.name) request before SASL authentication completed")
             }

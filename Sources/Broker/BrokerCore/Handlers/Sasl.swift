@@ -78,6 +78,7 @@ struct SaslHandler {
         _ take: () throws(AuthenticationFailure) -> SaslAuthenticator.Progress
     ) {
         let isBare = login.expectsHeaderlessMessage
+        let isRenewal = login.session != nil
         do throws(AuthenticationFailure) {
             switch try take() {
             case .check(let evidence):
@@ -88,6 +89,7 @@ struct SaslHandler {
                 if let client = login.session?.client, sessionMs != nil {
                     loop.connections.authenticated(context.connection, as: client)
                     loop.emit(.loggedIn(context.connection))
+                    loop.reportAuthenticated(context, isRenewal: isRenewal)
                 }
                 guard !isBare else {
                     return loop.finish(context, with: OutgoingResponse(encoded: bytes))
@@ -111,11 +113,13 @@ struct SaslHandler {
         _ context: RequestContext
     ) {
         login.reject()
+        loop.reportAuthenticationFailure("\(error)", context, isRenewal: login.session != nil)
         loop.after(login.rules.failureDelayMs, now: context.now) { loop, _ in
             guard loop.isConnected(context) else { return }
             if let response { loop.respond(response, to: context) }
             loop.close(
-                context.connection, "authentication of \(context.clientAddress) failed: \(error)")
+                context.connection, "authentication of \(context.clientAddress) failed: \(error)",
+                isRoutine: true)
         }
     }
 

@@ -133,7 +133,7 @@ public final class BrokerLoop {
         }
         delayed.skipStaleDeadlines()
         for id in connections.checkIdle(now: now.monotonicNs) {
-            close(id, "idle for longer than connections.max.idle.ms")
+            close(id, "idle for longer than connections.max.idle.ms", isRoutine: true)
         }
     }
 
@@ -254,15 +254,6 @@ public final class BrokerLoop {
         }
     }
 
-    /// Counts a response's top-level error. Produce and Fetch, which are performance-critical and
-    /// have per-partition errors, count their own.
-    private func countError(in message: some KafkaMessage, to context: RequestContext) {
-        guard context.apiKey != .produce, context.apiKey != .fetch,
-            let code = (message as? any ErrorCodeResponse)?.errorCode, code != 0
-        else { return }
-        meter.failed(context.times.kind, error: code)
-    }
-
     private func encode(_ message: some KafkaMessage, to context: RequestContext) {
         finish(context) { () throws(WireError) in
             if let envelope = context.envelope {
@@ -318,9 +309,9 @@ public final class BrokerLoop {
         }
     }
 
-    /// Closes a connection; the shell logs `reason`.
-    func close(_ connection: ConnectionID, _ reason: String) {
-        emit(.close(connection, reason: reason))
+    /// Closes a connection; the shell logs `reason`, at debug level if the closure is routine.
+    func close(_ connection: ConnectionID, _ reason: String, isRoutine: Bool = false) {
+        emit(.close(connection, reason: reason, isRoutine: isRoutine))
         disconnected(connection)
     }
 

@@ -11,8 +11,8 @@ import Replication
 public enum LoopEffect {
     /// Send a response on a connection. Responses must be sent in the order of their effects.
     case send(ConnectionID, OutgoingResponse)
-    /// Close the connection and log why.
-    case close(ConnectionID, reason: String)
+    /// Close the connection and log why. A routine closure is not a warning.
+    case close(ConnectionID, reason: String, isRoutine: Bool)
     /// Sync this partition's log. All requests made before the sync share it.
     case flush(PartitionCell, FlushUrgency = .required)
     /// Wake delayed requests, of this loop or of others.

@@ -1,8 +1,20 @@
+import BrokerMetrics
 import KafkaProtocol
 
 /// A response with a top-level error code.
 protocol ErrorCodeResponse {
     var errorCode: Int16 { get }
+}
+
+extension BrokerLoop {
+    /// Counts a response's top-level error. Produce and Fetch, which are performance-critical and
+    /// have per-partition errors, count their own.
+    func countError(in message: some KafkaMessage, to context: RequestContext) {
+        guard context.apiKey != .produce, context.apiKey != .fetch,
+            let code = (message as? any ErrorCodeResponse)?.errorCode, code != 0
+        else { return }
+        meter.failed(context.times.kind, error: code)
+    }
 }
 
 extension AddOffsetsToTxnResponse: ErrorCodeResponse {}

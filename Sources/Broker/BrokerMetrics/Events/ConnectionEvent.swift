@@ -1,6 +1,7 @@
 /// Events about a node's client connections.
 public enum ConnectionEvent: Sendable {
-    case closed(UInt64, reason: String)
+    /// - Parameter isRoutine: whether the closure is expected, or its cause has its own event.
+    case closed(UInt64, reason: String, isRoutine: Bool = false)
     case failed(UInt64, reason: String)
     /// The client reset the connection, as when its process ends.
     case reset(address: String)
@@ -24,10 +25,10 @@ public enum ConnectionEvent: Sendable {
 
     var message: EventMessage {
         switch self {
-        case .closed(let id, let reason):
+        case .closed(let id, let reason, let isRoutine):
             Self.message(
                 "connection-closed", "connection closed: \(reason)",
-                [("connection", "\(id)"), ("reason", reason)])
+                [("connection", "\(id)"), ("reason", reason)], level: isRoutine ? .debug : .warn)
         case .failed(let id, let reason):
             Self.message(
                 "connection-failed", "connection failed: \(reason)",

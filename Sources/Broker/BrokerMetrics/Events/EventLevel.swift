@@ -15,6 +15,7 @@ public enum EventLevel: String, CaseIterable, Comparable, Sendable {
 public enum EventComponent: String, CaseIterable, Sendable {
     /// The default for all components without their own level.
     case root
+    case authorizer = "martlet.authorizer"
     case config = "martlet.config"
     case connections = "martlet.connections"
     case controller = "martlet.controller"

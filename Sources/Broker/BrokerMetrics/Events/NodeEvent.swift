@@ -10,6 +10,7 @@ public enum NodeEvent: Sendable {
     case log(LogEvent)
     case coordinator(CoordinatorEvent)
     case connection(ConnectionEvent)
+    case security(SecurityEvent)
     case http(HTTPEvent)
 
     /// The event's log entry.
@@ -24,6 +25,7 @@ public enum NodeEvent: Sendable {
         case .log(let event): event.message
         case .coordinator(let event): event.message
         case .connection(let event): event.message
+        case .security(let event): event.message
         case .http(let event): event.message
         }
     }

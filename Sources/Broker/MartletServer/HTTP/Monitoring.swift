@@ -37,12 +37,13 @@ struct Monitoring: Sendable {
 
     init(
         _ configuration: ServerConfiguration, _ shell: NodeShell, _ clients: ClientListeners,
-        _ pool: IOThreads, _ eventLoop: any EventLoop, _ log: EventLog, _ logger: Logger
+        _ certificates: NodeCertificates, _ denials: AccessDenials, _ pool: IOThreads,
+        _ eventLoop: any EventLoop, _ log: EventLog, _ logger: Logger
     ) {
         let metrics: @Sendable (NamingScheme) -> [MetricFamily] = { scheme in
             let directories = shell.view.directories.statuses().map(\.path)
             return shell.fold.metrics(shell.view, scheme) + shell.memory.metrics()
-                + ProcessMetrics.families() + [
+                + denials.metrics() + ProcessMetrics.families() + [
                     ProcessMetrics.devices(
                         of: directories,
                         label: scheme == .confluent ? "logdirectory" : "logDirectory")

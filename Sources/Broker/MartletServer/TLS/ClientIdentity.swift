@@ -42,6 +42,7 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
             } catch {
                 reject("cannot parse the client's certificate", context)
             }
+            if !isRejected { context.fireUserInboundEventTriggered(HandshakeOutcome.succeeded) }
         }
         context.fireUserInboundEventTriggered(event)
     }
@@ -55,6 +56,7 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
 
     private func reject(_ reason: String, _ context: ChannelHandlerContext) {
         isRejected = true
+        context.fireUserInboundEventTriggered(HandshakeOutcome.failed)
         log.report(
             .connection(
                 .tlsFailed(

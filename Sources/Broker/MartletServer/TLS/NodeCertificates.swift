@@ -71,6 +71,16 @@ struct NodeCertificates: Sendable {
         }
     }
 
+    /// Every certificate in the stores that new connections use, by listener, for monitoring their
+    /// expiry.
+    var inUse: [(listener: String, keyStore: [NIOSSLCertificate], trustStore: [NIOSSLCertificate])]
+    {
+        listeners.sorted { $0.key < $1.key }.map { name, certificates in
+            let contents = certificates.current.contents
+            return (name, contents.identity?.chain ?? [], contents.trusted?.certificates ?? [])
+        }
+    }
+
     /// Whether no listener uses TLS.
     var isEmpty: Bool { listeners.isEmpty }
 

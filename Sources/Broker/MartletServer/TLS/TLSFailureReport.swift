@@ -2,6 +2,13 @@ import BrokerCore
 import BrokerMetrics
 import KafkaTLS
 import NIOCore
+import NIOTLS
+
+/// The user event that reports whether a client's TLS authentication succeeded, for the metrics.
+enum HandshakeOutcome {
+    case succeeded
+    case failed
+}
 
 /// Closes a connection after a TLS error, and logs the reason once.
 final class TLSFailureReport: ChannelInboundHandler {
@@ -11,6 +18,8 @@ final class TLSFailureReport: ChannelInboundHandler {
     private let log: EventLog
     /// The client's IP address, saved for the log because a closed channel no longer has it.
     private var address = "unknown"
+    /// Whether the handshake has neither completed nor failed.
+    private var isInHandshake = true
 
     init(_ listener: String, _ log: EventLog) {
         self.listener = listener
@@ -22,8 +31,17 @@ final class TLSFailureReport: ChannelInboundHandler {
         context.fireChannelActive()
     }
 
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if case TLSUserEvent.handshakeCompleted = event { isInHandshake = false }
+        context.fireUserInboundEventTriggered(event)
+    }
+
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        if let reason = TLSFailure.reason(ofClient: error) {
+        // Port probes disconnect before the handshake ends, which Kafka does not count either.
+        let isDisconnect = TLSFailure.name(of: error).contains("EOF during handshake")
+        if !isDisconnect, let reason = TLSFailure.reason(ofClient: error) {
+            if isInHandshake { context.fireUserInboundEventTriggered(HandshakeOutcome.failed) }
+            isInHandshake = false
             log.report(
                 .connection(.tlsFailed(address: address, listener: listener, reason: reason)))
         } else {

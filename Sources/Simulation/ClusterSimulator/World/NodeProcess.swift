@@ -212,7 +212,7 @@ final class NodeProcess {
         switch effect {
         case .send(let id, let response):
             connections[id]?.answered(ResponseBytes.all(of: response))
-        case .close(let id, let reason):
+        case .close(let id, let reason, _):
             world.trace.record(world.scheduler.now, "connection \(id.rawValue) closed: \(reason)")
             connections.removeValue(forKey: id)?.closeByServer()
         case .flush(let cell, let urgency):

@@ -314,7 +314,7 @@ final class ReplicaCluster {
         switch effect {
         case .send(let connection, let response):
             try answered(connection, TestNode.bytes(of: response), by: broker.id)
-        case .close(let connection, let reason):
+        case .close(let connection, let reason, _):
             Issue.record("connection \(connection) closed: \(reason)")
         case .flush(let cell, _): flush(cell, of: broker)
         case .wake(let tickets): broker.loop.woken(tickets, now: now)

@@ -315,7 +315,7 @@ final class TestNode {
     private func carryOut(_ effect: LoopEffect, of loop: BrokerLoop) {
         switch effect {
         case .send(let id, let response): inboxes[id]?.append(Self.bytes(of: response))
-        case .close(let id, let reason): closed[id] = reason
+        case .close(let id, let reason, _): closed[id] = reason
         case .flush(let cell, _):
             if holdsFlushes { unflushed.append(cell) } else { sync(cell) }
         case .wake(let tickets): wake(tickets)
