@@ -46,19 +46,32 @@ extension TopLevelErrorResponse {
     }
 }
 
+/// A response with one error code and its message for the whole request.
+protocol ExplainedErrorResponse: RejectableResponse, ResponseItem {}
+
+extension ExplainedErrorResponse {
+    mutating func fail(_ error: KafkaError) { setError(error) }
+}
+
 /// The result for one of several items in a request.
 protocol ResponseItem {
     var errorCode: Int16 { get set }
     var errorMessage: String? { get set }
 }
 
+extension ResponseItem {
+    /// Sets `error` unless there is one already, with `message` or the default message.
+    mutating func setError(_ error: KafkaError, message: String? = nil) {
+        guard errorCode == KafkaError.none.rawValue else { return }
+        errorCode = error.rawValue
+        errorMessage = message ?? error.message
+    }
+}
+
 extension MutableCollection where Element: ResponseItem {
     /// Sets `error` on every result that has none yet, with `message` or the default message.
     mutating func fail(_ error: KafkaError, message: String? = nil) {
-        for index in indices where self[index].errorCode == KafkaError.none.rawValue {
-            self[index].errorCode = error.rawValue
-            self[index].errorMessage = message ?? error.message
-        }
+        for index in indices { self[index].setError(error, message: message) }
     }
 }
 

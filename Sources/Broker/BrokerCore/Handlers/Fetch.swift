@@ -12,8 +12,7 @@ extension API {
     ) { loop, request, context in
         if context.serves.contains(.controller) {
             guard loop.view.allows(.clusterAction, context) else {
-                let error = KafkaError.clusterAuthorizationFailed
-                return loop.respond(FetchResponse(errorCode: error.rawValue), to: context)
+                return loop.respond(request.denial(version: context.apiVersion), to: context)
             }
             loop.toQuorum(.fetch(request), context)
         } else {
@@ -174,5 +173,22 @@ struct FetchHandler {
             try built.encode(to: &writer, throttleMs: throttleMs)
         }
         if state.keepsSession { built.recordInSession() }
+    }
+}
+
+extension FetchRequest {
+    /// Returns the response to a denied fetch of the metadata log. Before version 13 each partition
+    /// has the error too, because the oldest versions have no top-level error.
+    fileprivate func denial(version: Int16) -> FetchResponse {
+        let code = KafkaError.clusterAuthorizationFailed.rawValue
+        return FetchResponse(
+            errorCode: code,
+            responses: (version < 13 ? topics : []).map { topic in
+                .init(
+                    topic: topic.topic,
+                    partitions: topic.partitions.map {
+                        .init(partitionIndex: $0.partition, errorCode: code, highWatermark: -1)
+                    })
+            })
     }
 }

@@ -56,9 +56,11 @@ extension Controller {
             owner = Principal(type: request.ownerPrincipalType ?? "", name: name)
         }
         var response = CreateDelegationTokenResponse(
-            principalType: owner.type, principalName: owner.name,
-            tokenRequesterPrincipalType: context.principal.type,
-            tokenRequesterPrincipalName: context.principal.name)
+            principalType: owner.type, principalName: owner.name)
+        if context.requestVersion >= 3 {
+            response.tokenRequesterPrincipalType = context.principal.type
+            response.tokenRequesterPrincipalName = context.principal.name
+        }
         do throws(DecisionFailure) {
             let settings = try tokenSettings()
             if owner != context.principal,
@@ -177,9 +179,10 @@ extension Controller {
         return found
     }
 
-    /// Returns the requested tokens for which `mayView` is true.
+    /// Returns the tokens for which `mayView` is true and that one of the requested principals
+    /// owns, has requested or may renew.
     public func describeDelegationTokens(
-        _ request: DescribeDelegationTokenRequest,
+        _ request: DescribeDelegationTokenRequest, version: Int16,
         mayView: (DelegationTokenRecord) -> Bool
     ) -> DescribeDelegationTokenResponse {
         guard let settings = settings.delegationTokens else {
@@ -190,22 +193,25 @@ extension Controller {
             UTF8Set(owners.map { "\($0.principalType):\($0.principalName)" })
         }
         let tokens = image.security.delegationTokens
-        let found = tokens.sortedKeys.compactMap { tokens[$0] }.filter {
-            owners?.contains($0.owner) ?? true && mayView($0)
+        let found = tokens.sortedKeys.compactMap { tokens[$0] }.filter { token in
+            let principals = [token.owner, token.requester] + token.renewers
+            return principals.contains { owners?.contains($0) ?? true } && mayView(token)
         }
         return DescribeDelegationTokenResponse(
-            tokens: found.map { .init($0, code: settings.code(ofToken: $0.tokenID)) })
+            tokens: found.map {
+                .init($0, code: settings.code(ofToken: $0.tokenID), version: version)
+            })
     }
 }
 
 extension DescribeDelegationTokenResponse.DescribedDelegationToken {
-    fileprivate init(_ token: DelegationTokenRecord, code: [UInt8]) {
+    fileprivate init(_ token: DelegationTokenRecord, code: [UInt8], version: Int16) {
         let owner = Principal(token.owner) ?? .anonymous
-        let requester = Principal(token.requester) ?? .anonymous
+        let requester = version >= 3 ? Principal(token.requester) ?? .anonymous : nil
         self.init(
             principalType: owner.type, principalName: owner.name,
-            tokenRequesterPrincipalType: requester.type,
-            tokenRequesterPrincipalName: requester.name, issueTimestamp: token.issueTimestamp,
+            tokenRequesterPrincipalType: requester?.type ?? "",
+            tokenRequesterPrincipalName: requester?.name ?? "", issueTimestamp: token.issueTimestamp,
             expiryTimestamp: token.expirationTimestamp, maxTimestamp: token.maxTimestamp,
             tokenID: token.tokenID, hmac: code,
             renewers: token.renewers.compactMap { Principal($0) }.map {

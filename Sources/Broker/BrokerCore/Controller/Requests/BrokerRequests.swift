@@ -67,14 +67,14 @@ extension UnregisterBrokerRequest: ControllerRequest {
         return result
     }
 }
-extension UnregisterBrokerResponse: TopLevelErrorResponse {}
+extension UnregisterBrokerResponse: ExplainedErrorResponse {}
 
 extension UnregisterControllerRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in controller.unregisterController(self) }
     }
 }
-extension UnregisterControllerResponse: TopLevelErrorResponse {}
+extension UnregisterControllerResponse: ExplainedErrorResponse {}
 
 extension AllocateProducerIDsRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
@@ -88,7 +88,7 @@ extension ControllerRegistrationRequest: ControllerRequest {
         active.decide { controller, _ in controller.registerController(self) }
     }
 }
-extension ControllerRegistrationResponse: TopLevelErrorResponse {}
+extension ControllerRegistrationResponse: ExplainedErrorResponse {}
 
 extension ActiveController {
     /// Renews the session of a broker that has made contact.

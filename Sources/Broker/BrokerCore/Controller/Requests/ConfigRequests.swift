@@ -56,7 +56,7 @@ extension UpdateFeaturesRequest: ControllerRequest {
         active.updateFeatures(self, context)
     }
 }
-extension UpdateFeaturesResponse: TopLevelErrorResponse {}
+extension UpdateFeaturesResponse: ExplainedErrorResponse {}
 
 extension AlterClientQuotasRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {

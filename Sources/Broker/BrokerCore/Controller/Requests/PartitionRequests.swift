@@ -45,15 +45,31 @@ extension AlterPartitionReassignmentsRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decide { controller, _ in controller.alterPartitionReassignments(self) }
     }
+    /// Java's admin client reports an unknown error for a partition without a result.
+    var emptyResponse: AlterPartitionReassignmentsResponse {
+        AlterPartitionReassignmentsResponse(
+            responses: topics.map { topic in
+                .init(
+                    name: topic.name,
+                    partitions: topic.partitions.map { .init(partitionIndex: $0.partitionIndex) })
+            })
+    }
 }
-extension AlterPartitionReassignmentsResponse: TopLevelErrorResponse {}
+
+extension AlterPartitionReassignmentsResponse: RejectableResponse, ResponseItem {
+    mutating func fail(_ error: KafkaError) {
+        setError(error)
+        for index in responses.indices { responses[index].partitions.fail(error) }
+    }
+}
+extension AlterPartitionReassignmentsResponse.ReassignablePartitionResponse: ResponseItem {}
 
 extension ListPartitionReassignmentsRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.decider.listPartitionReassignments(self)
     }
 }
-extension ListPartitionReassignmentsResponse: TopLevelErrorResponse {}
+extension ListPartitionReassignmentsResponse: ExplainedErrorResponse {}
 
 extension AlterPartitionRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {

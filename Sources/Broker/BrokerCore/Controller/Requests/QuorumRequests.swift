@@ -39,12 +39,12 @@ extension BeginQuorumEpochResponse: TopLevelErrorResponse {}
 extension EndQuorumEpochRequest: RejectableRequest {}
 extension EndQuorumEpochResponse: TopLevelErrorResponse {}
 extension DescribeQuorumRequest: RejectableRequest {}
-extension DescribeQuorumResponse: TopLevelErrorResponse {}
+extension DescribeQuorumResponse: ExplainedErrorResponse {}
 extension FetchSnapshotRequest: RejectableRequest {}
 extension FetchSnapshotResponse: TopLevelErrorResponse {}
 extension AddRaftVoterRequest: RejectableRequest {}
-extension AddRaftVoterResponse: TopLevelErrorResponse {}
+extension AddRaftVoterResponse: ExplainedErrorResponse {}
 extension RemoveRaftVoterRequest: RejectableRequest {}
-extension RemoveRaftVoterResponse: TopLevelErrorResponse {}
+extension RemoveRaftVoterResponse: ExplainedErrorResponse {}
 extension UpdateRaftVoterRequest: RejectableRequest {}
 extension UpdateRaftVoterResponse: TopLevelErrorResponse {}

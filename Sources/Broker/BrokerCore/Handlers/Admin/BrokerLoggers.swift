@@ -31,14 +31,16 @@ struct BrokerLoggers {
     }
 
     /// Changes log levels if `request` contains nothing else. Returns `nil` if the request is for
-    /// the controller.
+    /// the controller. As in Kafka, a controller listener requires CLUSTER_ACTION, and a broker
+    /// listener ALTER_CONFIGS.
     func alterLevels(
         _ request: IncrementalAlterConfigsRequest, _ context: RequestContext
     ) -> IncrementalAlterConfigsResponse? {
         let type = ConfigResourceType.brokerLogger.rawValue
         guard !request.resources.isEmpty, request.resources.allSatisfy({ $0.resourceType == type })
         else { return nil }
-        let mayAlter = view.allows(.alterConfigs, context)
+        let isController = context.serves.contains(.controller)
+        let mayAlter = view.allows(isController ? .clusterAction : .alterConfigs, context)
         var response = IncrementalAlterConfigsResponse()
         for resource in request.resources {
             let fault =

@@ -48,7 +48,9 @@ private struct DelegationTokenHandler {
             return loop.respond(DescribeDelegationTokenResponse(errorCode: error), to: context)
         }
         let own = context.requester.principal.description
-        let response = loop.view.controller.describeDelegationTokens(request) { token in
+        let response = loop.view.controller.describeDelegationTokens(
+            request, version: context.apiVersion
+        ) { token in
             ([token.owner, token.requester] + token.renewers).containsBytes(of: own)
                 || loop.allows(
                     .describe, .delegationToken, token.tokenID, context, auditsDenial: false)

@@ -26,7 +26,7 @@ extension ListConfigResourcesResponse: TopLevelErrorResponse {}
 extension DescribeClientQuotasRequest: RejectableRequest {}
 extension DescribeClientQuotasResponse: TopLevelErrorResponse {}
 extension DescribeUserScramCredentialsRequest: RejectableRequest {}
-extension DescribeUserScramCredentialsResponse: TopLevelErrorResponse {}
+extension DescribeUserScramCredentialsResponse: ExplainedErrorResponse {}
 
 /// Requests that are served directly from the metadata image.
 private struct DescribeClusterHandler {

@@ -34,8 +34,9 @@ private struct DescribeProducersHandler {
         }
         let found = loop.topic(named: topic, for: .read, context)
         guard let cell = found[number] else {
-            response.errorCode =
-                (found.denial ?? loop.view.lookupError(named: topic, number)).rawValue
+            let error = found.denial ?? loop.view.lookupError(named: topic, number)
+            response.errorCode = error.rawValue
+            response.errorMessage = error.message
             return response
         }
         let replica = cell.enter()
