@@ -17,6 +17,12 @@ let swiftTargets: [Target] = [
         "Network/HTTPServer",
         ["Hummingbird", "HummingbirdCore", "KafkaTLS", "Logging", "NIOCore", "NIOPosix", "NIOSSL"]),
     core("Network/KafkaConnection", ["KafkaProtocol", "KafkaSASL", "KafkaWire"]),
+    shell(
+        "Network/KafkaCredentials",
+        [
+            "Crypto", "CryptoExtras", "KafkaSecurity", "KafkaTLS", "KafkaText", "NIOCore", "NIOSSL",
+            "SimpleHTTP",
+        ]),
     core("Network/KafkaSASL", ["KafkaText"]),
     core("Network/KafkaSecurity", ["Crypto", "CryptoExtras", "KafkaSASL", "KafkaText"]),
     shell(
@@ -56,11 +62,11 @@ let swiftTargets: [Target] = [
     shell(
         "Broker/MartletServer",
         [
-            "BrokerCore", "BrokerMetrics", "CThreadCalls", "ClusterController", "HTTPServer",
-            "Hummingbird", "JWTKit", "KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaTLS",
-            "KafkaText", "KafkaWire", "LogStorage", "Logging", "MetadataQuorum",
-            "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "PosixFiles",
-            "Replication", "SimpleHTTP", "SwiftASN1", "X509",
+            "BrokerCore", "BrokerMetrics", "CThreadCalls", "ClusterController", "Crypto",
+            "CryptoExtras", "HTTPServer", "Hummingbird", "KafkaConfig", "KafkaCredentials",
+            "KafkaProtocol", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage",
+            "Logging", "MetadataQuorum", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL",
+            "NIOTLS", "PosixFiles", "Replication", "SimpleHTTP", "SwiftASN1", "X509",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
     core(
@@ -69,9 +75,9 @@ let swiftTargets: [Target] = [
     shell(
         "Client/MartletClient",
         [
-            "ClientCore", "CoreMetrics", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
-            "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "NIOCore", "NIOPosix", "NIOSSL",
-            "NIOTLS", "ServiceLifecycle", "Tracing",
+            "ClientCore", "CoreMetrics", "KafkaCredentials", "KafkaProtocol", "KafkaRecords",
+            "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "NIOCore", "NIOPosix",
+            "NIOSSL", "NIOTLS", "ServiceLifecycle", "Tracing",
         ]),
     shell("Client/Rebalancing", ["KafkaWire", "MartletClient"]),
     shell("Client/SharedFetching", ["KafkaWire", "Logging", "MartletClient"]),
@@ -277,7 +283,10 @@ let testTargets: [Target] = [
     tests(
         "Network/KafkaConnection",
         ["KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaWire"]),
-    tests("Network/KafkaSecurity", ["KafkaSecurity", "KafkaText"]),
+    tests(
+        "Network/KafkaCredentials",
+        ["KafkaCredentials", "KafkaSecurity", "KafkaText", "SimpleHTTP"]),
+    tests("Network/KafkaSecurity", ["KafkaSASL", "KafkaSecurity", "KafkaText"], data: ["Golden"]),
     tests("Network/KafkaTLS", ["KafkaTLS", "NIOCore", "NIOSSL"], data: ["Golden"]),
     tests("Network/RegistryClient", ["KafkaText", "RegistryClient"]),
     tests("Network/SimpleHTTP", ["NIOCore", "NIOHTTP1", "NIOPosix", "SimpleHTTP", "TestSupport"]),

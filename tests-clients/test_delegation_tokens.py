@@ -24,7 +24,7 @@ def test_a_program_logs_in_for_a_user(new_server, java):
         f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\nsasl.jaas.config={SCRAM} required "
         'username="alice" password="wonderland";\n')
 
-    def tool(name, *arguments, bootstrap=bootstrap):
+    def tool(name, *arguments, bootstrap=bootstrap, config=config):
         login = ["--command-config", config] if bootstrap != node.bootstrap else []
         return subprocess.run([BINARY, name, "--bootstrap-server", bootstrap, *login, *arguments],
                               capture_output=True, text=True, timeout=60, check=False)
@@ -49,11 +49,21 @@ def test_a_program_logs_in_for_a_user(new_server, java):
             f'sasl.jaas.config={SCRAM} required username="{token}" password="{code}" tokenauth="true";')
 
     assert read() == []
+    by_token = node.folder / "token.properties"
+    by_token.write_text(
+        f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config={SCRAM} required "
+        f'username="{token}" password="{code}" tokenauth=true;\n')
+    assert tool("topics", "--list", config=by_token).stdout == "birds\n"
+    assert "NOT_ALLOWED" in tool("delegation-tokens", "--describe", config=by_token).stderr
+    # As in Kafka, the filter also matches renewers.
+    assert token in tool("delegation-tokens", "--describe", "--owner-principal", "User:bob").stdout
+    assert token not in tool("delegation-tokens", "--describe", "--owner-principal", "User:carol").stdout
     renewed = tool("delegation-tokens", "--renew", "--renew-time-period", "-1", "--hmac", code)
     assert re.search(r"Completed renew operation\. New expiry date : \d{4}-", renewed.stdout), renewed.stderr
     assert token in tool("delegation-tokens", "--describe").stdout
     assert tool("delegation-tokens", "--expire", "--expiry-time-period", "-1", "--hmac", code).returncode == 0
     assert token not in tool("delegation-tokens", "--describe").stdout
+    assert "SASL_AUTHENTICATION_FAILED" in tool("topics", "--list", config=by_token).stderr
     try:
         read()
     except AssertionError as refusal:

@@ -5,10 +5,13 @@ import textwrap
 
 import pytest
 import readers
+import sasl_cluster
 import suites
+from cluster import KAFKA_HOME
 from martlet_server import free_port, wait_for
 
 REALM = "BIRDS.EXAMPLE"
+MODULE = "com.sun.security.auth.module.Krb5LoginModule required"
 
 
 class KerberosServer:
@@ -108,3 +111,55 @@ def test_tickets_let_in(kerberos, new_server, java, monkeypatch):
     monkeypatch.setenv("KRB5CCNAME", f"FILE:{kerberos.folder}/none")
     refused = subprocess.run([*kcat, "-L", "-m", "5"], timeout=60, capture_output=True, check=False)
     assert refused.returncode != 0
+
+
+def use_jaas_file(kerberos, monkeypatch, client):
+    """Configures Kerberos only through KAFKA_OPTS. The service's principal has no realm."""
+    jaas = kerberos.folder / "jaas.conf"
+    jaas.write_text(f"""
+        KafkaServer {{ {MODULE} useKeyTab=true storeKey=true
+            keyTab="${{keytabs}}/kafka.keytab" principal="kafka/localhost"; }};
+        KafkaClient {{ {MODULE} {client}; }};""")
+    monkeypatch.delenv("KRB5_CONFIG")
+    monkeypatch.setenv(
+        "KAFKA_OPTS", f"-Djava.security.auth.login.config={jaas} -Dkeytabs={kerberos.folder} "
+                      f"-Djava.security.krb5.conf={kerberos.settings['KRB5_CONFIG']}")
+
+
+@pytest.mark.parametrize("apache", [(), pytest.param((1,), marks=pytest.mark.skipif(
+    not KAFKA_HOME, reason="needs Apache Kafka"))])
+def test_nodes_and_tools_authenticate_with_tickets(kerberos, new_cluster, monkeypatch, apache):
+    kerberos.run("kadmin.local", "modprinc", "-maxlife", "8 seconds" if not apache else "1 hour", "kafka/localhost")
+    use_jaas_file(kerberos, monkeypatch, "useTicketCache=true")
+    service = {"sasl.kerberos.service.name": "kafka"}
+    cluster = sasl_cluster.start(
+        new_cluster, "GSSAPI", apache, service | {"super.users": "User:kafka;User:alice"})
+    config = sasl_cluster.client_config(cluster.folder, service)
+    sasl_cluster.replicate(cluster, config)
+
+    def logins():
+        lines = (kerberos.folder / "kdc.log").read_text().splitlines()
+        return sum("AS_REQ" in line and f"kafka/localhost@{REALM} for" in line for line in lines)
+
+    if not apache:
+        # Re-authentication goes on beyond the lifetime of the nodes' first tickets.
+        before = logins()
+        wait_for(lambda: logins() >= before + 4, "renewed tickets", seconds=90)
+        sasl_cluster.replicate(cluster, config, topic="later")
+    sasl_cluster.assert_no_authentication_failed(cluster)
+
+    def topics(options):
+        jaas = {"sasl.jaas.config": f"{MODULE} serviceName=kafka {options};"}
+        return sasl_cluster.tool(cluster.bootstrap, sasl_cluster.client_config(cluster.folder, jaas), "topics", "--list")
+
+    monkeypatch.setenv("KRB5CCNAME", f"FILE:{kerberos.folder}/none")
+    keytab = f'useKeyTab=true keyTab="{kerberos.keytab("alice")}" principal='
+    for options in (f'{keytab}"alice@{REALM}"', f"useTicketCache=true {keytab}alice",
+                    f'useTicketCache=true ticketCache="{kerberos.folder}/tickets"'):
+        done = topics(options)
+        assert "birds" in done.stdout, done.stderr
+    for options, words in [("useTicketCache=true", "no Kerberos ticket for kafka/localhost"),
+                           (f"{keytab}bob", "no Kerberos ticket for kafka/localhost"),
+                           ('useKeyTab=true keyTab="/missing" principal=alice', "cannot read /missing")]:
+        done = topics(options)
+        assert done.returncode == 1 and words in done.stderr, done.stderr

@@ -1,11 +1,6 @@
 """Clients that log in with tokens of a provider, each by its own library; and whom a node sends away."""
 
-import base64
-import http.server
-import json
 import ssl
-import subprocess
-import threading
 import time
 
 import aiokafka.abc
@@ -14,61 +9,17 @@ import kafka.net.sasl.oauth
 import pytest
 import readers
 from certificates import Authority
+from identity_provider import ISSUER, Provider
 from martlet_server import free_port, wait_for
 
-ISSUER = "https://provider.example"
 MODULE = "org.apache.kafka.common.security.oauthbearer"
-
-
-def plain(data):
-    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
-
-
-class Provider:
-    """Signs tokens, and shows at /keys what checks them."""
-
-    def __init__(self, folder):
-        self.key = folder / "provider.key"
-        subprocess.run(["openssl", "genrsa", "-out", self.key, "2048"], check=True, capture_output=True)
-        provider = self
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_GET(self):
-                body = json.dumps(provider.keys()).encode()
-                self.send_response(200)
-                self.send_header("Content-Type", "application/json")
-                self.send_header("Content-Length", str(len(body)))
-                self.end_headers()
-                self.wfile.write(body)
-
-            def log_message(self, *_):
-                pass
-
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.address = f"http://127.0.0.1:{self.server.server_port}"
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
-
-    def keys(self):
-        modulus = subprocess.run(["openssl", "rsa", "-in", self.key, "-noout", "-modulus"], check=True,
-                                 capture_output=True, text=True).stdout.strip().removeprefix("Modulus=")
-        return {"keys": [{"kty": "RSA", "use": "sig", "alg": "RS256", "kid": "one", "e": "AQAB",
-                          "n": plain(bytes.fromhex(modulus))}]}
-
-    def token(self, user, **claims):
-        now = int(time.time())
-        claims = {"sub": user, "iss": ISSUER, "aud": "martlet", "iat": now, "exp": now + 300} | claims
-        text = ".".join(plain(json.dumps(part).encode()) for part in (
-            {"alg": "RS256", "kid": "one", "typ": "JWT"}, claims))
-        signature = subprocess.run(["openssl", "dgst", "-sha256", "-sign", self.key], input=text.encode(),
-                                   check=True, capture_output=True).stdout
-        return f"{text}.{plain(signature)}"
 
 
 @pytest.fixture
 def provider(tmp_path):
     provider = Provider(tmp_path)
     yield provider
-    provider.server.shutdown()
+    provider.close()
 
 
 @pytest.fixture

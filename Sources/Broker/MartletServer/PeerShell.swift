@@ -1,6 +1,7 @@
 import KafkaWire
 import BrokerCore
 import Glibc
+import KafkaSecurity
 import KafkaTLS
 import NIOCore
 import NIOPosix
@@ -110,6 +111,13 @@ final class PeerShell: @unchecked Sendable {
     private func carryOut(_ effect: PeerEffect) {
         switch effect {
         case .connect(let id, let endpoint): connect(id, endpoint)
+        case .fetchCredentials(let id, let host, let source):
+            source.fetch(host) { [self] result in
+                eventLoop.execute { [self] in
+                    core.credentialsFetched(result, for: id, now: clock.now)
+                    drain()
+                }
+            }
         case .send(let id, let bytes):
             guard let channel = channels[id] else { return }
             var buffer = channel.allocator.buffer(capacity: bytes.count)

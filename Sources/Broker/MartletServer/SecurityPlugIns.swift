@@ -65,27 +65,6 @@ enum SecurityPlugIns {
         }
     }
 
-    /// Checks that no custom Java class is configured to supply this node's SASL credentials for
-    /// other nodes.
-    ///
-    /// - Throws: `NodeError` with the key, its value and the remedy.
-    static func checkClient(_ values: MechanismValues) throws(NodeError) {
-        let builtIn = [
-            loginClasses,
-            ("sasl.client.callback.handler.class", ["authenticator.SaslClientCallbackHandler"]),
-            (
-                "sasl.login.callback.handler.class",
-                ["authenticator.AbstractLogin$DefaultLoginCallbackHandler"]
-            ),
-        ]
-        for (key, classes) in builtIn {
-            try require(
-                values.source(of: key), values.text(key), in: classes,
-                "this node would authenticate with different credentials",
-                values.prefix + "sasl.jaas.config")
-        }
-    }
-
     private static let loginClasses = (
         "sasl.login.class",
         [

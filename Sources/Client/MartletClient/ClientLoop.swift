@@ -22,9 +22,12 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     private let log: Logger
     private let network: NetworkSettings
     private let tls: TLSConnector?
+    private let credentials: ClientCredentials?
     private let emit: @Sendable ([Machine.Output]) -> Void
     // Accessed only on the event loop.
     private var channels: [ConnectionID: any Channel] = [:]
+    /// The host of each open connection, for which Kerberos requests a ticket.
+    private var hosts: [ConnectionID: String] = [:]
     /// The connection attempts in progress that the client has not abandoned.
     private var connecting: Set<ConnectionID> = []
     private var timer: Scheduled<Void>?
@@ -41,13 +44,14 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     private var reportAt = ClientInstant(nanoseconds: 0)
 
     /// - Parameter emit: receives the outputs in order, on the event loop.
-    /// - Throws: `invalidSetting` if a key or certificate cannot be read.
+    /// - Throws: `invalidSetting` if a key, a certificate or the credentials cannot be read.
     package init(
         _ machine: sending Machine, eventLoop: any EventLoop, log: Logger,
         network: NetworkSettings, metrics: ClientMetrics,
         emit: @escaping @Sendable ([Machine.Output]) -> Void
     ) throws(ClientError) {
         tls = if let settings = network.tls { try TLSConnector(settings) } else { nil }
+        credentials = if let sasl = network.sasl { try ClientCredentials(sasl, log: log) } else { nil }
         self.machine = machine
         self.eventLoop = eventLoop
         self.log = log
@@ -164,8 +168,9 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     private func perform(_ effect: ConnectionEffect) {
         switch effect {
         case .connect(let id, let address): connect(id, address)
-        case .fetchCredentials(let id, let sasl):
-            sasl.fetchCredentials { credentials in
+        case .fetchCredentials(let id, _):
+            guard let host = hosts[id] else { return }
+            credentials?.fetch(for: host) { credentials in
                 self.eventLoop.execute { self.pump([.credentials(id, credentials)]) }
             }
         case .send(let id, let frame): channels[id]?.send(frame)
@@ -211,7 +216,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         }
         bootstrap.connect(host: address.host, port: Int(address.port)).whenComplete { result in
             switch result {
-            case .success(let channel): self.connected(id, channel)
+            case .success(let channel): self.connected(id, channel, to: address.host)
             case .failure(let error):
                 self.connecting.remove(id)
                 self.pump([.closed(id, reason: "cannot connect to \(address): \(error.reason)")])
@@ -219,11 +224,13 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         }
     }
 
-    private func connected(_ id: ConnectionID, _ channel: any Channel) {
+    private func connected(_ id: ConnectionID, _ channel: any Channel, to host: String) {
         // Close the new connection if the client has stopped or abandoned the attempt in the
         // meantime.
         guard !isStopped, connecting.remove(id) != nil else { return channel.close(promise: nil) }
         channels[id] = channel
+        hosts[id] = host
+        channel.closeFuture.whenComplete { _ in self.hosts[id] = nil }
         if tls == nil { pump([.connected(id)]) }
     }
 

@@ -11,16 +11,6 @@ public struct JAASFile: Sendable {
         case required, requisite, sufficient, optional
     }
 
-    /// One login module of an entry.
-    public struct Module: Sendable, Equatable {
-        /// The module's Java class.
-        public let className: String
-        /// How its result counts.
-        public let flag: ControlFlag
-        /// Its options, with `${property}` expanded. The last value of a repeated name wins.
-        public let options: UTF8Dictionary<String>
-    }
-
     private var entries = UTF8Dictionary<[Module]>()
 
     /// Parses a file.
@@ -29,31 +19,37 @@ public struct JAASFile: Sendable {
     /// - Throws: `DataError` with the line number. It never quotes the file, which holds passwords.
     public init(_ text: String, properties: JavaSystemProperties) throws(DataError) {
         var tokens = JAASTokenizer(text, .file)
-        while !(try tokens.take(.end)) {
-            let name = try tokens.text("the name of an entry")
-            guard entries[name] == nil else { throw tokens.error("an entry is defined twice") }
+        var hasUnnamedEntry = false
+        while !tokens.take(.end) {
+            // Java accepts any token as the name. An entry without a textual name cannot be used.
+            let name: String? =
+                switch tokens.next() {
+                case .text(let name), .singleQuoted(let name): name
+                default: nil
+                }
+            let isRepeated = if let name { entries[name] != nil } else { hasUnnamedEntry }
+            guard !isRepeated else { throw tokens.error("an entry is defined twice") }
             try tokens.expect("{")
             var modules: [Module] = []
-            while !(try tokens.take(.symbol("}"))) {
-                let (className, flag, pairs) = try tokens.module { Self.expand($0, properties) }
-                var options = UTF8Dictionary<String>()
-                for (name, value) in pairs { options[name] = value }
-                modules.append(Module(className: className, flag: flag, options: options))
+            while !tokens.take(.symbol("}")) {
+                modules.append(try tokens.module { Self.expand($0, properties) })
             }
             try tokens.expect(";")
-            entries[name] = modules
+            if let name { entries[name] = modules } else { hasUnnamedEntry = true }
         }
+    }
+
+    /// Returns the modules of the first of the entries that exists and is not empty, or none.
+    public func modules(ofFirst names: [String]) -> [Module] {
+        names.compactMap { entries[$0] }.first { !$0.isEmpty } ?? []
     }
 
     /// Returns the modules of an entry. As in Java, the entry `other` stands in for one that is
     /// missing or empty. The result is empty if neither exists.
-    public func modules(for name: String) -> [Module] {
-        if let modules = entries[name], !modules.isEmpty { return modules }
-        return entries["other"] ?? []
-    }
+    public func modules(for name: String) -> [Module] { modules(ofFirst: [name, "other"]) }
 
     /// Replaces `${name}` with that Java system property and `${/}` with a slash, and leaves
-    /// `${{…}}` unchanged. Returns nil if a property is not set.
+    /// `${{…}}` unchanged. Returns nil if a property is not set, or nothing remains.
     private static func expand(_ value: String, _ properties: JavaSystemProperties) -> String? {
         var result: [UInt8] = []
         var rest = Array(value.utf8)[...]
@@ -71,6 +67,7 @@ public struct JAASFile: Sendable {
             }
             rest = rest[end.upperBound...]
         }
+        guard value.isEmpty || !(result.isEmpty && rest.isEmpty) else { return nil }
         return String(decoding: result + rest, as: UTF8.self)
     }
 }

@@ -1,18 +1,24 @@
 import KafkaText
 
-/// Splits JAAS configuration into tokens, and parses its login modules.
+/// Splits JAAS configuration into tokens as Java's `StreamTokenizer` does, and parses its login
+/// modules.
 struct JAASTokenizer {
     enum Dialect {
-        /// A login configuration file, split as Java's `StreamTokenizer` does.
+        /// A login configuration file. `*` may be part of a word; only double quotes enclose text.
         case file
-        /// `sasl.jaas.config`. It has no comments, strings may use single quotes and span lines, a
-        /// backslash only quotes the next character, and a word may contain any punctuation.
+        /// `sasl.jaas.config`. Single quotes enclose text too.
         case property
+        /// `sasl.jaas.config` as Martlet 0.1.0 also accepted it: a word may start with a digit and
+        /// contain punctuation, and a string may span lines.
+        case lenientProperty
     }
 
     enum Token: Equatable {
         /// A word, or a quoted string.
         case text(String)
+        /// A single-quoted string in a file, which can only name an entry.
+        case singleQuoted(String)
+        case number
         case symbol(Unicode.Scalar)
         case end
     }
@@ -33,81 +39,100 @@ struct JAASTokenizer {
 
     /// Consumes a login module up to its semicolon: `CLASS FLAG NAME=VALUE …;`.
     ///
-    /// - Parameter expand: replaces the properties in a value; returns nil if one is not set.
+    /// - Parameter expand: replaces the properties in a value; returns nil if it cannot.
     mutating func module(
         expand: (String) -> String? = { $0 }
-    ) throws(DataError) -> (String, JAASFile.ControlFlag, [(name: String, value: String)]) {
+    ) throws(DataError) -> JAASFile.Module {
         let className = try text("the class of a login module")
-        guard let flag = JAASFile.ControlFlag(rawValue: try text("a control flag").lowercased())
+        guard !className.isEmpty else { throw error("expected the class of a login module") }
+        let word = try text("a control flag")
+        guard let flag = JAASFile.ControlFlag(rawValue: word.lowercased())
         else { throw error("expected required, requisite, sufficient or optional") }
-        var options: [(name: String, value: String)] = []
-        while !(try take(.symbol(";"))) {
-            let name = try text("an option or ';'")
+        var options = UTF8Dictionary<String>()
+        while !take(.symbol(";")) {
+            let name = try optionName()
             try expect("=")
-            guard
-                let value = expand(
-                    try text("an option value (quote it unless it is a single word)"))
-            else { throw error("an option uses a ${property} that KAFKA_OPTS does not set") }
-            options.append((name, value))
+            let written = try text("an option value (quote it unless it is a single word)")
+            guard let value = expand(written) else {
+                throw error("an option uses a ${property} that KAFKA_OPTS does not set")
+            }
+            if let name { options[name] = value }
         }
-        return (className, flag, options)
+        return JAASFile.Module(className: className, flag: flag, options: options)
+    }
+
+    /// Kafka accepts any token as an option's name in a property, and never reads such an option.
+    private mutating func optionName() throws(DataError) -> String? {
+        let token = next()
+        if case .text(let name) = token { return name }
+        guard dialect == .property, token != .end else { throw error("expected an option or ';'") }
+        return nil
     }
 
     /// Returns an error at the current line.
     func error(_ problem: String) -> DataError { DataError("line \(line): \(problem)") }
 
     /// Consumes the next token if it is `token`, and returns whether it was.
-    mutating func take(_ token: Token) throws(DataError) -> Bool {
-        let found = try next()
+    mutating func take(_ token: Token) -> Bool {
+        let found = next()
         if found != token { lookahead = found }
         return found == token
     }
 
     /// Consumes a symbol, or throws.
     mutating func expect(_ symbol: Unicode.Scalar) throws(DataError) {
-        guard try take(.symbol(symbol)) else { throw error("expected '\(symbol)'") }
+        guard take(.symbol(symbol)) else { throw error("expected '\(symbol)'") }
     }
 
     /// Consumes a word or a quoted string, or throws an error that includes `expected`.
-    mutating func text(_ expected: String) throws(DataError) -> String {
-        guard case .text(let text) = try next() else { throw error("expected \(expected)") }
+    private mutating func text(_ expected: String) throws(DataError) -> String {
+        guard case .text(let text) = next() else { throw error("expected \(expected)") }
         return text
     }
 
-    private mutating func next() throws(DataError) -> Token {
+    /// Consumes and returns the next token.
+    mutating func next() -> Token {
         if let token = lookahead.take() { return token }
-        try skipWhitespaceAndComments()
-        guard let first = rest.popFirst() else { return .end }
-        if first == "\"" || (first == "'" && dialect == .property) { return .text(quoted(first)) }
-        guard startsWord(first) else { return .symbol(first) }
-        let tail = rest.prefix { startsWord($0) || "0123456789.-".unicodeScalars.contains($0) }
-        rest.removeFirst(tail.count)
-        return .text(String(String.UnicodeScalarView([first] + tail)))
+        skipWhitespaceAndComments()
+        guard let first = rest.first else { return .end }
+        if startsWord(first) {
+            let word = rest.prefix { startsWord($0) || Self.isNumeric($0) }
+            rest.removeFirst(word.count)
+            return .text(String(String.UnicodeScalarView(word)))
+        }
+        rest.removeFirst()
+        if first == "'", dialect == .file { return .singleQuoted(quoted(first)) }
+        if first == "\"" || first == "'" { return .text(quoted(first)) }
+        guard Self.isNumeric(first) else { return .symbol(first) }
+        rest = rest.drop { ("0"..."9").contains($0) }
+        if first != ".", rest.first == "." {
+            rest = rest.dropFirst().drop { ("0"..."9").contains($0) }
+        }
+        return .number
+    }
+
+    private static func isNumeric(_ scalar: Unicode.Scalar) -> Bool {
+        ("0"..."9").contains(scalar) || scalar == "." || scalar == "-"
     }
 
     private func startsWord(_ scalar: Unicode.Scalar) -> Bool {
-        guard dialect == .file else {
-            return !scalar.properties.isWhitespace && !"=;\"'".unicodeScalars.contains(scalar)
+        guard dialect != .lenientProperty else {
+            return scalar > " " && !"=;\"'".unicodeScalars.contains(scalar)
         }
         return switch scalar {
-        case "a"..."z", "A"..."Z", "$", "_", "*", "\u{A0}"...: true
+        case "a"..."z", "A"..."Z", "$", "_", "\u{A0}"...: true
+        case "*": dialect == .file
         default: false
         }
     }
 
-    private mutating func skipWhitespaceAndComments() throws(DataError) {
-        guard dialect == .file else {
-            rest = rest.drop { $0.properties.isWhitespace }
-            return
-        }
+    private mutating func skipWhitespaceAndComments() {
         while let first = rest.first {
             if rest.starts(with: ["/", "*"]) {
-                guard let end = rest.dropFirst(2).firstRange(of: ["*", "/"]) else {
-                    throw error("a comment is not closed")
-                }
-                line += rest[..<end.upperBound].count { $0 == "\n" }
-                rest = rest[end.upperBound...]
-            } else if first == "/" {
+                let end = rest.dropFirst(2).firstRange(of: ["*", "/"])?.upperBound ?? rest.endIndex
+                line += rest[..<end].count { $0 == "\n" }
+                rest = rest[end...]
+            } else if first == "/", dialect != .lenientProperty || rest.starts(with: ["/", "/"]) {
                 // In Java a single slash starts a comment too.
                 rest = rest.drop { $0 != "\n" && $0 != "\r" }
             } else if first <= " " {
@@ -118,10 +143,12 @@ struct JAASTokenizer {
         }
     }
 
-    /// Reads up to the closing quote or, in a file, the end of the line.
+    /// Reads up to the closing quote or the end of the line.
     private mutating func quoted(_ quote: Unicode.Scalar) -> String {
         var text = String.UnicodeScalarView()
-        while let scalar = rest.first, dialect == .property || (scalar != "\n" && scalar != "\r") {
+        while let scalar = rest.first,
+            dialect == .lenientProperty || (scalar != "\n" && scalar != "\r")
+        {
             rest.removeFirst()
             if scalar == quote { break }
             text.append(scalar == "\\" ? escaped() : scalar)
@@ -131,7 +158,6 @@ struct JAASTokenizer {
 
     private mutating func escaped() -> Unicode.Scalar {
         guard let first = rest.first else { return "\\" }
-        guard dialect == .file else { return rest.removeFirst() }
         let digits = rest.prefix(first <= "3" ? 3 : 2).prefix { ("0"..."7").contains($0) }
         rest.removeFirst(max(1, digits.count))
         if digits.isEmpty { return Self.escapes[first] ?? first }

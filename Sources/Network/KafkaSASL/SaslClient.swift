@@ -5,6 +5,7 @@ public enum SaslMechanism: String, Sendable, CaseIterable {
     case scramSHA256 = "SCRAM-SHA-256"
     case scramSHA512 = "SCRAM-SHA-512"
     case oauthBearer = "OAUTHBEARER"
+    case gssapi = "GSSAPI"
 }
 
 /// The credentials for one authentication.
@@ -13,14 +14,20 @@ public enum SaslCredentials: Sendable, Equatable {
     case plain(username: String, password: Secret)
     /// RFC 5802. The nonce must be fresh, unpredictable, and printable ASCII without a comma.
     case scram(ScramProver, username: String, password: Secret, nonce: String)
+    /// SCRAM with a delegation token (KIP-48), whose HMAC is in Base64.
+    case delegationToken(ScramProver, id: String, hmac: Secret, nonce: String)
     /// RFC 7628.
     case oauthBearer(OAuthToken)
+    /// RFC 4752.
+    case kerberos(KerberosContext)
 
     public var mechanism: SaslMechanism {
         switch self {
         case .plain: .plain
-        case .scram(let prover, _, _, _): prover.hash == .sha256 ? .scramSHA256 : .scramSHA512
+        case .scram(let prover, _, _, _), .delegationToken(let prover, _, _, _):
+            prover.hash == .sha256 ? .scramSHA256 : .scramSHA512
         case .oauthBearer: .oauthBearer
+        case .kerberos: .gssapi
         }
     }
 }
@@ -67,6 +74,7 @@ public struct SaslClient: Sendable {
         case plain(username: String, password: Secret)
         case scram(ScramClient)
         case oauthBearer(OAuthBearerClient)
+        case kerberos(KerberosClient)
     }
 
     /// The maximum size of a server message in bytes.
@@ -83,7 +91,11 @@ public struct SaslClient: Sendable {
         case .scram(let prover, let username, let password, let nonce):
             exchange = .scram(
                 ScramClient(prover, username: username, password: password, nonce: nonce))
+        case .delegationToken(let prover, let id, let hmac, let nonce):
+            exchange = .scram(
+                ScramClient(prover, username: id, password: hmac, nonce: nonce, isToken: true))
         case .oauthBearer(let token): exchange = .oauthBearer(OAuthBearerClient(token))
+        case .kerberos(let context): exchange = .kerberos(KerberosClient(context))
         }
     }
 
@@ -101,6 +113,7 @@ public struct SaslClient: Sendable {
             return Array("\0\(username)\0\(password.text)".utf8)
         case .scram(let client): return try client.first()
         case .oauthBearer(let client): return try client.first()
+        case .kerberos(let client): return client.context.request
         }
     }
 
@@ -123,6 +136,10 @@ public struct SaslClient: Sendable {
         case .oauthBearer(var client):
             let step = try client.take(challenge)
             exchange = .oauthBearer(client)
+            return step
+        case .kerberos(var client):
+            let step = try client.take(challenge)
+            exchange = .kerberos(client)
             return step
         }
     }

@@ -28,6 +28,7 @@ extension SaslMechanism {
         case .scramSHA256: .scramSHA256
         case .scramSHA512: .scramSHA512
         case .oauthBearer: .oauthBearer
+        case .gssapi: .gssapi
         }
     }
 }

@@ -16,9 +16,15 @@ struct ScramClient: Sendable {
     private let username: String
     private let password: Secret
     private let nonce: String
+    private let isToken: Bool
     private var state = State.started
 
-    init(_ prover: ScramProver, username: String, password: Secret, nonce: String) {
+    /// - Parameter isToken: whether the name and password are those of a delegation token.
+    init(
+        _ prover: ScramProver, username: String, password: Secret, nonce: String,
+        isToken: Bool = false
+    ) {
+        self.isToken = isToken
         self.prover = prover
         self.username = username
         self.password = password
@@ -37,7 +43,7 @@ struct ScramClient: Sendable {
             default: name.unicodeScalars.append(character)
             }
         }
-        return "n=\(name),r=\(nonce)"
+        return "n=\(name),r=\(nonce)" + (isToken ? ",tokenauth=true" : "")
     }
 
     func first() throws(SaslError) -> [UInt8] {

@@ -1,12 +1,12 @@
 import KafkaTLS
+import KafkaText
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
 import Synchronization
 
-/// One HTTP/1.1 request, sent directly with NIO. Redirects are not followed and proxies are not
-/// supported.
+/// One HTTP/1.1 request, sent directly with NIO. Redirects are not followed.
 package struct HTTPCall: Sendable {
     private let method: String
     private let endpoint: HTTPEndpoint
@@ -23,6 +23,8 @@ package struct HTTPCall: Sendable {
     /// Whether the call shares unencrypted connections with later calls. The request must be
     /// idempotent, because it is sent again if a reused connection turns out to be closed.
     package var keepsAlive = false
+    /// The HTTP proxy that forwards the request, or tunnels it for an `https` URL.
+    package var proxy: HostPort?
 
     /// Connections that await their next request, by `host:port`.
     private static let idle = Mutex<[String: [any Channel]]>([:])
@@ -71,7 +73,7 @@ package struct HTTPCall: Sendable {
         start(on: loop).futureResult.flatMapErrorThrowing { throw HTTPFailure($0) }
     }
 
-    private var sharesConnection: Bool { keepsAlive && !endpoint.isEncrypted }
+    private var sharesConnection: Bool { keepsAlive && !endpoint.isEncrypted && proxy == nil }
 
     /// Starts the request and its timeout. Failing the returned promise cancels the request and
     /// closes its connection.
@@ -83,7 +85,7 @@ package struct HTTPCall: Sendable {
         }
         result.futureResult.whenComplete { _ in timer.cancel() }
         let send: @Sendable () -> EventLoopFuture<HTTPReply> = {
-            connect(on: loop).flatMap { exchange(on: $0, until: result.futureResult) }
+            connect(on: loop, until: result.futureResult).flatMap { exchange(on: $0, until: result.futureResult) }
         }
         if sharesConnection, let channel = Self.idle.withLock({ $0[endpoint.authority]?.popLast() })
         {
@@ -97,24 +99,35 @@ package struct HTTPCall: Sendable {
         return result
     }
 
-    private func connect(on loop: any EventLoop) -> EventLoopFuture<any Channel> {
-        ClientBootstrap(group: loop).connectTimeout(connectTimeout).channelInitializer { channel in
-            channel.eventLoop.makeCompletedFuture {
-                let pipeline = channel.pipeline.syncOperations
-                if endpoint.isEncrypted {
-                    let context = try tls ?? NIOSSLContext(configuration: .client())
-                    try pipeline.addHandler(
-                        NIOSSLClientHandler(context: context, host: endpoint.host))
-                }
-                if sharesConnection {
-                    try pipeline.addHandler(IdleStateHandler(allTimeout: Self.idleTimeout))
-                    channel.closeFuture.whenComplete { _ in forget(channel) }
-                }
-                try pipeline.addHTTPClientHandlers()
-                try pipeline.addHandler(ResponseReader())
-            }
+    private func connect(
+        on loop: any EventLoop, until result: EventLoopFuture<HTTPReply>
+    ) -> EventLoopFuture<any Channel> {
+        let bootstrap = ClientBootstrap(group: loop).connectTimeout(connectTimeout)
+        guard let proxy, endpoint.isEncrypted else {
+            return bootstrap.channelInitializer { addHandlers(to: $0) }
+                .connect(host: proxy?.host ?? endpoint.host, port: proxy?.port ?? endpoint.port)
         }
-        .connect(host: endpoint.host, port: endpoint.port)
+        return bootstrap.connect(host: proxy.host, port: proxy.port).flatMap { channel in
+            result.whenFailure { _ in channel.close(promise: nil) }
+            return ProxyTunnel.open(to: endpoint.authority, on: channel)
+                .flatMap { addHandlers(to: channel) }.map { channel }
+        }
+    }
+
+    private func addHandlers(to channel: any Channel) -> EventLoopFuture<Void> {
+        channel.eventLoop.makeCompletedFuture {
+            let pipeline = channel.pipeline.syncOperations
+            if endpoint.isEncrypted {
+                let context = try tls ?? NIOSSLContext(configuration: .client())
+                try pipeline.addHandler(NIOSSLClientHandler(context: context, host: endpoint.host))
+            }
+            if sharesConnection {
+                try pipeline.addHandler(IdleStateHandler(allTimeout: Self.idleTimeout))
+                channel.closeFuture.whenComplete { _ in forget(channel) }
+            }
+            try pipeline.addHTTPClientHandlers()
+            try pipeline.addHandler(ResponseReader())
+        }
     }
 
     private func exchange(
@@ -142,13 +155,14 @@ package struct HTTPCall: Sendable {
     }
 
     private var head: HTTPRequestHead {
-        var fields = HTTPHeaders([("Host", endpoint.authority)] + headers)
+        var fields = HTTPHeaders([("Host", endpoint.hostHeader)] + headers)
         if !sharesConnection { fields.add(name: "Connection", value: "close") }
         if !body.isEmpty || method != "GET" {
             fields.add(name: "Content-Length", value: "\(body.count)")
         }
         return HTTPRequestHead(
-            version: .http1_1, method: HTTPMethod(rawValue: method), uri: endpoint.path,
+            version: .http1_1, method: HTTPMethod(rawValue: method), 
+            uri: proxy == nil || endpoint.isEncrypted ? endpoint.path : endpoint.description,
             headers: fields)
     }
 

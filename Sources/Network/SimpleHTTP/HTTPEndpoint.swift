@@ -26,5 +26,22 @@ public struct HTTPEndpoint: Equatable, Sendable, CustomStringConvertible {
     /// `host:port`, with an IPv6 address in brackets.
     var authority: String { HostPort(host: host, port: port).description }
 
+    /// The authority without a default port. Identity providers derive a token's issuer from it.
+    var hostHeader: String {
+        port == (isEncrypted ? 443 : 80) ? String(authority.dropLast(":\(port)".count)) : authority
+    }
+
+    /// Returns the target of a `Location` header in a response from this URL, or `nil` if it is
+    /// not an HTTP URL.
+    package func resolving(_ location: String) -> HTTPEndpoint? {
+        let location = String(location.prefix { $0 != "#" })
+        let scheme = isEncrypted ? "https:" : "http:"
+        if location.starts(with: /[A-Za-z][A-Za-z0-9+.-]*:/) { return HTTPEndpoint(location) }
+        if location.hasPrefix("//") { return HTTPEndpoint(scheme + location) }
+        var base = location.hasPrefix("/") ? "" : path.prefix { $0 != "?" }
+        while !location.hasPrefix("?"), let last = base.last, last != "/" { base.removeLast() }
+        return HTTPEndpoint("\(scheme)//\(authority)\(base)\(location)")
+    }
+
     public var description: String { "http\(isEncrypted ? "s" : "")://\(authority)\(path)" }
 }

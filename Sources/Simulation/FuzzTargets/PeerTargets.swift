@@ -125,6 +125,7 @@ private struct PeerRun {
             for effect in effects {
                 switch effect {
                 case .connect(let id, _): begun.append(id)
+                case .fetchCredentials: require(false, "credentials were requested without SASL")
                 case .close(let id): forget(id)
                 case .send(let id, let bytes): note(bytes, on: id)
                 case .outcome(let id, _):

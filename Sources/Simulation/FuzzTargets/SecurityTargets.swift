@@ -1,11 +1,13 @@
 import ClientCore
 import KafkaSecurity
+import KafkaText
 
 /// Fuzz targets for SASL exchanges between brokers and clients, and for a client's security
 /// properties.
 let securityTargets = [
     FuzzTarget("sasl", fuzzSasl), FuzzTarget("sasl-server", fuzzSaslServer),
     FuzzTarget("security-properties", fuzzSecurityProperties),
+    FuzzTarget("jaas", fuzzJAAS), FuzzTarget("json-web-token", fuzzJSONWebToken),
 ]
 
 /// Fuzzes the client side of a SASL exchange. The first input byte selects the mechanism; each
@@ -80,6 +82,29 @@ private func fuzzSaslServer(_ bytes: RawSpan) {
             "a client was authenticated without the password")
     }
     require(false, "the server's SASL exchange does not terminate")
+}
+
+/// Parses the input as a JAAS file and as `sasl.jaas.config`.
+private func fuzzJAAS(_ bytes: RawSpan) {
+    var input = FuzzInput(bytes)
+    let text = String(decoding: input.rest(), as: UTF8.self)
+    let properties = JavaSystemProperties(environment: ["KAFKA_OPTS": "-Ddir=/etc"])
+    var modules = (try? JAASFile(text, properties: properties))?.modules(for: "A") ?? []
+    if let module = try? JAASFile.Module(property: text) { modules.append(module) }
+    require(modules.allSatisfy { !$0.className.isEmpty }, "a login module has no class")
+}
+
+/// Parses the input as a token, and as the claims of one.
+private func fuzzJSONWebToken(_ bytes: RawSpan) {
+    var input = FuzzInput(bytes)
+    let content = input.rest()
+    let wrapped = "e30." + Base64.encode(content, as: .urlSafeUnpadded) + ".AA"
+    for text in [String(decoding: content, as: UTF8.self), wrapped] {
+        guard let token = JSONWebToken(text) else { continue }
+        require(text.utf8.starts(with: token.signedBytes), "the signature covers other bytes")
+        let expiry = token.seconds("exp") ?? 0
+        require(!expiry.multipliedReportingOverflow(by: 1000).overflow, "the expiry overflows")
+    }
 }
 
 private func fuzzSecurityProperties(_ bytes: RawSpan) {

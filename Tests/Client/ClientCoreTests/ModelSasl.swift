@@ -25,6 +25,7 @@ struct ModelSasl {
         case .scram(let hash, let username, let password):
             .success(
                 .scram(ScramProver(hash), username: username, password: password, nonce: "nonce"))
+        case .configured: .failure(.security(.noCredentials("the model loads no credentials")))
         case .oauthBearer: .success(.oauthBearer(OAuthToken("token")))
         }
     }

@@ -99,7 +99,7 @@ import Testing
         "", "x.PlainLoginModule", "x.PlainLoginModule required", "x.PlainLoginModule maybe a=b;",
         "x.PlainLoginModule required username=\"a\" password=\"b\"",
         "x.PlainLoginModule required username=\"a\" password=\"b;",
-        "x.PlainLoginModule required username=\"a\" username=\"b\" password=\"c\";",
+        "x.LdapLoginModule required username=a password=b;",
         "x.PlainLoginModule required username=\"a\";", "x.PlainLoginModule required a==;",
         "x.PlainLoginModule required username=a password=b; more", "x.ScramLoginModule required;",
     ])
@@ -111,16 +111,65 @@ import Testing
         #expect(refused?.key == "sasl.jaas.config" && refused?.text.contains("(hidden)") == true)
     }
 
-    @Test func rejectsUnsupportedMechanisms() throws {
-        for properties in [[:], ["sasl.mechanism": "GSSAPI"]] {
-            let refused = refusal(
-                properties.merging(["security.protocol": "SASL_PLAINTEXT"]) { $1 })
-            #expect(refused?.key == "sasl.mechanism")
-            #expect(refused?.text.contains("does not support GSSAPI") == true)
-            #expect(refused?.text.contains("SCRAM-SHA-512") == true)
+    private func credentials(_ properties: [String: String]) throws -> CredentialSettings? {
+        let all = properties.merging(["security.protocol": "SASL_PLAINTEXT"]) { $1 }
+        guard case .configured(let configuration)? = try settings(all).sasl,
+            case .settings(let settings) = configuration.origin
+        else { return nil }
+        return settings
+    }
+
+    @Test func kerberosIsTheDefault() throws {
+        let jaas = """
+            x.Krb5LoginModule required useTicketCache=true useKeyTab=true keyTab="FILE:/k"
+                principal="a@R" serviceName=kafka;
+            """
+        guard case .kerberos(let kerberos)? = try credentials(["sasl.jaas.config": jaas]) else {
+            Issue.record("no Kerberos settings")
+            return
         }
+        #expect(kerberos.sources == [.ticketCache(nil), .keytab("/k")])
+        #expect(kerberos.principal == "a@R" && kerberos.serviceName == "kafka")
+    }
+
+    @Test func readsDelegationToken() throws {
+        let jaas = "x.ScramLoginModule required username=id password=hmac tokenauth=TRUE;"
+        let found = try credentials(["sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": jaas])
+        guard case .delegationToken(.sha512, "id", "hmac")? = found else {
+            Issue.record("no delegation token")
+            return
+        }
+    }
+
+    @Test(arguments: [
+        ("GSSAPI", "sasl.kerberos.service.name", "other"), ("GSSAPI", "sasl.login.class", "a.B"),
+        ("GSSAPI", "sasl.client.callback.handler.class", "a.B"),
+        ("OAUTHBEARER", "sasl.login.callback.handler.class", "a.B"),
+        ("OAUTHBEARER", "sasl.oauthbearer.jwt.retriever.class", "a.B"),
+        ("OAUTHBEARER", "sasl.oauthbearer.jwt.validator.class", "a.B"),
+        ("OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url", ""),
+        ("OAUTHBEARER", "sasl.oauthbearer.header.urlencode", "yes"),
+        ("OAUTHBEARER", "sasl.login.refresh.window.factor", "2"),
+        ("OAUTHBEARER", "sasl.login.read.timeout.ms", "-1"),
+    ])
+    func rejectsInvalidKeyByName(mechanism: String, key: String, value: String) {
+        var properties = [
+            "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": mechanism,
+            "sasl.oauthbearer.token.endpoint.url": "https://provider.example/token",
+            "sasl.jaas.config": mechanism == "GSSAPI"
+                ? "x.Krb5LoginModule required useTicketCache=true serviceName=kafka;"
+                : "x.OAuthBearerLoginModule required clientId=a clientSecret=b;",
+        ]
+        #expect(refusal(properties) == nil)
+        properties[key] = value
+        #expect(refusal(properties)?.key == key)
+    }
+
+    @Test func rejectsUnsupportedMechanisms() throws {
+        let refused = refusal(["security.protocol": "SASL_SSL", "sasl.mechanism": "AWS_MSK_IAM"])
+        #expect(refused?.key == "sasl.mechanism")
+        #expect(refused?.text.contains("SCRAM-SHA-512") == true)
         let oauth = ["security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER"]
-        #expect(refusal(oauth)?.key == "sasl.mechanism")
         let source = SaslSettings.oauthBearer(OAuthTokenSource { $0(.success(OAuthToken("t"))) })
         #expect(try settings(oauth, sasl: source).sasl?.mechanism == .oauthBearer)
     }

@@ -41,8 +41,9 @@ import Testing
         #expect(!isAccepted("\0\u{E9}\0e\u{301}"))
     }
 
-    @Test func jaasValueMayStartWithCombiningMark() {
-        #expect(JAASEntry("M required a=\"\u{301}\";")?.options["a"] == "\u{301}")
+    @Test func jaasValueMayStartWithCombiningMark() throws {
+        let module = try JAASFile.Module(property: "M required a=\"\u{301}\";")
+        #expect(module.options["a"] == "\u{301}")
     }
 
     /// The password-based mechanisms.
@@ -181,11 +182,10 @@ import Testing
     }
 
     @Test func parsesUsersFromJAASEntry() throws {
-        let entry = try #require(
-            JAASEntry("org.x.PlainLoginModule required user_alice=\"a b\"\n  user_bob='c';"))
+        let entry = try JAASFile.Module(
+            property: "org.x.PlainLoginModule required user_alice=\"a b\"\n  user_bob='c';")
         #expect(entry.options == ["user_alice": "a b", "user_bob": "c"])
         #expect(
             entry.isFor(SaslServerMechanism.plain) && !entry.isFor(SaslServerMechanism.scramSHA256))
-        #expect(JAASEntry("org.x.PlainLoginModule required user_alice=\"a\"") == nil)
     }
 }

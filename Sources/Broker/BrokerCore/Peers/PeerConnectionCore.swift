@@ -103,6 +103,17 @@ struct PeerConnectionCore {
         follow(.ask(dialogue.opening), now)
     }
 
+    /// Continues the authentication with the credentials that the shell has obtained.
+    mutating func credentialsFetched(
+        _ result: Result<SaslCredentials, SaslError>, for id: PeerConnectionID, now: ClockReading
+    ) {
+        guard id == self.id, case .settingUp = state else { return }
+        switch result {
+        case .success(let credentials): authenticate(as: credentials, now)
+        case .failure(let error): failConnection("authentication failed: \(error)", now)
+        }
+    }
+
     /// Handles a failed connection attempt or a closed connection.
     mutating func closed(
         _ id: PeerConnectionID, reason: String, wasRefused: Bool = false, now: ClockReading
@@ -215,9 +226,22 @@ struct PeerConnectionCore {
     private mutating func authenticate(_ now: ClockReading) {
         let login =
             endpoint.isController ? settings.controllerCredentials : settings.brokerCredentials
-        guard let credentials = login?.credentials(&nonces) else { return becomeReady() }
+        guard let login else { return becomeReady() }
         setupDeadline = now.deadline(afterMs: settings.setupTimeoutMs)
         state = .settingUp
+        switch login {
+        case .plain(let username, let password):
+            authenticate(as: .plain(username: username, password: password), now)
+        case .scram(let hash, let username, let password):
+            let (prover, nonce) = (ScramProver(hash), nonces.next())
+            authenticate(
+                as: .scram(prover, username: username, password: password, nonce: nonce), now)
+        case .fetched(let source):
+            effects.append(.fetchCredentials(id, host: endpoint.host, source))
+        }
+    }
+
+    private mutating func authenticate(as credentials: SaslCredentials, _ now: ClockReading) {
         do throws(ConnectionFault) {
             follow(.ask(try dialogue.logIn(as: credentials)), now)
         } catch {

@@ -1,3 +1,4 @@
+public import KafkaSecurity
 import KafkaWire
 
 /// Traffic counters of the connections over which a node fetches the metadata log.
@@ -15,7 +16,7 @@ public struct QuorumTraffic: Sendable {
             requests += 1
             bytesOut += bytes.count
         case .outcome(_, .answered): responses += 1
-        case .connect, .close, .outcome(_, .failed): break
+        case .connect, .fetchCredentials, .close, .outcome(_, .failed): break
         }
     }
 }
@@ -73,6 +74,14 @@ public struct PeerConnections {
     /// Reports that a connection was established.
     public mutating func connected(_ id: PeerConnectionID, now: ClockReading) {
         with(id.slot) { $0.connected(id, now: now) }
+    }
+
+    /// Reports the result of a `fetchCredentials` effect.
+    public mutating func credentialsFetched(
+        _ credentials: Result<SaslCredentials, SaslError>, for id: PeerConnectionID,
+        now: ClockReading
+    ) {
+        with(id.slot) { $0.credentialsFetched(credentials, for: id, now: now) }
     }
 
     /// Reports that a connection attempt failed or a connection closed.

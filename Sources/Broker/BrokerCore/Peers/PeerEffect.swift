@@ -1,3 +1,5 @@
+public import KafkaSecurity
+
 /// Identifies one attempt to connect to another node; never reused.
 public struct PeerConnectionID: Hashable, Sendable {
     /// Identifies the remote endpoint and the class of requests (lane); the same across reconnects.
@@ -9,6 +11,8 @@ public struct PeerConnectionID: Hashable, Sendable {
 public enum PeerEffect: Sendable {
     /// Open a connection to the endpoint, and report the result through `connected` or `closed`.
     case connect(PeerConnectionID, PeerEndpoint)
+    /// Obtain the credentials for a host, and report the result through `credentialsFetched`.
+    case fetchCredentials(PeerConnectionID, host: String, CredentialSource)
     /// Write an encoded request to the connection to another node.
     case send(PeerConnectionID, [UInt8])
     /// Close the connection; any further events for it are ignored.

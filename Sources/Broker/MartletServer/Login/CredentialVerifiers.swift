@@ -1,7 +1,6 @@
 import BrokerCore
 import BrokerMetrics
 import KafkaSecurity
-import NIOPosix
 import Synchronization
 
 /// Verifies the SASL credentials that cannot be checked on an event loop: OAuth bearer tokens and
@@ -49,9 +48,7 @@ final class CredentialVerifiers: Sendable {
     }
 
     private func makeVerifier(_ rules: TokenRules) -> TokenVerifier {
-        // Fetch the signing keys on NIO's process-wide event loops, because a request to the OAuth
-        // provider may outlive the node's own event loops.
-        TokenVerifier(rules, on: MultiThreadedEventLoopGroup.singleton.next()) { [log] in
+        TokenVerifier(rules) { [log] in
             log.report(.connection(.signingKeysNotLoaded(source: "\(rules.keys)", reason: $0)))
         }
     }

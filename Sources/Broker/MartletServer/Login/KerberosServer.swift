@@ -1,4 +1,5 @@
 import BrokerCore
+import KafkaCredentials
 import KafkaSecurity
 import KafkaText
 import NIOConcurrencyHelpers
@@ -23,10 +24,13 @@ final class KerberosServer: @unchecked Sendable {
     /// The GSSAPI message in which the server offers no SASL security layer and a maximum message
     /// size of zero (RFC 4752).
     private static let offer: [UInt8] = [1, 0, 0, 0]
-    private static let continues: KerberosLibrary.Status = 1
 
     /// - Throws: `NodeError` if the Kerberos library is not installed.
-    init() throws(NodeError) { library = try KerberosLibrary() }
+    init() throws(NodeError) {
+        do throws(DataError) { library = try KerberosLibrary(.ofProcess) } catch {
+            throw NodeError("\(error)")
+        }
+    }
 
     /// Processes a client's GSSAPI message, with its listener's keytab and principal mapping rules.
     /// Returns the next challenge, the authenticated user or the reason for rejection.
@@ -85,11 +89,11 @@ final class KerberosServer: @unchecked Sendable {
             var ignored: KerberosLibrary.Status = 0
             if source != nil { _ = library.releaseName(&ignored, &source) }
         }
-        guard major <= Self.continues else {
+        guard major <= KerberosLibrary.continueNeeded else {
             return .refused(
                 reason: "the Kerberos ticket was rejected: \(library.reason(major, minor))")
         }
-        if major == Self.continues { return .challenge(response) }
+        if major == KerberosLibrary.continueNeeded { return .challenge(response) }
         let (_, name) = library.receiving { library.displayName(&minor, source, $0, nil) }
         exchange.client = String(decoding: name, as: UTF8.self)
         exchange.step = .offer
@@ -97,27 +101,20 @@ final class KerberosServer: @unchecked Sendable {
     }
 
     private func offer(_ exchange: inout Exchange) -> VerificationResult {
-        var minor: KerberosLibrary.Status = 0
-        let (major, wrapped) = library.receiving { output in
-            library.lending(Self.offer) {
-                library.wrap(&minor, exchange.context, 0, 0, $0, nil, output)
-            }
+        switch library.wrapped(Self.offer, in: exchange.context) {
+        case .failure(let error): return .refused(reason: error.description)
+        case .success(let offer):
+            exchange.step = .consent
+            return .challenge(offer)
         }
-        guard major == 0 else { return .refused(reason: library.reason(major, minor)) }
-        exchange.step = .consent
-        return .challenge(wrapped)
     }
 
     private func finish(
         _ message: [UInt8], _ exchange: Exchange, _ rules: KerberosNames
     ) -> VerificationResult {
-        var minor: KerberosLibrary.Status = 0
-        let (major, choice) = library.receiving { output in
-            library.lending(message) {
-                library.unwrap(&minor, exchange.context, $0, output, nil, nil)
-            }
-        }
-        guard major == 0, choice.count >= 4, choice[0] == Self.offer[0] else {
+        guard case .success(let choice) = library.unwrapped(message, in: exchange.context),
+            choice.count >= 4, choice[0] == Self.offer[0]
+        else {
             return .refused(
                 reason: "the client requested a SASL security layer that this broker does not offer"
             )

@@ -1,7 +1,9 @@
 import BrokerCore
 import KafkaConfig
+import KafkaCredentials
 import KafkaSecurity
 import KafkaText
+import Logging
 
 /// The SASL settings for authenticating clients to this node, and this node to other nodes:
 /// `sasl.*`, or `listener.name.NAME.sasl.*` for one listener.
@@ -23,142 +25,125 @@ public struct SaslOptions: Sendable {
     /// Creates options with SASL disabled.
     init() {}
 
-    /// - Parameter isAlone: whether there are no other nodes to authenticate to.
+    /// - Parameters:
+    ///   - isAlone: whether there are no other nodes to authenticate to.
+    ///   - properties: the system properties, which may name a JAAS file.
     /// - Throws: `NodeError` for an invalid or unsupported setting, with the key, its value and the
     ///   remedy.
-    init(_ config: BrokerConfig, isAlone: Bool) throws(NodeError) {
+    init(
+        _ config: BrokerConfig, isAlone: Bool, properties: JavaSystemProperties = .ofProcess
+    ) throws(NodeError) {
         for listener in config.listeners where listener.securityProtocol.usesSASL {
-            let rules = try Self.rules(of: listener.name, config)
-            listeners[listener.name] = rules
-            let values = config.values(ofListener: listener.name)
-            frameBytes[listener.name] = Int(values.number("sasl.server.max.receive.size"))
-            if rules.mechanisms.contains(.oauthBearer) {
-                tokens[listener.name] = try TokenRules(values, listener: listener.name)
-            }
-            if rules.mechanisms.contains(.gssapi) {
-                let values = MechanismValues(values, mechanism: SaslServerMechanism.gssapi.rawValue)
-                kerberos[listener.name] = try KerberosSettings(values, Self.entry(.gssapi, values))
-            }
+            try add(listener.name, config, properties)
         }
         guard !isAlone else { return }
-        broker = try Self.login(
-            config.interBrokerListenerName, "sasl.mechanism.inter.broker.protocol", config)
+        do throws(NodeError) {
+            broker = try Self.credentials(
+                config.interBrokerListenerName, "sasl.mechanism.inter.broker.protocol", config,
+                properties)
+        } catch {
+            // As in Kafka, a dedicated controller needs none: it only probes whether brokers listen.
+            if config.isBroker { throw error }
+        }
         if let name = config.controllerListenerNames.first {
-            controller = try Self.login(name, "sasl.mechanism.controller.protocol", config)
+            controller = try Self.credentials(
+                name, "sasl.mechanism.controller.protocol", config, properties)
         }
     }
 
-    private static func rules(
-        of listener: String, _ config: BrokerConfig
-    ) throws(NodeError) -> SaslRules {
-        let values = config.values(ofListener: listener)
-        let prefix = values.prefix
+    private mutating func add(
+        _ listener: String, _ config: BrokerConfig, _ properties: JavaSystemProperties
+    ) throws(NodeError) {
+        let common = config.values(ofListener: listener)
         var rules = SaslRules(mechanisms: [])
-        for name in values.list("sasl.enabled.mechanisms") {
+        for name in common.list("sasl.enabled.mechanisms") {
             guard let mechanism = SaslServerMechanism(rawValue: name) else {
-                throw unknown(name, "sasl.enabled.mechanisms", listener, offered)
+                throw Self.unknown(name, "sasl.enabled.mechanisms", listener)
             }
-            let values = MechanismValues(values, mechanism: name)
+            let values = MechanismValues(common, mechanism: name)
             try SecurityPlugIns.checkServer(mechanism, values)
             rules.mechanisms.append(mechanism)
             rules.sessionMs[mechanism] = values.number("connections.max.reauth.ms")
-            guard mechanism == .plain else { continue }
-            let entry = try entry(mechanism, values)
-            guard let entry else {
-                throw NodeError(
-                    "the listener \(listener) enables PLAIN but defines no users: set "
-                        + "\(prefix)plain.sasl.jaas.config=org.apache.kafka.common.security.plain."
-                        + "PlainLoginModule required user_NAME=\"PASSWORD\";")
-            }
-            for (option, value) in entry.options where option.hasBytePrefix("user_") {
-                let user = String(option.unicodeScalars.dropFirst("user_".count))
-                rules.passwords[user] = Secret(value)
+            let jaas = try ListenerJAAS(values, listener: listener, properties)
+            switch mechanism {
+            case .scramSHA256, .scramSHA512: break
+            case .oauthBearer: tokens[listener] = try TokenRules(values, jaas, listener: listener)
+            case .gssapi: kerberos[listener] = try KerberosSettings(values, jaas)
+            case .plain:
+                guard jaas.options(of: .plain) != nil else {
+                    throw NodeError(
+                        "the listener \(listener) enables PLAIN but defines no users: set "
+                            + "\(jaas.origin) to org.apache.kafka.common.security.plain."
+                            + "PlainLoginModule required user_NAME=\"PASSWORD\";")
+                }
+                rules.passwords = jaas.passwords
             }
         }
         guard !rules.mechanisms.isEmpty else {
             throw NodeError(
                 "the listener \(listener) enables no SASL mechanism: set "
-                    + "\(prefix)sasl.enabled.mechanisms to one or more of \(offered)")
+                    + "\(common.prefix)sasl.enabled.mechanisms to one or more of \(Self.offered)")
         }
         rules.failureDelayMs = config.number("connection.failed.authentication.delay.ms")
-        return rules
+        listeners[listener] = rules
+        frameBytes[listener] = Int(common.number("sasl.server.max.receive.size"))
     }
 
     private static let offered = SaslServerMechanism.allCases.map(\.rawValue).joined(
         separator: ", ")
 
     /// Returns the credentials that this node uses on `listener` of other nodes.
-    private static func login(
-        _ listener: String, _ key: String, _ config: BrokerConfig
+    ///
+    /// - Parameter key: the key that selects the mechanism.
+    private static func credentials(
+        _ listener: String, _ key: String, _ config: BrokerConfig,
+        _ properties: JavaSystemProperties
     ) throws(NodeError) -> PeerCredentials? {
         guard config.securityProtocols[listener]?.usesSASL == true else { return nil }
-        let mechanism = try mechanism(config.text(key) ?? "", key, listener)
-        let values = MechanismValues(
-            config.values(ofListener: listener), mechanism: mechanism.rawValue)
-        try SecurityPlugIns.checkClient(values)
-        let options = try entry(mechanism.serverMechanism, values)?.options ?? [:]
-        guard let username = options["username"], let password = options["password"] else {
+        let name = config.text(key) ?? ""
+        guard let mechanism = SaslMechanism(rawValue: name) else {
+            throw unknown(name, key, listener)
+        }
+        let values = MechanismValues(config.values(ofListener: listener), mechanism: name)
+        let jaas = try ListenerJAAS(values, listener: listener, properties)
+        do throws(SaslSettingError) {
+            let keys = SaslValues { key in
+                MechanismValues(config.values(ofListener: listener), mechanism: name)
+                    .value(key)?.description
+            }
+            let settings = try CredentialSettings(mechanism, jaas.modules, keys)
+            return try PeerCredentials(settings, properties)
+        } catch {
+            let problem =
+                error.key == "sasl.jaas.config"
+                ? "in \(jaas.origin), \(error.reason)" : error.description
             throw NodeError(
-                "this node has no credentials for the listener \(listener) of other nodes: set "
-                    + "username and password in \(values.prefix)sasl.jaas.config")
+                "this node has no credentials for the listener \(listener) of other nodes "
+                    + "(\(key)=\(name)): \(problem)")
         }
-        return PeerCredentials(mechanism, username: username, password: Secret(password))
     }
 
-    private static func mechanism(
-        _ name: String, _ key: String, _ listener: String
-    ) throws(NodeError) -> SaslMechanism {
-        guard let mechanism = SaslMechanism(rawValue: name), mechanism != .oauthBearer else {
-            throw unknown(name, key, listener, "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512")
-        }
-        return mechanism
-    }
-
-    private static func unknown(
-        _ name: String, _ key: String, _ listener: String, _ offered: String
-    ) -> NodeError {
+    private static func unknown(_ name: String, _ key: String, _ listener: String) -> NodeError {
         NodeError(
             "\(key) of the listener \(listener) names the unsupported SASL mechanism \(name): "
                 + "use one of \(offered)")
     }
-
-    /// Parses `MECHANISM.sasl.jaas.config`. The error omits the value, because it contains
-    /// passwords.
-    private static func entry(
-        _ mechanism: SaslServerMechanism, _ values: MechanismValues
-    ) throws(NodeError) -> JAASEntry? {
-        let key = "sasl.jaas.config"
-        guard let text = values.text(key) else { return nil }
-        guard let entry = JAASEntry(text), entry.isFor(mechanism) else {
-            throw NodeError(
-                "\(values.prefix)\(key) is not valid: expected …\(mechanism.loginModule) "
-                    + "required NAME=\"VALUE\" …; including the final semicolon")
-        }
-        return entry
-    }
 }
 
-/// The settings for authenticating clients with Kerberos.
-struct KerberosSettings: Sendable {
-    /// The file with the service's key.
-    let keytab: String
-    let names: KerberosNames
-
-    /// - Parameter entry: the JAAS entry, with the options of Java's `Krb5LoginModule`.
-    /// - Throws: `NodeError` if a required option is missing.
-    init(_ values: MechanismValues, _ entry: JAASEntry?) throws(NodeError) {
-        guard let keytab = entry?.options["keyTab"], let principal = entry?.options["principal"],
-            let at = principal.unicodeScalars.lastIndex(of: "@")
-        else {
-            throw NodeError(
-                "GSSAPI requires a keytab and a service principal: set "
-                    + "\(values.prefix)sasl.jaas.config=com.sun.security.auth.module."
-                    + "Krb5LoginModule required useKeyTab=true storeKey=true keyTab=\"FILE\" "
-                    + "principal=\"kafka/HOST@REALM\";")
+extension PeerCredentials {
+    fileprivate init(
+        _ settings: CredentialSettings, _ properties: JavaSystemProperties
+    ) throws(SaslSettingError) {
+        switch settings {
+        case .plain(let username, let password):
+            self = .plain(username: username, password: password)
+        case .scram(let hash, let username, let password):
+            self = .scram(hash, username: username, password: password)
+        case .delegationToken, .kerberos, .oauth:
+            let source = try CredentialSource(settings, properties) { reason in
+                Logger(label: "martlet").warning("cannot refresh this node's OAuth token: \(reason)")
+            }
+            self = .fetched(source)
         }
-        self.keytab = keytab
-        names = try KerberosNames(
-            values.list("sasl.kerberos.principal.to.local.rules"),
-            realm: String(principal.unicodeScalars[at...].dropFirst()))
     }
 }

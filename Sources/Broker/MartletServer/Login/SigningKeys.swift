@@ -1,6 +1,5 @@
-import Foundation
-import JWTKit
-import NIOCore
+import KafkaTLS
+import KafkaText
 
 /// An OAuth provider's signing keys (JWKS).
 ///
@@ -8,7 +7,7 @@ import NIOCore
 /// cause more than one extra request per `onDemandInterval`.
 actor SigningKeys {
     /// Returns the JWKS document.
-    typealias Fetch = @Sendable () async throws -> Data
+    typealias Fetch = @Sendable () async throws -> [UInt8]
 
     /// The minimum time between loads caused by tokens that no known key has signed.
     static let onDemandInterval = Duration.seconds(10)
@@ -16,9 +15,11 @@ actor SigningKeys {
     private let fetch: Fetch
     private let schedule: TokenRules.Schedule
     private let reportFailure: @Sendable (String) -> Void
-    private var keys: JWTKeyCollection?
+    private var keys: JSONWebKeySet?
     private var loading: Task<Void, Never>?
     private var lastOnDemand: ContinuousClock.Instant?
+    /// The state of the key file when it was last checked.
+    private var stamp: FileStamp?
     /// The current retry delay; `nil` after a successful load.
     private var backoff: Duration?
     /// When the next load is due; `nil` before the first one.
@@ -47,19 +48,29 @@ actor SigningKeys {
 
     /// Returns the cached signing keys, or `nil` if none could be loaded. It waits for a load from
     /// the OAuth provider only if no keys have been loaded yet.
-    func current() async -> JWTKeyCollection? {
+    func current() async -> JSONWebKeySet? {
         if keys == nil { await loadIfDue() }
         return keys
     }
 
     /// Reloads the keys because the provider may have rotated them, unless that was tried recently.
-    func reloaded() async -> JWTKeyCollection? {
+    func reloaded() async -> JSONWebKeySet? {
         if loading == nil {
             if let lastOnDemand, .now < lastOnDemand + Self.onDemandInterval { return keys }
             lastOnDemand = .now
         }
         await load()
         return keys
+    }
+
+    /// Reloads the keys of a file if it has changed since the last call.
+    func reload(ifChanged stamp: FileStamp?) async {
+        if stamp != self.stamp {
+            // A load in progress may have read the previous file.
+            await loading?.value
+            await load()
+            self.stamp = stamp
+        }
     }
 
     private func loadIfDue() async {
@@ -76,47 +87,21 @@ actor SigningKeys {
     private func loadNow() async {
         defer { loading = nil }
         do {
-            let (found, count) = try await Self.parse(fetch())
+            let found = try await JSONWebKeySet(parsing: fetch())
             // Replace the keys before checking their count, because a valid key set without keys
             // revokes the previous ones.
             keys = found
-            guard count > 0 else {
-                throw InvalidDocument(description: "the JSON Web Key Set contains no signing key")
+            guard !found.keys.isEmpty else {
+                throw DataError("the JSON Web Key Set contains no signing key")
             }
             (backoff, lastFailure) = (nil, nil)
             nextLoad = .now + schedule.refresh
         } catch {
             let delay = min(backoff.map { $0 * 2 } ?? schedule.backoff, schedule.maxBackoff)
-            let reason = error is CocoaError ? error.localizedDescription : "\(error)"
+            let reason = "\(error)"
             (backoff, lastFailure) = (delay, reason)
             nextLoad = .now + delay
             reportFailure(reason)
         }
-    }
-
-    private struct InvalidDocument: Error, CustomStringConvertible {
-        let description: String
-    }
-
-    private static func parse(_ json: Data) async throws -> (JWTKeyCollection, count: Int) {
-        let set = try JSONSerialization.jsonObject(with: json) as? [String: Any]
-        guard let entries = set?["keys"] as? [[String: Any]] else {
-            throw InvalidDocument(description: "the document is not a JSON Web Key Set")
-        }
-        let found = JWTKeyCollection()
-        var count = 0
-        for (index, key) in entries.enumerated() {
-            var key = key
-            key["kid"] = key["kid"] ?? "\(index)"
-            // Skip encryption keys and keys of unsupported types, which providers publish in the
-            // same key set (RFC 7517, section 5).
-            guard key["use"] as? String != "enc",
-                let text = try? JSONSerialization.data(withJSONObject: key),
-                let usable = try? JSONDecoder().decode(JWK.self, from: text),
-                (try? await found.add(jwk: usable)) != nil
-            else { continue }
-            count += 1
-        }
-        return (found, count)
     }
 }

@@ -1,5 +1,7 @@
 import BrokerCore
 import KafkaConfig
+import KafkaCredentials
+import KafkaSecurity
 import KafkaText
 import SimpleHTTP
 
@@ -7,12 +9,39 @@ import SimpleHTTP
 struct TokenRules: Sendable, Equatable {
     enum KeySource: Sendable, Equatable, CustomStringConvertible {
         case file(String)
-        case url(HTTPEndpoint)
+        /// A provider, and the options of the login module from which it has its TLS settings.
+        case url(IdentityProvider, options: UTF8Dictionary<Secret>)
 
         var description: String {
             switch self {
             case .file(let path): path
-            case .url(let endpoint): "\(endpoint)"
+            case .url(let provider, _): "\(provider.endpoint)"
+            }
+        }
+
+        static func == (a: KeySource, b: KeySource) -> Bool {
+            if case .url(_, let first) = a, case .url(_, let second) = b, first != second {
+                return false
+            }
+            return a.description == b.description
+        }
+
+        /// - Throws: `SaslSettingError` for an invalid or forbidden URL, or an unusable store.
+        init(_ url: String, key: String, _ jaas: ListenerJAAS) throws(SaslSettingError) {
+            // Kafka requires the list. It is optional here, because Martlet 0.1.0 had none.
+            if jaas.properties[JavaSystemProperties.OAuthResource.url.rawValue] != nil {
+                try jaas.properties.requireAllowed(.url, url, key: key)
+            }
+            if let path = JavaSystemProperties.path(ofFileURL: url) {
+                self = .file(path)
+            } else if let endpoint = HTTPEndpoint(url) {
+                let options = (jaas.options(of: .oauthBearer) ?? [:]).mapValues { Secret($0) }
+                let provider = try IdentityProvider(endpoint, options: options, jaas.properties)
+                self = .url(provider, options: options)
+            } else {
+                throw SaslSettingError(
+                    key: key, value: url,
+                    "expected a URL that starts with https://, http:// or file://")
             }
         }
     }
@@ -39,12 +68,13 @@ struct TokenRules: Sendable, Equatable {
     let issuer: UTF8Key?
     /// The claim that names the user.
     let userClaim: String
-    let clockSkewSeconds: Double
+    /// The claim that lists the scopes.
+    let scopeClaim: String
+    let clockSkewSeconds: Int64
 
     /// - Throws: `NodeError` if a required setting is missing, without which tokens meant for other
     ///   services would be accepted.
-    init(_ values: ListenerValues, listener: String) throws(NodeError) {
-        let values = MechanismValues(values, mechanism: "OAUTHBEARER")
+    init(_ values: MechanismValues, _ jaas: ListenerJAAS, listener: String) throws(NodeError) {
         func text(_ key: String) -> String? {
             let text = values.text(key)
             return text?.isEmpty == true ? nil : text
@@ -56,14 +86,8 @@ struct TokenRules: Sendable, Equatable {
                     + "set \(jwks) to the identity provider's JWKS URL, such as "
                     + "https://…/jwks.json or file:///…")
         }
-        if url.hasPrefix("file://") {
-            keys = .file(String(url.dropFirst("file://".count)))
-        } else if let endpoint = HTTPEndpoint(url) {
-            keys = .url(endpoint)
-        } else {
-            throw NodeError(
-                "\(jwks) is '\(url)', but must be a URL that starts with https://, http:// or "
-                    + "file://")
+        do throws(SaslSettingError) { keys = try KeySource(url, key: jwks, jaas) } catch {
+            throw NodeError("the listener \(listener) cannot load signing keys: \(error)")
         }
         let expected = "sasl.oauthbearer.expected."
         let allowed = "sasl.oauthbearer.allow.unverified."
@@ -83,7 +107,8 @@ struct TokenRules: Sendable, Equatable {
                     + "\(allowed)issuer=true")
         }
         userClaim = text("sasl.oauthbearer.sub.claim.name") ?? "sub"
-        clockSkewSeconds = Double(values.number("sasl.oauthbearer.clock.skew.seconds"))
+        scopeClaim = text("sasl.oauthbearer.scope.claim.name") ?? "scope"
+        clockSkewSeconds = values.number("sasl.oauthbearer.clock.skew.seconds")
         func duration(_ name: String) -> Duration {
             let value = values.number("sasl.oauthbearer.jwks.endpoint.\(name).ms")
             let limits = Schedule.limits

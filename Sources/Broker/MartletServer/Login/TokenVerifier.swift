@@ -1,32 +1,26 @@
+import BrokerCore
 import Foundation
-import JWTKit
+import KafkaCredentials
 import KafkaSecurity
 import KafkaTLS
 import KafkaText
-import NIOCore
 import SimpleHTTP
 
-/// Validates the bearer tokens of one listener: signature (with the provider's keys), validity
-/// period, issuer and audience.
+/// Validates the bearer tokens of one listener: the signature with the provider's keys, then the
+/// claims.
 struct TokenVerifier: Sendable {
     let rules: TokenRules
     let keys: SigningKeys
 
     /// - Parameter reportFailure: called with the reason whenever the keys cannot be loaded.
-    init(
-        _ rules: TokenRules, on eventLoop: any EventLoop,
-        reportFailure: @escaping @Sendable (String) -> Void = { _ in }
-    ) {
+    init(_ rules: TokenRules, reportFailure: @escaping @Sendable (String) -> Void = { _ in }) {
         self.rules = rules
         keys = SigningKeys(
             rules.schedule,
             fetch: {
                 switch rules.keys {
-                case .file(let path): try Data(contentsOf: URL(fileURLWithPath: path))
-                case .url(let endpoint):
-                    Data(
-                        try await HTTPCall("GET", endpoint).send(on: eventLoop).get()
-                            .successfulBody())
+                case .file(let path): try CredentialFile.read(path)
+                case .url(let provider, _): try await provider.send("GET").successfulBody()
                 }
             }, reportFailure: reportFailure)
     }
@@ -35,118 +29,119 @@ struct TokenVerifier: Sendable {
     ///
     /// - Parameter identity: the authorization identity that the client requests; empty for the
     ///   token's user.
-    func check(_ token: String, identity: String) async -> VerificationResult {
-        do {
-            let claims = try await verified(token)
-            let client = try user(of: claims, now: Date())
+    func check(_ token: String, identity: String, now: Date = Date()) async -> VerificationResult {
+        do throws(DataError) {
+            let claims = TokenClaims(try await verified(token))
+            let client = try claims.user(rules, now: Int64(now.timeIntervalSince1970))
             guard identity.isEmpty || identity.hasSameBytes(as: client.principal.name) else {
-                return .refused(
-                    reason: "the client's authorization ID does not match the user in its token")
+                throw DataError(
+                    "the client's authorization ID does not match the user in its token")
             }
             return .accepted(client, [])
-        } catch let fault as Fault {
-            return .refused(reason: fault.reason)
-        } catch {
-            return .refused(reason: "cannot verify the token: \(error.reason)")
-        }
+        } catch { return .refused(reason: error.description) }
     }
 
-    private struct Fault: Error {
-        let reason: String
-    }
-
-    // MARK: Signature
-
-    private func verified(_ token: String) async throws -> TokenClaims {
+    private func verified(_ text: String) async throws(DataError) -> JSONWebToken {
+        let invalid = DataError("the token is malformed or is not signed by a key of \(rules.keys)")
+        guard let token = JSONWebToken(text) else { throw invalid }
+        guard token.header["crit"]?.array?.isEmpty ?? (token.header["crit"] ?? .null == .null),
+            !["jwt", "application/jwt"].contains(token.header["cty"]?.string?.lowercased())
+        else { throw DataError("the token is nested or has a critical header (cty, crit)") }
+        if case .file(let path) = rules.keys { await keys.reload(ifChanged: FileStamp(path)) }
         guard let known = await keys.current() else {
             let reason = await keys.lastFailure ?? "unknown error"
-            throw Fault(
-                reason: "cannot load the identity provider's signing keys from \(rules.keys): "
-                    + "\(reason)")
+            throw DataError(
+                "cannot load the identity provider's signing keys from \(rules.keys): \(reason)")
         }
-        do {
-            return try await known.verify(token, as: TokenClaims.self, iteratingKeys: true)
-        } catch {
-            guard let fresh = await keys.reloaded(), fresh !== known else { throw invalid }
-            do {
-                return try await fresh.verify(token, as: TokenClaims.self, iteratingKeys: true)
-            } catch { throw invalid }
+        if known.verifies(token) { return token }
+        guard let fresh = await keys.reloaded(), fresh !== known, fresh.verifies(token) else {
+            throw invalid
         }
-    }
-
-    private var invalid: Fault {
-        Fault(reason: "the token is malformed or is not signed by a key of \(rules.keys)")
-    }
-
-    // MARK: Claims
-
-    private func user(of claims: TokenClaims, now: Date) throws(Fault) -> AuthenticatedClient {
-        let seconds = now.timeIntervalSince1970
-        guard let end = claims.numbers["exp"] else {
-            throw Fault(reason: "the token has no expiration time (exp claim)")
-        }
-        guard seconds < end + rules.clockSkewSeconds else {
-            throw Fault(reason: "the token has expired")
-        }
-        guard claims.numbers["iat"] != nil else {
-            throw Fault(reason: "the token has no issue time (iat claim)")
-        }
-        if let start = claims.numbers["nbf"], seconds < start - rules.clockSkewSeconds {
-            throw Fault(reason: "the token is not valid yet")
-        }
-        if let issuer = rules.issuer, claims.texts["iss"]?.map({ UTF8Key($0) }) != [issuer] {
-            throw Fault(reason: "the token was not issued by \(issuer)")
-        }
-        if let audiences = rules.audiences,
-            !(claims.texts["aud"] ?? []).contains(where: { audiences.contains($0) })
-        {
-            throw Fault(
-                reason:
-                    "the token's audience is not "
-                    + "\(audiences.sortedByBytes().joined(separator: " or "))")
-        }
-        let name = claims.texts[rules.userClaim]?.first?.javaTrimmed
-        guard let name, !name.isEmpty else {
-            throw Fault(reason: "the token has no user name in its \(rules.userClaim) claim")
-        }
-        var client = AuthenticatedClient(Principal(user: name))
-        client.expiresAt = Int64(min(end, 1e12) * 1000)
-        return client
+        return token
     }
 }
 
-/// A token's claims: strings or string arrays in `texts`, and numbers in `numbers`.
-private struct TokenClaims: JWTPayload {
-    var texts = UTF8Dictionary<[String]>()
-    var numbers: [String: Double] = [:]
+/// Validates the claims of a token as Kafka's `BrokerJwtValidator` does. A claim that is `null`
+/// counts as absent.
+private struct TokenClaims {
+    private let token: JSONWebToken
 
-    private struct Name: CodingKey {
-        let stringValue: String
-        var intValue: Int? { nil }
-        init(stringValue: String) { self.stringValue = stringValue }
-        init?(intValue: Int) { nil }
+    init(_ token: JSONWebToken) { self.token = token }
+
+    /// - Parameter now: in seconds since 1970.
+    func user(_ rules: TokenRules, now: Int64) throws(DataError) -> AuthenticatedClient {
+        let expiry = try checkTimes(now: now, skew: rules.clockSkewSeconds)
+        for name in ["sub", "jti"] { _ = try text(name) }
+        let issuer = try text("iss")
+        if let expected = rules.issuer, issuer.map({ UTF8Key($0) }) != expected {
+            throw DataError("the token was not issued by \(expected)")
+        }
+        if let expected = rules.audiences { try checkAudience(expected) }
+        try checkScopes(rules.scopeClaim)
+        guard let name = try text(rules.userClaim)?.javaTrimmed, !name.isEmpty else {
+            throw DataError("the token has no user name in its \(rules.userClaim) claim")
+        }
+        var client = AuthenticatedClient(Principal(user: name))
+        client.expiresAt = expiry * 1000
+        return client
     }
 
-    init(from decoder: any Decoder) throws {
-        let claims = try decoder.container(keyedBy: Name.self)
-        for name in claims.allKeys {
-            if let text = try? claims.decode(String.self, forKey: name) {
-                texts[name.stringValue] = [text]
-            } else if let list = try? claims.decode([String].self, forKey: name) {
-                texts[name.stringValue] = list
-            } else if let number = try? claims.decode(Double.self, forKey: name) {
-                numbers[name.stringValue] = number
-            }
+    /// Returns the expiration time.
+    private func checkTimes(now: Int64, skew: Int64) throws(DataError) -> Int64 {
+        guard let expiry = try time("exp") else {
+            throw DataError("the token has no expiration time (exp claim)")
+        }
+        guard now - skew < expiry else { throw DataError("the token has expired") }
+        guard let issued = try time("iat"), issued >= 0 else {
+            throw DataError("the token has no issue time (iat claim)")
+        }
+        let start = try time("nbf") ?? 0
+        guard start <= now + skew else { throw DataError("the token is not valid yet") }
+        guard issued <= expiry, start <= expiry else {
+            throw DataError("the token expires before it was issued or becomes valid")
+        }
+        return expiry
+    }
+
+    private func checkAudience(_ expected: UTF8Set) throws(DataError) {
+        let audiences = (value("aud").map { $0.array ?? [$0] } ?? []).filter { $0 != .null }
+        let names = audiences.compactMap(\.string)
+        guard names.count == audiences.count else { throw wrongType("aud", "a list of strings") }
+        guard names.contains(where: { expected.contains($0) }) else {
+            let list = expected.sortedByBytes().joined(separator: " or ")
+            throw DataError("the token's audience is not \(list)")
         }
     }
 
-    func encode(to encoder: any Encoder) throws {
-        var claims = encoder.container(keyedBy: Name.self)
-        for (name, texts) in texts { try claims.encode(texts, forKey: Name(stringValue: name)) }
-        for (name, number) in numbers { try claims.encode(number, forKey: Name(stringValue: name)) }
+    private func checkScopes(_ claim: String) throws(DataError) {
+        guard let value = value(claim), value.string != nil || value.array != nil else { return }
+        let scopes = (value.array ?? [value]).map { $0.string?.javaTrimmed ?? "" }
+        guard !scopes.contains(""), UTF8Set(scopes).count == scopes.count else {
+            throw DataError(
+                "the token's \(claim) claim has an empty or repeated scope: correct it at the "
+                    + "provider, or name another claim in sasl.oauthbearer.scope.claim.name")
+        }
     }
 
-    /// Does nothing: the signature is already verified, and the listener's rules validate the
-    /// claims.
-    func verify(using algorithm: some JWTAlgorithm) {}
+    private func value(_ claim: String) -> JSONValue? {
+        token.claims[claim].flatMap { $0 == .null ? Optional.none : $0 }
+    }
+
+    private func text(_ claim: String) throws(DataError) -> String? {
+        guard let value = value(claim) else { return nil }
+        guard let text = value.string else { throw wrongType(claim, "a string") }
+        return text
+    }
+
+    private func time(_ claim: String) throws(DataError) -> Int64? {
+        guard value(claim) != nil else { return nil }
+        guard let seconds = token.seconds(claim) else {
+            throw wrongType(claim, "a number of seconds")
+        }
+        return seconds
+    }
+
+    private func wrongType(_ claim: String, _ expected: String) -> DataError {
+        DataError("the token's \(claim) claim is not \(expected)")
+    }
 }

@@ -30,16 +30,15 @@ struct KerberosNames: Sendable {
                 rules.append(nil)
                 continue
             }
-            guard let rule = Self.rule(text) else {
+            do throws(DataError) { rules.append(try Self.rule(text)) } catch {
                 throw NodeError(
                     "sasl.kerberos.principal.to.local.rules contains the invalid rule '\(text)': "
-                        + "expected DEFAULT or a rule such as RULE:[2:$1](kafka)s/kafka/broker/")
+                        + "\(error)")
             }
-            rules.append(rule)
         }
     }
 
-    private static func rule(_ text: String) -> Rule? {
+    private static func rule(_ text: String) throws(DataError) -> Rule {
         let grammar =
             #/
             RULE:\[([0-9]+):([^\]]*)\]
@@ -49,14 +48,13 @@ struct KerberosNames: Sendable {
             /#
         guard let match = text.wholeMatch(of: grammar.matchingSemantics(.unicodeScalar)),
             let parts = Int(match.1), let conversion = CaseConversion(rawValue: String(match.7))
-        else { return nil }
-        var rule = Rule(parts: parts, format: String(match.2), conversion: conversion)
-        if let source = match.3 {
-            guard let pattern = try? JavaBacktrackingPattern(String(source)) else { return nil }
-            rule.pattern = pattern
+        else {
+            throw DataError("expected DEFAULT or a rule such as RULE:[2:$1](kafka)s/kafka/broker/")
         }
+        var rule = Rule(parts: parts, format: String(match.2), conversion: conversion)
+        if let source = match.3 { rule.pattern = try JavaBacktrackingPattern(String(source)) }
         if let source = match.4, let replacement = match.5 {
-            guard let pattern = try? JavaBacktrackingPattern(String(source)) else { return nil }
+            let pattern = try JavaBacktrackingPattern(String(source))
             rule.substitution = (pattern, String(replacement), match.6 == "g")
         }
         return rule

@@ -5,6 +5,9 @@ public enum SaslSettings: Sendable {
     case plain(username: String, password: Secret)
     case scram(ScramHash, username: String, password: Secret)
     case oauthBearer(OAuthTokenSource)
+    /// Kerberos, a delegation token, or credentials that properties locate in a JAAS file or at an
+    /// identity provider.
+    case configured(SaslConfiguration)
 
     public var mechanism: SaslMechanism {
         switch self {
@@ -12,6 +15,7 @@ public enum SaslSettings: Sendable {
         case .scram(.sha256, _, _): .scramSHA256
         case .scram(.sha512, _, _): .scramSHA512
         case .oauthBearer: .oauthBearer
+        case .configured(let configuration): configuration.mechanism
         }
     }
 }
@@ -58,7 +62,7 @@ extension SecurityFailure: CustomStringConvertible {
 
 extension ClientError {
     /// Converts a SASL failure to a client error.
-    init(_ error: SaslError) {
+    package init(_ error: SaslError) {
         self =
             switch error {
             case .refused(let reason): .broker(.saslAuthenticationFailed, message: reason)

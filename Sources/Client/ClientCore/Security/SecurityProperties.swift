@@ -5,7 +5,7 @@ extension NetworkSettings {
     /// Applies `security.protocol`, `ssl.*` and `sasl.*`.
     ///
     /// - Throws: `invalidSetting`, including for features of Kafka's Java client that this one
-    ///   lacks: GSSAPI and custom login modules.
+    ///   lacks, such as custom login modules.
     mutating func applySecurity(_ properties: [String: String]) throws(ClientError) {
         let given = ClientProperties(values: properties)
         let name = given["security.protocol"]?.uppercased()
@@ -85,45 +85,5 @@ extension TLSSettings {
         _ given: ClientProperties, _ location: String, inline: String
     ) -> PEM? {
         given[inline].map { .text(Secret($0)) } ?? given[location].map { .file($0) }
-    }
-}
-
-extension SaslSettings {
-    /// - Parameter known: the settings made in code, which are the only way to provide a token
-    ///   source.
-    fileprivate init(_ given: ClientProperties, known: SaslSettings?) throws(ClientError) {
-        let name = given["sasl.mechanism"] ?? known?.mechanism.rawValue ?? "GSSAPI"
-        let all = SaslMechanism.allCases.map(\.rawValue).joined(separator: ", ")
-        guard let mechanism = SaslMechanism(rawValue: name.uppercased()) else {
-            let isDefault = given["sasl.mechanism"] == nil
-            let what = isDefault ? "GSSAPI (Kerberos), the default," : name
-            throw given.reject(
-                "sasl.mechanism", "this client does not support \(what); it supports \(all)")
-        }
-        if mechanism == .oauthBearer {
-            guard case .oauthBearer(let source) = known else {
-                throw given.reject(
-                    "sasl.mechanism",
-                    "OAUTHBEARER needs a token provider: set network.sasl to .oauthBearer in "
-                        + "code")
-            }
-            self = .oauthBearer(source)
-            return
-        }
-        guard let login = try JAASEntry(given) else {
-            guard let known, known.mechanism == mechanism else {
-                throw given.reject(
-                    "sasl.jaas.config",
-                    "SASL requires a login module with a username and a password")
-            }
-            self = known
-            return
-        }
-        let (username, password) = try login.userAndPassword(for: mechanism)
-        switch mechanism {
-        case .plain: self = .plain(username: username, password: password)
-        case .scramSHA256: self = .scram(.sha256, username: username, password: password)
-        default: self = .scram(.sha512, username: username, password: password)
-        }
     }
 }

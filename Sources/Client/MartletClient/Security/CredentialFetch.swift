@@ -1,5 +1,7 @@
 import ClientCore
+import KafkaCredentials
 import KafkaSecurity
+import Logging
 
 extension SaslSettings {
     /// Returns OAUTHBEARER settings that call `token` before each authentication.
@@ -19,31 +21,54 @@ extension SaslSettings {
                 }
             })
     }
+}
 
-    /// Obtains the credentials for one authentication. `response` is called once, immediately or
-    /// later, on any thread.
-    func fetchCredentials(
-        _ response: @escaping @Sendable (Result<SaslCredentials, ClientError>) -> Void
-    ) {
-        switch self {
+/// Obtains a client's credentials for each authentication.
+enum ClientCredentials: Sendable {
+    case source(CredentialSource)
+    /// The application's own provider of OAuth tokens.
+    case tokens(OAuthTokenSource)
+
+    /// Reads the files that the settings name, without connecting to any server.
+    ///
+    /// - Throws: `invalidSetting` for an unusable JAAS file or store, or a missing library.
+    init(_ sasl: SaslSettings, log: Logger) throws(ClientError) {
+        let origin: SaslConfiguration.Origin
+        switch sasl {
+        case .oauthBearer(let source):
+            self = .tokens(source)
+            return
         case .plain(let username, let password):
-            response(.success(.plain(username: username, password: password)))
+            origin = .settings(.plain(username: username, password: password))
         case .scram(let hash, let username, let password):
-            response(
-                .success(
-                    .scram(
-                        ScramProver(hash), username: username, password: password,
-                        nonce: Self.newNonce())))
-        case .oauthBearer(let source): source.ask { response($0.map { .oauthBearer($0) }) }
+            origin = .settings(.scram(hash, username: username, password: password))
+        case .configured(let configuration): origin = configuration.origin
         }
+        let properties = JavaSystemProperties.ofProcess
+        do throws(SaslSettingError) {
+            let settings: CredentialSettings
+            switch origin {
+            case .settings(let given): settings = given
+            case .jaasFile(let values):
+                settings = try properties.clientSettings(sasl.mechanism, values)
+            }
+            let source = try CredentialSource(settings, properties) { reason in
+                log.warning("cannot refresh the OAuth token", metadata: ["reason": "\(reason)"])
+            }
+            self = .source(source)
+        } catch { throw ClientError(error) }
     }
 
-    /// Returns a nonce of 192 random bits, encoded as letters and digits.
-    private static func newNonce() -> String {
-        var source = SystemRandomNumberGenerator()
-        return (0..<3).map { _ in
-            let word: UInt64 = source.next()
-            return String(word, radix: 36)
-        }.joined()
+    /// Calls `completion` once, immediately or later, on any thread.
+    func fetch(
+        for host: String,
+        _ completion: @escaping @Sendable (Result<SaslCredentials, ClientError>) -> Void
+    ) {
+        switch self {
+        case .source(let source):
+            source.fetch(host) { result in completion(result.mapError { ClientError($0) }) }
+        case .tokens(let source):
+            source.ask { result in completion(result.map { .oauthBearer($0) }) }
+        }
     }
 }

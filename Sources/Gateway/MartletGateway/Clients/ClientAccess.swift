@@ -29,7 +29,8 @@ struct ClientAccess: Sendable {
         if isAuthenticated {
             let name = given["sasl.mechanism"] ?? SaslMechanism.plain.rawValue
             properties["sasl.mechanism"] = name
-            guard let known = SaslMechanism(rawValue: name.uppercased()), known != .oauthBearer
+            guard let known = SaslMechanism(rawValue: name.uppercased()),
+                known != .oauthBearer, known != .gssapi
             else {
                 throw .invalidSetting(
                     key: "sasl.mechanism", value: name,

@@ -44,6 +44,7 @@ final class NodePeers {
     private func carryOut(_ effect: PeerEffect) {
         switch effect {
         case .connect(let id, let endpoint): connect(id, endpoint)
+        case .fetchCredentials: preconditionFailure("simulated nodes use no tokens or tickets")
         case .send(let id, let bytes): connections[id]?.send(bytes)
         case .close(let id): connections.removeValue(forKey: id)?.close()
         case .outcome(let id, let outcome): answered(id, outcome)

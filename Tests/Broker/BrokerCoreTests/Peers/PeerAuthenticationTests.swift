@@ -13,7 +13,7 @@ import Testing
     /// Returns a connection that has sent its SaslHandshake request, and that request.
     private func asked() throws -> (ScriptedPeer, ScriptedPeer.SentRequest) {
         var settings = PeerSettings()
-        settings.brokerCredentials = PeerCredentials(.plain, username: "node", password: "secret")
+        settings.brokerCredentials = .plain(username: "node", password: "secret")
         var peer = ScriptedPeer(settings)
         peer.submit(1)
         peer.respondWithVersions(try peer.connect(), Self.apis)
@@ -69,9 +69,51 @@ import Testing
         #expect("\(try #require(peer.failures[1]))".contains("PLAIN; it enables SCRAM-SHA-512"))
     }
 
+    /// Returns a connection that waits for the shell to obtain its credentials.
+    private func awaitingCredentials() throws -> ScriptedPeer {
+        var settings = PeerSettings()
+        settings.brokerCredentials = .fetched(CredentialSource { _, _ in })
+        var peer = ScriptedPeer(settings)
+        peer.submit(1)
+        peer.respondWithVersions(try peer.connect(), Self.apis)
+        #expect(peer.takeSent().isEmpty && peer.credentialHosts.count == 1)
+        return peer
+    }
+
+    private func supply(_ result: Result<SaslCredentials, SaslError>, to peer: inout ScriptedPeer) {
+        peer.connections.credentialsFetched(result, for: peer.current, now: peer.now)
+        peer.advance(ms: 0)
+    }
+
+    @Test func fetchesCredentialsForEachAuthentication() throws {
+        var peer = try awaitingCredentials()
+        supply(.success(.oauthBearer(OAuthToken("first"))), to: &peer)
+        let handshake = try #require(peer.takeSent().first)
+        try logIn(&peer, handshake, sessionMs: 1000)
+        #expect(peer.takeSent().map(\.key) == [.metadata])
+        peer.advance(ms: 960)
+        peer.submit(2)
+        #expect(peer.takeSent().isEmpty && peer.credentialHosts.count == 2)
+        supply(.success(.oauthBearer(OAuthToken("second"))), to: &peer)
+        #expect(peer.takeSent().map(\.key) == [.saslHandshake] && peer.connects == 1)
+    }
+
+    @Test func reportsWhyThereAreNoCredentials() throws {
+        var peer = try awaitingCredentials()
+        supply(.failure(.unusableCredentials("the KDC is down")), to: &peer)
+        #expect("\(try #require(peer.failures[1]))".contains("the KDC is down") && peer.closes == 1)
+    }
+
+    @Test func ignoresCredentialsAfterTheSetupTimeout() throws {
+        var peer = try awaitingCredentials()
+        peer.advance(ms: PeerSettings().setupTimeoutMs)
+        supply(.success(.oauthBearer(OAuthToken("late"))), to: &peer)
+        #expect(peer.closes == 1 && peer.takeSent().isEmpty)
+    }
+
     @Test func failsIfPeerLacksSasl() throws {
         var settings = PeerSettings()
-        settings.brokerCredentials = PeerCredentials(.plain, username: "node", password: "secret")
+        settings.brokerCredentials = .plain(username: "node", password: "secret")
         var peer = ScriptedPeer(settings)
         peer.submit(1)
         peer.respondWithVersions(try peer.connect(), [.metadata: 0...9])

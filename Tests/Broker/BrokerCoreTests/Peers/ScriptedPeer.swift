@@ -32,6 +32,8 @@ struct ScriptedPeer {
     private(set) var closes = 0
     private(set) var responses: [UInt64: (version: Int16, body: [UInt8])] = [:]
     private(set) var failures: [UInt64: PeerFailure] = [:]
+    /// The host of each request for credentials.
+    private(set) var credentialHosts: [String] = []
     private var outcomeIDs: [UInt64] = []
     private var sent: [SentRequest] = []
 
@@ -147,6 +149,7 @@ struct ScriptedPeer {
                 current = id
                 connects += 1
                 sent = []
+            case .fetchCredentials(_, let host, _): credentialHosts.append(host)
             case .close:
                 closes += 1
                 sent = []

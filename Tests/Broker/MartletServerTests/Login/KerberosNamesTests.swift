@@ -1,4 +1,5 @@
 import BrokerCore
+import KafkaText
 import Testing
 
 @testable import MartletServer
@@ -20,6 +21,13 @@ import Testing
     @Test(arguments: cases)
     func mapsPrincipalsToUsers(rules: [String], name: String, user: String?) throws {
         #expect(try KerberosNames(rules, realm: "BIRDS").user(of: name) == user)
+    }
+
+    @Test(arguments: ["RULE:[1:$1](a{2,1})", "RULE:[1:$1]s/a{2,1}/x/"])
+    func explainsInvalidPattern(text: String) throws {
+        let reason = try #require(throws: DataError.self) { try JavaBacktrackingPattern("a{2,1}") }
+        let error = #expect(throws: NodeError.self) { try KerberosNames([text], realm: "BIRDS") }
+        #expect(error?.description.hasSuffix(reason.description) == true)
     }
 
     @Test(arguments: ["default", "RULE:", "RULE:[x:$1]", "RULE:[1:$1](()", "RULE:[1:$1]s/(/x/"])

@@ -24,7 +24,7 @@ import Testing
                     guard let text = documents[min(index, documents.count - 1)] else {
                         throw Unavailable()
                     }
-                    return Data(text.utf8)
+                    return Array(text.utf8)
                 }, reportFailure: { _ in })
         }
 

@@ -3,7 +3,7 @@ import Foundation
 import JWTKit
 import KafkaConfig
 import KafkaSecurity
-import NIOPosix
+import KafkaText
 import Testing
 
 @testable import MartletServer
@@ -66,9 +66,11 @@ import Testing
 
             """
         let config = try BrokerConfig(file: PropertiesFile.parse(text + more))
-        let rules = try TokenRules(
-            config.values(ofListener: "SASL_PLAINTEXT"), listener: "SASL_PLAINTEXT")
-        return TokenVerifier(rules, on: MultiThreadedEventLoopGroup.singleton.next())
+        let values = MechanismValues(
+            config.values(ofListener: "SASL_PLAINTEXT"), mechanism: "OAUTHBEARER")
+        let properties = JavaSystemProperties(environment: [:])
+        let jaas = try ListenerJAAS(values, listener: "SASL_PLAINTEXT", properties)
+        return TokenVerifier(try TokenRules(values, jaas, listener: "SASL_PLAINTEXT"))
     }
 
     private func reason(_ claims: Claims) async throws -> String? {
@@ -129,6 +131,62 @@ import Testing
             }
             #expect(reason.contains("not signed by a key"), "\(reason)")
         }
+    }
+
+    /// The tokens and results of `Golden/TokenGolden.java`, from Kafka 4.4 with jose4j 0.9.6.
+    @Test func agreesWithKafkasValidator() async throws {
+        let golden = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
+            .deletingLastPathComponent().appendingPathComponent("Golden/tokens.jsonl")
+        let rows = try Array(Data(contentsOf: golden)).split(separator: UInt8(ascii: "\n"))
+            .map { try #require(try JSONValue(parsing: Array($0)).array) }
+        try Data(rows[0][1].bytes).write(to: file)
+        defer { try? FileManager.default.removeItem(at: file) }
+        let now = Date(timeIntervalSince1970: try #require(rows[0][0].double))
+        let verifiers = try [
+            ["expected.issuer=provider", "expected.audience=kafka"],
+            [
+                "expected.issuer=", "expected.audience=", "allow.unverified.issuer=true",
+                "allow.unverified.audience=true", "sub.claim.name=name",
+            ],
+        ].map { keys in
+            try verifier((keys + ["clock.skew.seconds=1000"]).map { "sasl.oauthbearer.\($0)\n" }.joined())
+        }
+        #expect(rows.count > 700)
+        for row in rows.dropFirst() {
+            let token = try #require(row[0].string)
+            for (verifier, expected) in zip(verifiers, row.dropFirst()) {
+                let result = await verifier.check(token, identity: "", now: now)
+                var user: String?
+                if case .accepted(let client, _) = result { user = client.principal.name }
+                let parts = token.split(separator: ".").prefix(2).compactMap(Base64.decodeAnyVariant)
+                #expect(
+                    user == expected.string,
+                    "\(parts.map { String(decoding: $0, as: UTF8.self) }): \(result)")
+            }
+        }
+    }
+
+    @Test func changedKeyFileRevokesKeys() async throws {
+        try publish([key])
+        defer { try? FileManager.default.removeItem(at: file) }
+        let (verifier, token) = (try verifier(), try await sign(Claims(), key))
+        guard case .accepted = await verifier.check(token, identity: "") else {
+            Issue.record("the published key is not accepted")
+            return
+        }
+        try publish([ES256PrivateKey(), ES256PrivateKey()])
+        guard case .refused = await verifier.check(token, identity: "") else {
+            Issue.record("the removed key is still accepted")
+            return
+        }
+    }
+
+    /// A token without `kid` is tried with a limited number of keys.
+    @Test(arguments: [JSONWebKeySet.attemptLimit, JSONWebKeySet.attemptLimit + 1])
+    func limitsKeysPerToken(count: Int) async throws {
+        try publish((1..<count).map { _ in ES256PrivateKey() } + [key])
+        defer { try? FileManager.default.removeItem(at: file) }
+        #expect((try await reason(Claims()) == nil) == (count <= JSONWebKeySet.attemptLimit))
     }
 
     @Test func comparesClaimsByBytes() async throws {

@@ -60,7 +60,7 @@ import Testing
         return seen
     }
 
-    @Test(arguments: SaslMechanism.allCases.map(\.rawValue))
+    @Test(arguments: ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"])
     func recordsRoundTrip(mechanism: String) async throws {
         try await SecureListener.with(policy(mechanism)) { listener in
             let properties = self.properties(mechanism)
