@@ -51,7 +51,8 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         emit: @escaping @Sendable ([Machine.Output]) -> Void
     ) throws(ClientError) {
         tls = if let settings = network.tls { try TLSConnector(settings) } else { nil }
-        credentials = if let sasl = network.sasl { try ClientCredentials(sasl, log: log) } else { nil }
+        credentials =
+            if let sasl = network.sasl { try ClientCredentials(sasl, log: log) } else { nil }
         self.machine = machine
         self.eventLoop = eventLoop
         self.log = log

@@ -30,7 +30,9 @@ struct KerberosInitiator: Sendable {
         memoryCache = "MEMORY:martlet \(settings.principal ?? "") \(settings.sources)"
         do throws(DataError) {
             library = try KerberosLibrary(properties)
-            if case .keytab(let path)? = settings.sources.first { _ = try CredentialFile.read(path) }
+            if case .keytab(let path)? = settings.sources.first {
+                _ = try CredentialFile.read(path)
+            }
         } catch { throw SaslSettingError(key: "sasl.mechanism", value: "GSSAPI", "\(error)") }
     }
 
@@ -92,7 +94,8 @@ private final class KerberosSession: @unchecked Sendable {
     }
 
     /// - Parameter store: the keys and values that select the cache and the keytab.
-    func acquireCredentials(of principal: String?, from store: [(String, String)]) throws(DataError) {
+    func acquireCredentials(of principal: String?, from store: [(String, String)]) throws(DataError)
+    {
         if let principal { client = try name(principal, type: library.principalNameType) }
         // `gss_key_value_set_desc` is a count and a pointer to pairs of C strings.
         var strings = store.flatMap { [strdup($0.0), strdup($0.1)] }

@@ -85,7 +85,9 @@ package struct HTTPCall: Sendable {
         }
         result.futureResult.whenComplete { _ in timer.cancel() }
         let send: @Sendable () -> EventLoopFuture<HTTPReply> = {
-            connect(on: loop, until: result.futureResult).flatMap { exchange(on: $0, until: result.futureResult) }
+            connect(on: loop, until: result.futureResult).flatMap {
+                exchange(on: $0, until: result.futureResult)
+            }
         }
         if sharesConnection, let channel = Self.idle.withLock({ $0[endpoint.authority]?.popLast() })
         {
@@ -161,7 +163,7 @@ package struct HTTPCall: Sendable {
             fields.add(name: "Content-Length", value: "\(body.count)")
         }
         return HTTPRequestHead(
-            version: .http1_1, method: HTTPMethod(rawValue: method), 
+            version: .http1_1, method: HTTPMethod(rawValue: method),
             uri: proxy == nil || endpoint.isEncrypted ? endpoint.path : endpoint.description,
             headers: fields)
     }

@@ -54,26 +54,28 @@ import Testing
 }
 
 @Suite struct ProviderAddressTests {
-    @Test(arguments: [
-        ("-Dhttps.proxyHost=p -Dhttps.proxyPort=3128", "https://a.example/", "p:3128"),
-        ("-Dhttps.proxyHost=p", "https://a.example/", "p:443"),
-        ("-Dhttps.proxyHost=p", "http://a.example/", nil),
-        ("-Dhttp.proxyHost=p", "http://a.example/", "p:80"),
-        ("-Dhttp.proxyHost=p", "https://a.example/", nil),
-        ("-Dhttp.proxyHost=p -Dhttp.nonProxyHosts=b|*.EXAMPLE", "http://a.example/", nil),
-        ("-Dhttp.proxyHost=p -Dhttp.nonProxyHosts=b", "http://127.0.0.1/", nil),
-        ("-Dhttp.proxyHost=p", "http://[::1]/", nil),
-        ("-Dhttp.proxyHost=p -Dhttp.nonProxyHosts=", "http://localhost/", "p:80"),
-    ] as [(String, String, String?)])
+    @Test(
+        arguments: [
+            ("-Dhttps.proxyHost=p -Dhttps.proxyPort=3128", "https://a.example/", "p:3128"),
+            ("-Dhttps.proxyHost=p", "https://a.example/", "p:443"),
+            ("-Dhttps.proxyHost=p", "http://a.example/", nil),
+            ("-Dhttp.proxyHost=p", "http://a.example/", "p:80"),
+            ("-Dhttp.proxyHost=p", "https://a.example/", nil),
+            ("-Dhttp.proxyHost=p -Dhttp.nonProxyHosts=b|*.EXAMPLE", "http://a.example/", nil),
+            ("-Dhttp.proxyHost=p -Dhttp.nonProxyHosts=b", "http://127.0.0.1/", nil),
+            ("-Dhttp.proxyHost=p", "http://[::1]/", nil),
+            ("-Dhttp.proxyHost=p -Dhttp.nonProxyHosts=", "http://localhost/", "p:80"),
+        ] as [(String, String, String?)])
     func selectsJavasProxy(options: String, url: String, expected: String?) throws {
         let properties = JavaSystemProperties(environment: ["KAFKA_OPTS": options])
         #expect(properties.proxy(for: try #require(HTTPEndpoint(url)))?.description == expected)
     }
 
-    @Test(arguments: [
-        ("/k", "https://a:1/k"), ("k#f", "https://a:1/x/k"), ("?q", "https://a:1/x/y?q"),
-        ("//b/k", "https://b:443/k"), ("http://b/k", "http://b:80/k"), ("file:///k", nil),
-    ] as [(String, String?)])
+    @Test(
+        arguments: [
+            ("/k", "https://a:1/k"), ("k#f", "https://a:1/x/k"), ("?q", "https://a:1/x/y?q"),
+            ("//b/k", "https://b:443/k"), ("http://b/k", "http://b:80/k"), ("file:///k", nil),
+        ] as [(String, String?)])
     func resolvesRedirects(location: String, expected: String?) throws {
         let base = try #require(HTTPEndpoint("https://a:1/x/y?z=/"))
         #expect(base.resolving(location)?.description == expected)

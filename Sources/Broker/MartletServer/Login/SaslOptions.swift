@@ -141,7 +141,8 @@ extension PeerCredentials {
             self = .scram(hash, username: username, password: password)
         case .delegationToken, .kerberos, .oauth:
             let source = try CredentialSource(settings, properties) { reason in
-                Logger(label: "martlet").warning("cannot refresh this node's OAuth token: \(reason)")
+                Logger(label: "martlet").warning(
+                    "cannot refresh this node's OAuth token: \(reason)")
             }
             self = .fetched(source)
         }

@@ -211,7 +211,8 @@ extension DescribeDelegationTokenResponse.DescribedDelegationToken {
         self.init(
             principalType: owner.type, principalName: owner.name,
             tokenRequesterPrincipalType: requester?.type ?? "",
-            tokenRequesterPrincipalName: requester?.name ?? "", issueTimestamp: token.issueTimestamp,
+            tokenRequesterPrincipalName: requester?.name ?? "",
+            issueTimestamp: token.issueTimestamp,
             expiryTimestamp: token.expirationTimestamp, maxTimestamp: token.maxTimestamp,
             tokenID: token.tokenID, hmac: code,
             renewers: token.renewers.compactMap { Principal($0) }.map {

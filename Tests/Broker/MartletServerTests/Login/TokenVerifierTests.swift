@@ -149,7 +149,8 @@ import Testing
                 "allow.unverified.audience=true", "sub.claim.name=name",
             ],
         ].map { keys in
-            try verifier((keys + ["clock.skew.seconds=1000"]).map { "sasl.oauthbearer.\($0)\n" }.joined())
+            try verifier(
+                (keys + ["clock.skew.seconds=1000"]).map { "sasl.oauthbearer.\($0)\n" }.joined())
         }
         #expect(rows.count > 700)
         for row in rows.dropFirst() {
@@ -158,7 +159,8 @@ import Testing
                 let result = await verifier.check(token, identity: "", now: now)
                 var user: String?
                 if case .accepted(let client, _) = result { user = client.principal.name }
-                let parts = token.split(separator: ".").prefix(2).compactMap(Base64.decodeAnyVariant)
+                let parts = token.split(separator: ".").prefix(2).compactMap(
+                    Base64.decodeAnyVariant)
                 #expect(
                     user == expected.string,
                     "\(parts.map { String(decoding: $0, as: UTF8.self) }): \(result)")
