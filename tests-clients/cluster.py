@@ -119,7 +119,12 @@ class Node(Server):
             flags = ["--no-initial-controllers"]
         command = [*self.software.storage_tool(), "format", "--cluster-id", CLUSTER_ID]
         subprocess.run(
-            [*command, "--config", self.config, *flags], check=True, capture_output=True, text=True)
+            [*command, "--config", self.config, *flags, *self.format_flags()],
+            check=True, capture_output=True, text=True)
+
+    def format_flags(self):
+        """Further flags of every `format`."""
+        return []
 
     def directory_id(self):
         """The id of the directory that holds the metadata log, as its 16 bytes."""
@@ -162,6 +167,11 @@ class Cluster:
     `size` combined ones unless `roles` has `process.roles` of each; `proxied` ones can be cut off;
     those whose numbers `apache` has are Apache Kafka's."""
 
+    node_type = Node
+    # The security settings that librdkafka and the Java programs need.
+    client_settings = {}
+    java_settings = []
+
     def __init__(
             self, folder, size=3, proxied=False, roles=None, dynamic=False, apache=(), **settings):
         self.dynamic = dynamic
@@ -172,7 +182,7 @@ class Cluster:
         self.settings = {key.replace("_", "."): value for key, value in settings.items()}
         folder.mkdir(parents=True, exist_ok=True)
         self.nodes = []
-        self.nodes += [Node(self, number) for number in range(1, len(self.roles) + 1)]
+        self.nodes += [self.node_type(self, number) for number in range(1, len(self.roles) + 1)]
         for node in self.nodes:
             node.write_config()
 
@@ -195,7 +205,7 @@ class Cluster:
         """One more node, started; a controller is no voter until it is made one. Waits for all
         brokers, or for `count`."""
         self.roles.append(roles)
-        node = Node(self, len(self.roles))
+        node = self.node_type(self, len(self.roles))
         self.nodes.append(node)
         node.write_config({key.replace("_", "."): value for key, value in settings.items()})
         node.format()

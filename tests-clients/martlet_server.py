@@ -72,6 +72,8 @@ class Server:
     """One node. `start` returns once it answers ApiVersions; its output is in `output`."""
 
     orderly_exit = 0
+    # The security settings that librdkafka needs.
+    client_settings = {}
 
     def __init__(self, folder, port=None, **overrides):
         self.folder = pathlib.Path(folder)

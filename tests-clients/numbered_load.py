@@ -25,7 +25,7 @@ class Load(threading.Thread):
             "delivery.timeout.ms": 300_000, "socket.timeout.ms": 5000, "linger.ms": 1,
             "batch.num.messages": 50,
             "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 100,
-            "retry.backoff.ms": 10, "log_level": 0, **settings})
+            "retry.backoff.ms": 10, "log_level": 0, **server.client_settings, **settings})
 
     def delivered(self, error, message):
         now = time.monotonic()
@@ -153,7 +153,7 @@ def check(server, loads, followed=(), all_have_offsets=True):
     """Every acknowledged record is there, once, in order, at its offset; a load is one partition.
     What each reader of the whole time saw, (partition, offset, number), is the same. Apache Kafka
     may forget the offsets of a producer's batches but the last one's when it is started again."""
-    seen = readers.with_confluent(server.bootstrap, loads[0].topic, len(loads))
+    seen = readers.with_confluent(server.bootstrap, loads[0].topic, len(loads), **server.client_settings)
     assert [load.left for load in loads] == [0] * len(loads), "records that were not taken within 60 s"
     for load in loads:
         stored = {one.offset: one.value for one in seen if one.partition == load.partition}

@@ -24,7 +24,7 @@ def cluster(new_cluster):
 
 
 def create(cluster, topic, partitions=1, replicas=3):
-    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0, **cluster.client_settings})
     wanted = NewTopic(topic, partitions, replicas)
     admin.create_topics([wanted], operation_timeout=30)[topic].result(40)
     cluster.healed()
@@ -50,7 +50,8 @@ def restart(cluster, node):
 
 def produce(cluster, topic, values, **settings):
     producer = confluent_kafka.Producer({
-        "bootstrap.servers": cluster.bootstrap, "acks": "all", "log_level": 0, **settings})
+        "bootstrap.servers": cluster.bootstrap, "acks": "all", "log_level": 0,
+        **cluster.client_settings, **settings})
     errors = []
     for value in values:
         producer.produce(topic, value, on_delivery=lambda error, _: error and errors.append(error))
@@ -59,7 +60,8 @@ def produce(cluster, topic, values, **settings):
 
 
 def values(cluster, topic, partitions=1):
-    return [one.value for one in readers.with_confluent(cluster.bootstrap, topic, partitions)]
+    seen = readers.with_confluent(cluster.bootstrap, topic, partitions, **cluster.client_settings)
+    return [one.value for one in seen]
 
 
 def test_three_nodes_elect_register_and_replicate(cluster):
@@ -237,11 +239,12 @@ def test_transactions_and_groups_across_brokers(cluster):
     for round in range(3):
         producer = confluent_kafka.Producer({
             "bootstrap.servers": cluster.bootstrap, "transactional.id": f"copier-{round}",
-            "log_level": 0})
+            "log_level": 0, **cluster.client_settings})
         producer.init_transactions(60)
         consumer = confluent_kafka.Consumer({
             "bootstrap.servers": cluster.bootstrap, "group.id": "copiers",
-            "auto.offset.reset": "earliest", "enable.auto.commit": False, "log_level": 0})
+            "auto.offset.reset": "earliest", "enable.auto.commit": False, "log_level": 0,
+            **cluster.client_settings})
         consumer.subscribe(["from"])
         producer.begin_transaction()
         copied = 0
@@ -257,9 +260,7 @@ def test_transactions_and_groups_across_brokers(cluster):
             positions, consumer.consumer_group_metadata(), 60)
         producer.commit_transaction(60)
         consumer.close()
-    copies = [
-        one.value for one in readers.with_confluent(cluster.bootstrap, "to", 3)]
-    assert sorted(copies) == sorted(b"%d" % number for number in range(300))
+    assert sorted(values(cluster, "to", 3)) == sorted(b"%d" % number for number in range(300))
 
 
 def test_controllers_and_brokers_may_be_apart(new_cluster):

@@ -1,6 +1,7 @@
 """Nodes of Martlet and of Apache Kafka in one cluster, and one's directories under the other.
 
-KAFKA_HOME names the directory of an Apache Kafka 4.3 or later; without it there is nothing to run."""
+KAFKA_HOME names the directory of an Apache Kafka 4.3 or later; without it there is nothing to run.
+Every test runs without security, and with mutual TLS, SCRAM and ACLs (`-k secured`)."""
 
 import confluent_kafka
 import pytest
@@ -8,8 +9,9 @@ from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic, Resourc
 
 import readers
 import test_cluster
-from cluster import KAFKA_HOME, Apache, Martlet
+from cluster import KAFKA_HOME, Apache, Cluster, Martlet
 from martlet_server import wait_for
+from secured_cluster import SecuredCluster
 from test_cluster import Failures, create, produce, values
 from test_quorum import Quorum
 
@@ -22,6 +24,20 @@ ARRANGEMENTS = {
     "one of three is apache": dict(apache=(1,)),
     "two of three are apache": dict(apache=(1, 2)),
 }
+
+
+@pytest.fixture(params=[Cluster, SecuredCluster], ids=["plaintext", "secured"])
+def new_cluster(request, tmp_path):
+    """Creates clusters of either kind, whose nodes are killed when the test ends."""
+    clusters = []
+
+    def make(size=3, **settings):
+        clusters.append(request.param(tmp_path / "cluster", size, **settings))
+        return clusters[-1]
+
+    yield make
+    for cluster in clusters:
+        cluster.close()
 
 
 @pytest.fixture(params=ARRANGEMENTS.values(), ids=ARRANGEMENTS.keys())
@@ -42,11 +58,23 @@ def start_again(cluster, node):
 
 def test_all_replicate_and_lead(cluster, java):
     create(cluster, "shared", partitions=6)
-    java("WriteTopic", cluster.bootstrap, "shared", "none", 600)
-    seen = readers.with_java(java, cluster.bootstrap, "shared", 6)
+    java("WriteTopic", cluster.bootstrap, "shared", "none", 600, *cluster.java_settings)
+    seen = readers.with_java(java, cluster.bootstrap, "shared", 6, *cluster.java_settings)
     assert len(seen) == 600
-    assert seen == readers.with_confluent(cluster.bootstrap, "shared", 6)
+    assert seen == readers.with_confluent(cluster.bootstrap, "shared", 6, **cluster.client_settings)
+    if isinstance(cluster, SecuredCluster):
+        check_denials(cluster)
     cluster.stop()
+
+
+def check_denials(cluster):
+    """Every broker hides the topic from a user without ACLs, and the controller denies it a new one."""
+    for node in brokers(cluster):
+        guest = AdminClient(
+            {"bootstrap.servers": f"127.0.0.1:{node.sasl_port}", "log_level": 0} | cluster.settings_of("guest"))
+        assert guest.list_topics(timeout=60).topics == {}
+    denied = guest.create_topics([NewTopic("denied", 1, 1)])["denied"].exception(60)
+    assert denied.args[0].code() == confluent_kafka.KafkaError.TOPIC_AUTHORIZATION_FAILED
 
 
 def test_nodes_of_each_kind_die_under_load(cluster):
@@ -163,7 +191,8 @@ def transact(cluster, round):
     may see."""
     seen = [b"%d committed" % round]
     producer = confluent_kafka.Producer({
-        "bootstrap.servers": cluster.bootstrap, "transactional.id": "sums", "log_level": 0})
+        "bootstrap.servers": cluster.bootstrap, "transactional.id": "sums", "log_level": 0,
+        **cluster.client_settings})
     producer.init_transactions(60)
     producer.begin_transaction()
     producer.produce("sums", seen[0])
@@ -182,7 +211,7 @@ def transact(cluster, round):
 def group_member(cluster):
     return confluent_kafka.Consumer({
         "bootstrap.servers": cluster.bootstrap, "group.id": "readers", "log_level": 0,
-        "enable.auto.commit": False})
+        "enable.auto.commit": False, **cluster.client_settings})
 
 
 def group_offset(cluster):
@@ -195,7 +224,7 @@ def group_offset(cluster):
 
 def check_configs(cluster, round):
     """The topics of all rounds are there, with what each was given."""
-    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0, **cluster.client_settings})
     wanted = NewTopic(f"config-{round}", 1, 1, config={"retention.ms": str(round + 1000)})
     admin.create_topics([wanted])[wanted.topic].result(60)
     for older in range(round + 1):

@@ -4,6 +4,9 @@ import socket
 import struct
 import time
 
+# The client context of each port that requires TLS.
+TLS_CONTEXTS = {}
+
 
 def frame(payload):
     return struct.pack(">i", len(payload)) + payload
@@ -33,6 +36,8 @@ def read_frame(connection):
 def connect(port, timeout=30.0):
     connection = socket.create_connection(("127.0.0.1", port), timeout=timeout)
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    if port in TLS_CONTEXTS:
+        return TLS_CONTEXTS[port].wrap_socket(connection, server_hostname="127.0.0.1")
     return connection
 
 
@@ -177,6 +182,20 @@ def lagging_partitions(port):
     """(topic, partition) of those without a leader or with a replica that is not in sync."""
     return {name for name, (leader, replicas, isr) in metadata(port, timeout=5.0)[1].items()
             if leader < 0 or set(replicas) != set(isr)}
+
+
+def acl_count(port):
+    """How many ACLs the node knows, by DescribeAcls (version 1) with a filter that matches all."""
+    with connect(port) as connection:
+        connection.sendall(request(29, 1, 9, struct.pack(">bhbhhbb", 1, -1, 1, -1, -1, 1, 1)))
+        cursor = Cursor(read_frame(connection))
+    cursor.take("i"), cursor.take("i"), cursor.take("h"), cursor.text()
+
+    def resource():
+        cursor.take("b"), cursor.text(), cursor.take("b")
+        return len(cursor.array(lambda: (cursor.text(), cursor.text(), cursor.take("h"))))
+
+    return sum(cursor.array(resource))
 
 
 def controller(port, timeout=5.0):
