@@ -28,6 +28,7 @@ package struct Network<Tag> {
     private(set) var failedConnections = 0
     /// The number of connections closed because of a security failure or an unusable node.
     var securityFailures = 0
+    var saslProbe = SaslProbe()
     /// The completed requests that the producer, consumer or admin client has not handled yet.
     package private(set) var completions: [Completion<Tag>] = []
 
@@ -304,6 +305,7 @@ package struct Network<Tag> {
         case .connected(let id): connected(id, now)
         case .closed(let id, let reason):
             guard let key = owners[id] else { return }
+            if nodes[key]?.inFlight.first?.purpose != nil { saslProbe.requestWasDropped() }
             drop(key, reason: reason, now: now)
         case .received(let id, let frame):
             guard let key = owners[id] else { return }
@@ -342,8 +344,11 @@ package struct Network<Tag> {
         guard let purpose = first.purpose else {
             return takeSetupResponse(frame, to: first, from: key, now)
         }
+        if case .saslProbe = purpose { return takeSaslProbe(frame, first.version, from: key, now) }
+        saslProbe.ruleOut()
         nodes[key]?.answered(now)
         switch purpose {
+        case .saslProbe: break
         case .metadata(let asked):
             takeMetadata(frame, from: key, version: first.version, asked: asked, now)
         case .telemetry: takeTelemetry(frame, from: key, first.apiKey, version: first.version, now)
@@ -394,7 +399,7 @@ package struct Network<Tag> {
         _ now: ClientInstant
     ) {
         switch request.purpose {
-        case nil: break
+        case nil, .saslProbe: break
         case .metadata, .controllers: refresh.failed(settings, now: now, using: &random)
         case .telemetry: telemetry.failed(now: now)
         case .role(let tag):
@@ -453,7 +458,7 @@ package struct Network<Tag> {
 
     /// Marks the connection as ready for requests, once its setup has completed.
     mutating func becomeReady(_ key: NodeKey) {
-        guard let id = nodes[key]?.connection else { return }
+        guard let id = nodes[key]?.connection, !sendSaslProbe(to: key) else { return }
         nodes[key]?.state = .ready(id)
         nodes[key]?.rejection = nil
         nodes[key]?.failures = 0

@@ -24,6 +24,7 @@ struct NetworkNode<Tag> {
         case metadata(asked: UTF8Set?)
         case telemetry
         case controllers
+        case saslProbe
         case role(Tag)
     }
 
