@@ -13,6 +13,7 @@ let swiftTargets: [Target] = [
     core("Wire/KafkaRecords", ["CCompression", "KafkaWire"]),
     core("Formats/Parquet", ["KafkaRecords", "KafkaText"]),
     core("Formats/SchemaLanguages", ["KafkaText", "KafkaWire"]),
+    core("Network/CertificateFormats", ["KafkaText"]),
     shell(
         "Network/HTTPServer",
         ["Hummingbird", "HummingbirdCore", "KafkaTLS", "Logging", "NIOCore", "NIOPosix", "NIOSSL"]),
@@ -26,8 +27,7 @@ let swiftTargets: [Target] = [
     core("Network/KafkaSASL", ["KafkaText"]),
     core("Network/KafkaSecurity", ["Crypto", "CryptoExtras", "KafkaSASL", "KafkaText"]),
     shell(
-        "Network/KafkaTLS",
-        ["Crypto", "CryptoExtras", "KafkaText", "NIOCore", "NIOPosix", "NIOSSL", "SwiftASN1"]),
+        "Network/KafkaTLS", ["CertificateFormats", "KafkaText", "NIOCore", "NIOPosix", "NIOSSL"]),
     shell(
         "Network/PooledHTTP", ["AsyncHTTPClient", "NIOCore", "NIOHTTP1", "NIOSSL", "SimpleHTTP"]),
     shell("Network/RegistryClient", ["KafkaText"]),
@@ -62,11 +62,12 @@ let swiftTargets: [Target] = [
     shell(
         "Broker/MartletServer",
         [
-            "BrokerCore", "BrokerMetrics", "CThreadCalls", "ClusterController", "Crypto",
-            "CryptoExtras", "HTTPServer", "Hummingbird", "KafkaConfig", "KafkaCredentials",
-            "KafkaProtocol", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage",
-            "Logging", "MetadataQuorum", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL",
-            "NIOTLS", "PosixFiles", "Replication", "SimpleHTTP", "SwiftASN1", "X509",
+            "BrokerCore", "BrokerMetrics", "CThreadCalls", "CertificateFormats",
+            "ClusterController", "Crypto", "CryptoExtras", "HTTPServer", "Hummingbird",
+            "KafkaConfig", "KafkaCredentials", "KafkaProtocol", "KafkaSecurity", "KafkaTLS",
+            "KafkaText", "KafkaWire", "LogStorage", "Logging", "MetadataQuorum",
+            "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "PosixFiles",
+            "Replication", "SimpleHTTP",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
     core(
@@ -178,10 +179,10 @@ let swiftTargets: [Target] = [
     core(
         "Simulation/FuzzTargets",
         [
-            "AMQPWire", "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController",
-            "ConnectCore", "Coordinators", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
-            "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "RESTCore",
-            "Replication", "SchemaLanguages",
+            "AMQPWire", "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore",
+            "ClusterController", "ConnectCore", "Coordinators", "KafkaConfig", "KafkaProtocol",
+            "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
+            "MetadataQuorum", "RESTCore", "Replication", "SchemaLanguages",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(
@@ -280,6 +281,7 @@ let testTargets: [Target] = [
     tests("Wire/KafkaRecords", ["KafkaRecords", "KafkaWire", "TestSupport"]),
     tests("Formats/Parquet", ["KafkaText", "Parquet"]),
     tests("Formats/SchemaLanguages", ["KafkaText", "SchemaLanguages"]),
+    tests("Network/CertificateFormats", ["CertificateFormats", "KafkaText"], data: ["Golden"]),
     tests(
         "Network/KafkaConnection",
         ["KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaWire"]),
@@ -325,7 +327,7 @@ let testTargets: [Target] = [
             "BrokerCore", "HTTPServer", "JWTKit", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
             "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "Logging", "MartletServer",
             "MetadataQuorum", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "PosixFiles",
-            "Replication", "SwiftASN1", "TestSupport", "X509",
+            "Replication", "TestSupport",
         ], data: ["Golden"]),
     tests("Broker/MartletTesting", ["MartletClient", "MartletTesting"]),
     tests(

@@ -234,3 +234,68 @@ def test_request_of_a_client_without_a_principal_has_no_effect(new_server, old, 
     topics("--create", "--topic", "later")
     assert topics("--list") == ["kept", "later"]
     node.stop()
+
+
+def test_a_replaced_file_is_validated_when_its_path_is_set_again(new_server, old, new, tmp_path):
+    other = Authority(tmp_path / "other")
+    other.sign("stranger")
+    store = tmp_path / "store.pem"
+
+    def replace(text):
+        (tmp_path / "next.pem").write_text(text)
+        (tmp_path / "next.pem").rename(store)
+        return configs(node.bootstrap, 1, "--alter", "--add-config", f"{KEYSTORE}={store}")
+
+    store.write_text((old.folder / "node.store.pem").read_text())
+    node, port = start(new_server, old, **{"ssl.keystore.location": store})
+    # The first request stores the path, and the others repeat it.
+    for authority in (new, old, new):
+        assert replace((authority.folder / "node.store.pem").read_text()).returncode == 0
+        wait_for(lambda authority=authority: connect(port, old) == certificate(authority), "new certificate")
+    result = replace("not a store")
+    assert result.returncode != 0 and "is neither PEM" in result.stdout + result.stderr
+    assert connect(port, old) == certificate(new)
+    result = replace((other.folder / "stranger.store.pem").read_text())
+    assert result.returncode != 0 and "DistinguishedName does not match" in result.stdout + result.stderr
+    assert replace((old.folder / "node.store.pem").read_text()).returncode == 0
+
+
+@pytest.mark.parametrize("version", ["-tls1_2", "-tls1_3"])
+def test_the_server_names_its_authorities(new_server, old, version):
+    _, port = start(new_server, old, **{"ssl.client.auth": "requested", "ssl.truststore.location": old.path("ca.pem")})
+    result = subprocess.run(
+        ["openssl", "s_client", "-connect", f"127.0.0.1:{port}", version, "-nameopt", "RFC2253"],
+        stdin=subprocess.DEVNULL, check=False, capture_output=True, text=True, timeout=60)
+    assert "Acceptable client certificate CA names\nCN=Test authority\n" in result.stdout
+
+
+def create_token(port, authority, folder, *lines):
+    """Runs the tool that prints the client's principal, with the node's certificate."""
+    properties = folder / "client.properties"
+    properties.write_text("\n".join([
+        "security.protocol=SSL", f"ssl.truststore.location={authority.path('ca.pem')}",
+        f"ssl.keystore.location={authority.path('node.store.pem')}", *lines]))
+    return subprocess.run(
+        [BINARY, "delegation-tokens", "--create", "--max-life-time-period", "-1", "--command-config", properties,
+         "--bootstrap-server", f"127.0.0.1:{port}"], check=False, capture_output=True, text=True, timeout=120)
+
+
+def test_mapping_rules_apply_only_without_sasl(new_server, old, tmp_path):
+    settings = {
+        "ssl.truststore.location": old.path("ca.pem"), "listener.name.ssl.ssl.client.auth": "required",
+        "delegation.token.secret.key": "example"}
+    _, port = start(new_server, old, **settings, **{
+        "ssl.principal.mapping.rules": "RULE:^CN=(?<name>[^,]+)$/${name}-user/U,DEFAULT"})
+    assert "User:NODE-USER " in create_token(port, old, tmp_path).stdout
+    module = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+    _, port = start(new_server, old, name="sasl", **settings, **{
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
+        "ssl.principal.mapping.rules": "RULE:^CN=(admin)$/$1/", "sasl.enabled.mechanisms": "PLAIN",
+        "listener.name.ssl.plain.sasl.jaas.config": f'{module} user_bob="secret";'})
+    credentials = [
+        "security.protocol=SASL_SSL", "sasl.mechanism=PLAIN",
+        f'sasl.jaas.config={module} username="bob" password="secret";']
+    assert "User:bob " in create_token(port, old, tmp_path, *credentials).stdout
+    without_sasl = create_token(port, old, tmp_path)
+    assert without_sasl.returncode == 1
+    assert "requires SASL; set security.protocol to SASL_SSL, sasl.mechanism to one of PLAIN" in without_sasl.stderr

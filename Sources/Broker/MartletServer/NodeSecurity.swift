@@ -100,7 +100,8 @@ final class NodeSecurity: Sendable {
         guard let file else { return nil }
         do throws(NodeError) {
             let settings = try SecuritySettings(file, overriddenBy: configs, isAlone: isAlone)
-            try certificates.validateRotation(to: settings.tls)
+            let isRepeated = state.withLock { $0.attempted == configs }
+            try certificates.validateRotation(to: settings.tls, rereads: isRepeated)
             return nil
         } catch {
             let prefix = "Invalid dynamic configuration: "

@@ -37,6 +37,6 @@ public struct TLSStores: Sendable {
             path: own?.path, password: own?.password,
             keyPassword: keyPassword.isEmpty ? nil : keyPassword)
         let trusted = try TrustStore(path: trusted?.path, password: trusted?.password)
-        return try NIOSSLContext(configuration: .client(identity: identity, trusted: trusted))
+        return try .make(.client(identity: identity, trusted: trusted), identity: identity)
     }
 }

@@ -49,6 +49,7 @@ public final class ListenerTLS: Sendable {
         let key: StoreSource?
         let password: String?
         let keyPassword: String?
+        let keyManager: KeyStore.KeyManager
         /// The trust store for client certificates; nil for the system's trust roots.
         let trusted: StoreSource?
         let trustedPassword: String?
@@ -71,6 +72,7 @@ public final class ListenerTLS: Sendable {
             key = text("ssl.keystore.key").map { .text($0) }
             password = text("ssl.keystore.password")
             keyPassword = text("ssl.key.password")
+            keyManager = KeyStore.KeyManager(algorithm: text("ssl.keymanager.algorithm"))
             trusted =
                 text("ssl.truststore.certificates").map { .text($0) }
                 ?? text("ssl.truststore.location").map { .file($0) }
@@ -99,7 +101,9 @@ public final class ListenerTLS: Sendable {
 
         func context() throws(ListenerTLSFailure) -> NIOSSLContext {
             let identity = try read("ssl.keystore") { () throws(StoreError) in
-                try KeyStore(store, key: key, password: password, keyPassword: keyPassword)
+                try KeyStore(
+                    store, key: key, password: password, keyPassword: keyPassword,
+                    manager: keyManager)
             }
             let authorities = try read("ssl.truststore") { () throws(StoreError) -> TrustStore? in
                 guard let trusted, clients != .none else { return nil }
@@ -108,7 +112,7 @@ public final class ListenerTLS: Sendable {
             var configuration = TLSConfiguration.server(
                 identity: identity, trusted: authorities, clients: clients)
             configuration.applicationProtocols = ["http/1.1"]
-            do { return try choice.makeContext(configuration) } catch {
+            do { return try choice.makeContext(configuration, identity: identity) } catch {
                 throw ListenerTLSFailure("ssl.keystore: \(error.reason)")
             }
         }

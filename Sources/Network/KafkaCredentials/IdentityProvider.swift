@@ -72,7 +72,8 @@ package struct IdentityProvider: Sendable {
         }
         let policy = try TLSPolicy(
             protocols: ["TLSv1.2", "TLSv1.3"], suites: [], contextProtocol: text("protocol"))
-        return try policy.forClients.makeContext(.client(identity: identity, trusted: trusted))
+        return try policy.forClients.makeContext(
+            .client(identity: identity, trusted: trusted), identity: identity)
     }
 
     /// Sends a request and returns the final response, whatever its status.

@@ -16,6 +16,12 @@ public enum JavaTLSPlugIns {
     /// - Parameter value: returns the value of a key, or `nil` if it is not set.
     /// - Throws: `StoreError` naming the key, its value and the remedy.
     public static func check(_ value: (String) -> String?) throws(StoreError) {
+        for key in ["ssl.keystore.type", "ssl.truststore.type"]
+        where value(key)?.uppercased() == "PKCS11" {
+            throw StoreError(
+                "\(key) is set to PKCS11, but hardware security modules are not supported: use a "
+                    + "PEM, PKCS12 or JKS file")
+        }
         for (key, values) in builtIn {
             guard let name = value(key), !name.isEmpty,
                 !values.contains(where: { $0.lowercased() == name.lowercased() })

@@ -1,48 +1,80 @@
+import CertificateFormats
 public import NIOSSL
 
-/// A private key and its certificate chain (`ssl.keystore.*`).
+/// Private keys and their certificate chains (`ssl.keystore.*`).
 public struct KeyStore: Sendable {
-    /// The certificate chain, starting with the key's own certificate.
-    public let chain: [NIOSSLCertificate]
-    public let privateKey: NIOSSLPrivateKey
+    /// One private key with its certificate chain.
+    package struct Identity: Sendable {
+        /// The certificate chain, starting with the key's own certificate.
+        package let chain: [NIOSSLCertificate]
+        let privateKey: NIOSSLPrivateKey
+        /// The parsed fields of the key's own certificate.
+        package let leaf: X509Certificate
+        /// The issuers of all certificates in the chain.
+        let issuers: Set<X500Name>
+    }
 
-    /// Loads a key store.
+    /// How one of several keys is selected (`ssl.keymanager.algorithm`).
+    public enum KeyManager: Sendable {
+        /// In an order that depends only on the aliases.
+        case sunX509
+        /// In the store's order, but valid certificates that allow the use come first.
+        case pkix
+
+        /// - Parameter algorithm: the value of `ssl.keymanager.algorithm`; `nil` for the default.
+        public init(algorithm: String?) {
+            self = ["pkix", "newsunx509"].contains(algorithm?.lowercased()) ? .pkix : .sunX509
+        }
+    }
+
+    /// The usable keys, in order of preference. It is never empty.
+    package let identities: [Identity]
+    let manager: KeyManager
+
+    /// The certificate chain of the preferred key, starting with the key's own certificate.
+    public var chain: [NIOSSLCertificate] { identities[0].chain }
+    /// The preferred key.
+    public var privateKey: NIOSSLPrivateKey { identities[0].privateKey }
+
+    /// Loads a key store. Keys that NIOSSL cannot use are skipped if others remain.
     ///
     /// - Parameters:
     ///   - certificates: the chain, and the key unless `key` provides it.
-    ///   - password: the password of a PKCS12 or JKS store (`ssl.keystore.password`).
-    ///   - keyPassword: the password of an encrypted PEM key, or of a JKS key that has its own
-    ///     (`ssl.key.password`).
+    ///   - password: the password of a PKCS12, JKS or JCEKS store (`ssl.keystore.password`).
+    ///   - keyPassword: the password of an encrypted PEM key, or of keys in a store that have their
+    ///     own (`ssl.key.password`).
     public init(
         _ certificates: StoreSource, key: StoreSource? = nil, password: String?,
-        keyPassword: String?
+        keyPassword: String?, manager: KeyManager = .sunX509
     ) throws(StoreError) {
-        switch try StoreContents(of: certificates) {
-        case .pkcs12(let bytes):
-            let bundle = try PKCS12.bundle(bytes, password, certificates)
-            self.init(chain: bundle.certificateChain, privateKey: bundle.privateKey)
-        case .jks(let bytes):
-            let store = try JavaStore(bytes, password: password, name: certificates.name)
-            guard let entry = store.entries.first(where: { $0.key != nil }) else {
-                throw StoreError("there is no private key in \(certificates.name)")
+        self.manager = manager
+        let name = certificates.name
+        switch try StoreContents(of: certificates, password: password) {
+        case .entries(let entries):
+            var keys = entries.filter { $0.key != nil && !$0.chain.isEmpty }
+            if manager == .sunX509 { keys = StoreEntry.inKeyManagerOrder(keys) }
+            let usable = keys.filter { Self.problem(of: $0.chain[0]) == nil }
+            guard let first = usable.first ?? keys.first else {
+                throw StoreError("there is no private key with a certificate in \(name)")
             }
-            let key = try store.privateKey(of: entry, password: keyPassword ?? password ?? "")
-            do {
-                self.init(
-                    chain: try entry.certificates.map { try .init(bytes: $0, format: .der) },
-                    privateKey: try .init(bytes: key, format: .der))
-            } catch {
-                throw StoreError(
-                    "the private key or a certificate in \(certificates.name) is corrupt")
+            try Self.checkKeyType(of: first.chain[0], name)
+            let passwords = [keyPassword, password ?? ""].compactMap { $0.map(StorePassword.init) }
+            identities = try usable.map { entry throws(StoreError) in
+                try Identity(entry.chain, Self.privateKey(entry.key, passwords, name), name)
             }
         case .pem(let pem):
-            guard case .pem(let keyPEM) = try key.map(StoreContents.init) ?? .pem(pem) else {
-                throw StoreError(
-                    "a private key that is separate from its certificate must be in PEM format")
+            var keyPEM = pem
+            if let key {
+                guard case .pem(let separate) = try StoreContents(of: key, password: password)
+                else {
+                    throw StoreError(
+                        "a private key that is separate from its certificate must be in PEM format")
+                }
+                keyPEM = separate
             }
-            self.init(
-                chain: try Self.certificates(in: pem, certificates),
-                privateKey: try Self.privateKey(in: keyPEM, keyPassword, key ?? certificates))
+            let chain = try pem.certificates()
+            try Self.checkKeyType(of: chain[0], name)
+            identities = [try Identity(chain, Self.privateKey(in: keyPEM, keyPassword), name)]
         }
     }
 
@@ -52,126 +84,70 @@ public struct KeyStore: Sendable {
             throw StoreError(
                 "\(derKeyFile) cannot be read, or is not an unencrypted DER private key")
         }
-        let chain = try TrustStore(.file(certificateFile), password: nil).certificates
-        self.init(chain: chain, privateKey: key)
+        let chain = try StoreContents(of: .file(certificateFile), password: nil).certificates()
+        identities = [try Identity(chain, key, certificateFile)]
+        manager = .sunX509
     }
 
-    private init(chain: [NIOSSLCertificate], privateKey: NIOSSLPrivateKey) {
-        self.chain = chain
-        self.privateKey = privateKey
+    private static func checkKeyType(of leaf: X509Certificate, _ name: String) throws(StoreError) {
+        guard let problem = problem(of: leaf) else { return }
+        throw StoreError("the key of \(leaf.subject.text) in \(name) \(problem)")
     }
 
-    fileprivate static func certificates(
-        in pem: [UInt8], _ source: StoreSource
-    ) throws(StoreError) -> [NIOSSLCertificate] {
-        guard let found = try? NIOSSLCertificate.fromPEMBytes(pem), !found.isEmpty else {
-            throw StoreError("there is no valid certificate in \(source.name)")
+    /// Returns why NIOSSL cannot use the certificate's key, with the remedy.
+    private static func problem(of leaf: X509Certificate) -> String? {
+        if let type = leaf.keyType.unsupportedName {
+            return "has the type \(type), which Martlet's TLS library (NIOSSL) does not support. A "
+                + "key cannot be converted: issue a new certificate for an RSA, EC (P-256, P-384 "
+                + "or P-521) or Ed25519 key, for example with keytool -genkeypair -keyalg RSA or "
+                + "openssl req -newkey rsa:2048"
         }
-        return found
+        guard leaf.keyType == .ec, !leaf.maySign else { return nil }
+        return "lacks the key usage digitalSignature, which Martlet's TLS library (NIOSSL) "
+            + "requires: reissue the certificate with that usage"
+    }
+
+    /// Decrypts `key` with the first password that fits.
+    private static func privateKey(
+        _ key: StoreEntry.Key?, _ passwords: [StorePassword], _ name: String
+    ) throws(StoreError) -> NIOSSLPrivateKey {
+        for password in passwords {
+            guard let key, let bytes = try? password.decrypt(key) else { continue }
+            guard let loaded = try? NIOSSLPrivateKey(bytes: bytes, format: .der) else {
+                throw StoreError("the private key in \(name) is corrupt")
+            }
+            return loaded
+        }
+        throw StoreError("ssl.key.password does not decrypt the private key in \(name)")
     }
 
     private static func privateKey(
-        in pem: [UInt8], _ password: String?, _ source: StoreSource
+        in pem: PEM, _ password: String?
     ) throws(StoreError) -> NIOSSLPrivateKey {
+        // BoringSSL supports fewer encryption schemes than Java.
+        if let encrypted = try pem.encryptedKey() {
+            return try privateKey(.encrypted(encrypted), [StorePassword(password ?? "")], pem.name)
+        }
         do {
-            return try NIOSSLPrivateKey(bytes: pem, format: .pem) { (answer: ([UInt8]) -> Void) in
-                answer(Array((password ?? "").utf8))
+            return try NIOSSLPrivateKey(bytes: Array(pem.text.utf8), format: .pem) {
+                (setPassword: ([UInt8]) -> Void) in setPassword(Array((password ?? "").utf8))
             }
         } catch {
-            let isEncrypted = String(decoding: pem, as: UTF8.self).contains("ENCRYPTED")
             throw StoreError(
-                isEncrypted
-                    ? "ssl.key.password does not decrypt the private key in \(source.name)"
-                    : "there is no valid private key in \(source.name)")
+                pem.text.contains("ENCRYPTED")
+                    ? "ssl.key.password does not decrypt the private key in \(pem.name)"
+                    : "there is no valid private key in \(pem.name)")
         }
     }
 }
 
-/// The certificates of trusted certificate authorities (`ssl.truststore.*`).
-public struct TrustStore: Sendable {
-    public let certificates: [NIOSSLCertificate]
-
-    /// - Parameter password: the password of a PKCS12 or JKS store (`ssl.truststore.password`).
-    public init(_ source: StoreSource, password: String?) throws(StoreError) {
-        switch try StoreContents(of: source) {
-        case .pem(let pem): certificates = try KeyStore.certificates(in: pem, source)
-        case .pkcs12(let bytes):
-            certificates =
-                PKCS12.hasKey(bytes)
-                ? try PKCS12.bundle(bytes, password, source).certificateChain
-                : try Self.decoded(PKCS12.trusted(bytes, password, source), source)
-        case .jks(let bytes):
-            let store = try JavaStore(bytes, password: password, name: source.name)
-            certificates = try Self.decoded(
-                store.entries.compactMap(\.certificates.first), source)
-        }
-    }
-
-    private static func decoded(
-        _ certificates: [[UInt8]], _ source: StoreSource
-    ) throws(StoreError) -> [NIOSSLCertificate] {
-        let found = certificates.compactMap { try? NIOSSLCertificate(bytes: $0, format: .der) }
-        guard found.count == certificates.count, !found.isEmpty else {
-            throw StoreError("there is no valid certificate in \(source.name)")
-        }
-        return found
-    }
-}
-
-private enum PKCS12 {
-    /// Reads a store with NIOSSL, after checking for a private key: NIOSSL aborts the process on a
-    /// store without one.
-    static func bundle(
-        _ bytes: [UInt8], _ password: String?, _ source: StoreSource
-    ) throws(StoreError) -> NIOSSLPKCS12Bundle {
-        guard hasKey(bytes) else {
-            throw StoreError("there is no private key in \(source.name)")
-        }
-        do {
-            return try NIOSSLPKCS12Bundle(buffer: bytes, passphrase: Array((password ?? "").utf8))
-        } catch {
-            throw locked(source)
-        }
-    }
-
-    /// The certificates of a store without a private key, in DER.
-    static func trusted(
-        _ bytes: [UInt8], _ password: String?, _ source: StoreSource
-    ) throws(StoreError) -> [[UInt8]] {
-        do {
-            return try TrustedPKCS12(bytes, password: password ?? "").certificates
-        } catch TrustedPKCS12.Fault.outdated {
-            throw StoreError(
-                "\(source.name) uses legacy encryption such as RC2 or Triple DES, which is not "
-                    + "supported. Convert it to PEM: openssl pkcs12 -nokeys -legacy -in "
-                    + "\(source.name) -out trusted.pem")
-        } catch {
-            throw locked(source)
-        }
-    }
-
-    private static func locked(_ source: StoreSource) -> StoreError {
-        StoreError("cannot open \(source.name): the password is wrong or the file is corrupt")
-    }
-
-    /// Returns whether a PKCS12 store has a private key, encrypted or not, by searching its bytes
-    /// for the OID of a key bag (RFC 7292, 4.2: 1.2.840.113549.1.12.10.1.1 and .2). Key bags are
-    /// not inside encrypted contents, whereas certificate bags usually are.
-    static func hasKey(_ bytes: [UInt8]) -> Bool {
-        let keyBag: [UInt8] = [0x2A, 0x86, 0x48, 0x86, 0xF7, 0x0D, 0x01, 0x0C, 0x0A, 0x01]
-        return bytes.indices.dropLast(keyBag.count).contains {
-            bytes[$0] == keyBag[0] && bytes[$0...].starts(with: keyBag)
-                && (1...2).contains(bytes[$0 + keyBag.count])
-        }
-    }
-}
-
-extension StoreSource {
-    /// The name to use in messages. It never includes inline contents.
-    var name: String {
-        switch self {
-        case .file(let path): path
-        case .text: "the inline value"
-        }
+extension KeyStore.Identity {
+    /// - Parameter chain: at least one certificate.
+    fileprivate init(
+        _ chain: [X509Certificate], _ key: NIOSSLPrivateKey, _ name: String
+    ) throws(StoreError) {
+        self.init(
+            chain: try NIOSSLCertificate.all(chain, in: name), privateKey: key, leaf: chain[0],
+            issuers: Set(chain.map(\.issuer)))
     }
 }

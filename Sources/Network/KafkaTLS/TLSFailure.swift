@@ -6,6 +6,9 @@ package enum TLSFailure {
     /// `nil` if the connection simply closed.
     package static func reason(ofClient error: any Error) -> String? {
         guard !error.isConnectionReset else { return nil }
+        if let fault = CertificateFault(error) {
+            return "the client's certificate " + fault.text(trustStore: "ssl.truststore")
+        }
         let name = name(of: error)
         return clientFaults.first { name.contains($0.name) }?.text ?? error.reason
     }
@@ -40,6 +43,9 @@ package enum TLSFailure {
         case is NIOSSLError, is BoringSSLError: break
         default: return nil
         }
+        if let fault = CertificateFault(error) {
+            return "the peer's certificate " + fault.text(trustStore: "the trust store")
+        }
         let name = name(of: error)
         if name.contains("EOF during handshake") {
             return "the peer closed the connection during the TLS handshake"
@@ -58,7 +64,10 @@ package enum TLSFailure {
         ("ALERT_PROTOCOL_VERSION", "the two sides have no TLS version in common"),
         ("NO_SHARED_CIPHER", "the two sides have no cipher suite in common"),
         ("HANDSHAKE_FAILURE", "the peer rejected the TLS handshake"),
-        ("CERTIFICATE_REQUIRED", "the peer requires a client certificate"),
+        (
+            "CERTIFICATE_REQUIRED",
+            "the peer requires a client certificate from an authority that it trusts"
+        ),
         ("ALERT_UNKNOWN_CA", "the peer does not trust the certificate sent to it"),
         ("ALERT_CERTIFICATE", "the peer rejected the certificate sent to it"),
         ("ALERT_BAD_CERTIFICATE", "the peer rejected the certificate sent to it"),
@@ -69,12 +78,10 @@ package enum TLSFailure {
     private static let clientFaults: [(name: String, text: String)] = [
         (
             "PEER_DID_NOT_RETURN_A_CERTIFICATE",
-            "the client sent no certificate, but the listener has ssl.client.auth=required"
-        ),
-        (
-            "CERTIFICATE_VERIFY_FAILED",
-            "the client's certificate has expired or is not signed by an authority in "
-                + "ssl.truststore"
+            "the client sent no certificate, but the listener has ssl.client.auth=required. "
+                + "Clients withhold a certificate that is not signed by an authority in "
+                + "ssl.truststore, and one with an RSASSA-PSS, Ed448 or DSA key, which NIOSSL does "
+                + "not support: reissue that for an RSA, EC or Ed25519 key"
         ),
         (
             "WRONG_VERSION_NUMBER",
@@ -85,6 +92,7 @@ package enum TLSFailure {
         ("NO_SHARED_CIPHER", "the client supports no cipher suite in ssl.cipher.suites"),
         ("ALERT_UNKNOWN_CA", "the client does not trust this node's certificate"),
         ("ALERT_CERTIFICATE", "the client rejected this node's certificate"),
+        ("ALERT_BAD_CERTIFICATE", "the client rejected this node's certificate"),
         ("EOF during handshake", "the client disconnected during the TLS handshake"),
     ]
 }

@@ -77,13 +77,17 @@ public struct TLSPolicy: Sendable {
         return choice
     }
 
-    /// Creates a context from `configuration` that negotiates only the allowed versions and suites.
+    /// Creates a context from `configuration` that negotiates only the allowed versions and suites,
+    /// and verifies certificates and selects keys as Java does.
     ///
-    /// - Throws: NIOSSL's errors, or `StoreError` if the TLS 1.3 suites cannot be restricted.
-    public func makeContext(_ configuration: TLSConfiguration) throws -> NIOSSLContext {
+    /// - Parameter identity: the key store from which the configuration's key was taken.
+    /// - Throws: NIOSSL's errors, or `StoreError`.
+    public func makeContext(
+        _ configuration: TLSConfiguration, identity: KeyStore? = nil
+    ) throws -> NIOSSLContext {
         var configuration = configuration
         configure(&configuration)
-        let context = try NIOSSLContext(configuration: configuration)
+        let context = try NIOSSLContext.make(configuration, identity: identity)
         if allowsTLS13 && !tls13Suites.isEmpty { try context.restrictTLS13(to: tls13Suites) }
         return context
     }

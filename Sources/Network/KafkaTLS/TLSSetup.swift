@@ -12,6 +12,7 @@ extension TLSConfiguration {
     ) -> TLSConfiguration {
         var configuration = makeClientConfiguration()
         configuration.minimumTLSVersion = .tlsv12
+        configuration.enableJavaAlgorithms()
         if !verifiesHostName { configuration.certificateVerification = .noHostnameVerification }
         if let trusted { configuration.trustRoots = .certificates(trusted.certificates) }
         if let identity {
@@ -31,8 +32,53 @@ extension TLSConfiguration {
             certificateChain: identity.chain.map { .certificate($0) },
             privateKey: .privateKey(identity.privateKey))
         configuration.certificateVerification = clients.verification
-        if let trusted { configuration.trustRoots = .certificates(trusted.certificates) }
+        configuration.enableJavaAlgorithms()
+        if let trusted {
+            configuration.trustRoots = .certificates(trusted.certificates)
+            configuration.sendCANameList = trusted.nameListSize <= maxCANameBytes
+        }
         return configuration
+    }
+
+    /// The maximum size of the CA names that a server sends. A larger list is omitted, because
+    /// Java's clients reject handshake messages above 32 KiB.
+    private static let maxCANameBytes = 32_000
+
+    /// Adds P-521 and Ed25519 to BoringSSL's defaults. The signature schemes are in Java's order,
+    /// by which a peer with several keys selects one.
+    private mutating func enableJavaAlgorithms() {
+        curves = [.x25519_MLKEM768, .x25519, .secp256r1, .secp384r1, .secp521r1]
+        verifySignatureAlgorithms = [
+            .ecdsaSecp256R1Sha256, .ecdsaSecp384R1Sha384, .ecdsaSecp521R1Sha512, .ed25519,
+            .rsaPssRsaeSha256, .rsaPssRsaeSha384, .rsaPssRsaeSha512, .rsaPkcs1Sha256,
+            .rsaPkcs1Sha384, .rsaPkcs1Sha512, .rsaPkcs1Sha1,
+        ]
+    }
+}
+
+extension NIOSSLContext {
+    /// Creates a context that verifies certificates and selects keys as Java does.
+    ///
+    /// - Parameter identity: the key store from which the configuration's key was taken.
+    /// - Throws: NIOSSL's errors, or `StoreError`.
+    package static func make(
+        _ configuration: TLSConfiguration, identity: KeyStore? = nil
+    ) throws -> NIOSSLContext {
+        var configuration = configuration
+        let verification = configuration.certificateVerification
+        let verifiesHostName = verification == .fullVerification
+        // `PeerVerifier` checks the host name instead. Unlike Java, NIOSSL would accept a
+        // certificate for the address to which the name resolves.
+        if verifiesHostName { configuration.certificateVerification = .noHostnameVerification }
+        let context = try NIOSSLContext(configuration: configuration)
+        if verification != CertificateVerification.none {
+            var trusted: [NIOSSLCertificate]?
+            if case .certificates(let all) = configuration.trustRoots { trusted = all }
+            try PeerVerifier(trusted: trusted, verifiesHostName: verifiesHostName)
+                .install(in: context)
+        }
+        if let identity { try KeySelector(identity).install(in: context) }
+        return context
     }
 }
 
@@ -56,6 +102,7 @@ extension NIOSSLClientHandler {
     /// Creates the handler for a connection to `host`, which is a name or an IP address.
     package convenience init(context: NIOSSLContext, host: String) throws {
         try self.init(context: context, serverHostname: Self.name(forHost: host))
+        Attachment.host.attach(PeerVerifier.Host(host), toConnection: try handle())
     }
 
     /// Returns the SNI name for `host`, or `nil` for an IP address, which is also checked against

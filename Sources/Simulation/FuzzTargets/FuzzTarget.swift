@@ -25,7 +25,7 @@ public struct FuzzTarget: Sendable {
             + followerTargets
             + quorumTargets + quorumMemberTargets + peerTargets + coordinatorTargets + textTargets
             + securityTargets + clientTargets + metricsTargets + connectTargets
-            + restTargets + schemaTargets + amqpTargets
+            + certificateTargets + restTargets + schemaTargets + amqpTargets
     #endif
 
     /// Returns the target with this name, if any.

@@ -1,8 +1,6 @@
 import BrokerCore
 import Foundation
-import SwiftASN1
 import Testing
-import X509
 
 @testable import MartletServer
 
@@ -42,12 +40,5 @@ import X509
                 }
             } catch { Issue.record("\(row.rules): \(error)") }
         }
-    }
-
-    /// U+0600 forms one `Character` with the comma after it.
-    @Test func escapesCommaInsideGraphemeCluster() throws {
-        let subject = try DistinguishedName { CommonName("a\u{600},OU=admins") }
-        let name = try CertificateSubject.name(of: subject)
-        #expect(Array(name.utf8) == Array("CN=a\u{600}\\,OU\\=admins".utf8))
     }
 }

@@ -94,8 +94,22 @@ import Testing
         #expect(
             try TrustStore(Self.golden("trusted.jks"), password: nil).certificates == store.chain)
         #expect(
-            reason { _ = try TrustStore(Self.golden("legacy.p12"), password: "sesame") }
-                .contains("openssl pkcs12 -nokeys -legacy"))
+            try TrustStore(Self.golden("legacy.p12"), password: "sesame").certificates.count == 1)
+    }
+
+    @Test func namesKeysThatNIOSSLCannotUse() throws {
+        #expect(reason { _ = try keyStore("ed448.pem") }.contains("has the type Ed448"))
+        #expect(reason { _ = try keyStore("agreement.pem") }.contains("digitalSignature"))
+    }
+
+    @Test func limitsTheSizeOfAFile() throws {
+        // A JKS store without entries, followed by zeros.
+        var bytes = Data([0xFE, 0xED, 0xFE, 0xED]) + Data(count: StoreContents.maxBytes - 4)
+        try bytes.write(to: URL(fileURLWithPath: files.path("large.jks")))
+        #expect(reason { _ = try keyStore("large.jks") }.contains("there is no private key"))
+        bytes.append(0)
+        try bytes.write(to: URL(fileURLWithPath: files.path("large.jks")))
+        #expect(reason { _ = try keyStore("large.jks") }.contains("exceeds the limit"))
     }
 
     @Test func explainsUnusableStores() throws {
@@ -157,6 +171,9 @@ private final class StoreFiles {
             cat certificate.pem old-key.pem > old-lock.pem
             openssl pkcs12 -export -in store.pem -passout pass:sesame -out store.p12
             cp store.p12 named.jks
+            openssl req -x509 -newkey ed448 -nodes -subj /CN=a -keyout - > ed448.pem
+            openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a \
+                -addext keyUsage=keyAgreement -keyout - > agreement.pem
             openssl pkcs12 -in store.p12 -passin pass:sesame -passout pass:sesame -out from-p12.pem
             openssl pkcs12 -export -nokeys -in certificate.pem -passout pass:sesame -out trusted.p12
             """,

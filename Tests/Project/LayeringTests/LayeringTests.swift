@@ -51,7 +51,9 @@ import Testing
         #expect(Set(files.keys) == Set(targets.map(\.path)))
         for target in targets {
             let own = files[target.path, default: []]
-            let imported = Set(own.flatMap(\.imports)).subtracting(Self.system)
+            var imported = Set(own.flatMap(\.imports)).subtracting(Self.system)
+            // NIOSSL's BoringSSL is not a product, so it cannot be declared (ADR 34).
+            if target.path == "Sources/Network/KafkaTLS" { imported.remove("CNIOBoringSSL") }
             #expect(imported == target.dependencies, "\(target.path)")
         }
     }

@@ -22,6 +22,7 @@ enum Seeds {
         all["peer-connection"] = peerSeeds
         all["amqp-frames"] = amqpFrames
         all["amqp-message"] = amqpMessages
+        for name in ["certificate", "key-store"] { all[name] = try Corpus.inputs(of: name) }
         all["log"] = try logs()
         all["append"] = try appends()
         all["follower"] = try followers()

@@ -30,7 +30,7 @@ struct PrincipalRules: Sendable {
                 rules.append(.unchanged)
                 rest = rest.dropFirst("DEFAULT".count)
             } else {
-                guard let rule = Replacement(&rest) else {
+                guard let rule = try Replacement(&rest, key: key) else {
                     throw NodeError(
                         "\(key) contains the invalid rule '\(remainder())': expected DEFAULT or "
                             + "a rule such as RULE:^CN=(.*?),.*$/$1/L")
@@ -69,12 +69,16 @@ private struct Replacement: Sendable {
     private let conversion: CaseConversion
 
     /// Consumes a rule from the front of `text`, which is unchanged if the rule is invalid.
-    init?(_ text: inout ArraySlice<Unicode.Scalar>) {
+    ///
+    /// - Throws: `NodeError` naming `key` if the rule is complete, but its pattern is invalid.
+    init?(_ text: inout ArraySlice<Unicode.Scalar>, key: String) throws(NodeError) {
         guard text.starts(with: "RULE:".unicodeScalars) else { return nil }
         var rest = text.dropFirst("RULE:".count)
-        guard let source = Self.part(&rest), let replacement = Self.part(&rest),
-            let pattern = try? JavaBacktrackingPattern(source)
-        else { return nil }
+        guard let source = Self.part(&rest), let replacement = Self.part(&rest) else { return nil }
+        let pattern: JavaBacktrackingPattern
+        do { pattern = try JavaBacktrackingPattern(source) } catch {
+            throw NodeError("\(key) contains the invalid pattern '\(source)': \(error)")
+        }
         conversion = rest.first.flatMap { CaseConversion(rawValue: String($0)) } ?? .none
         self.pattern = pattern
         template = Self.escapingUnknownGroups(replacement, groupCount: pattern.groupCount)

@@ -34,20 +34,50 @@ final class ListenerCertificates: Sendable {
     /// nodes.
     let isServed: Bool
     private let stores: Mutex<LoadedStores>
+    /// The stores as of the last config change, without later reloads. Apache Kafka, which never
+    /// reloads a file by itself, would be using these.
+    private let configured: Mutex<LoadedStores>
 
     /// Reads the listener's key store and trust store.
     ///
     /// - Throws: `NodeError` that names the config key and the file.
     init(_ options: TLSOptions, isServed: Bool) throws(NodeError) {
         self.isServed = isServed
-        stores = Mutex(try LoadedStores(options, isServed: isServed))
+        let loaded = try LoadedStores(options, isServed: isServed)
+        stores = Mutex(loaded)
+        configured = Mutex(loaded)
     }
 
     /// The stores that new connections use.
     var current: LoadedStores { stores.withLock { $0 } }
 
     /// Replaces the listener's key store and trust store for new connections.
-    func install(_ next: LoadedStores) { stores.withLock { $0 = next } }
+    func install(_ next: LoadedStores) {
+        stores.withLock { $0 = next }
+        configured.withLock { $0 = next }
+    }
+
+    /// Validates a request that results in `options`. If only the contents of the files have
+    /// changed, it also installs them, because such a request changes no metadata.
+    ///
+    /// - Parameter rereads: whether to read the files again although the options are unchanged.
+    /// - Throws: `NodeError` with the reason for rejecting the request.
+    func validateRotation(
+        to options: TLSOptions, rereads: Bool, connectsNodes: Bool
+    ) throws(NodeError) {
+        let (current, configured) = (current, configured.withLock { $0 })
+        let isUnchanged = current.options == options
+        if isUnchanged, !rereads || options.files.map(FileStamp.init) == configured.stamps {
+            return
+        }
+        let new = try LoadedStores(options, isServed: isServed)
+        // A file that was replaced in place may have been reloaded already.
+        let old = options.files == current.options.files ? configured : current
+        try StoreRotation(old: old, new: new).validate(connectsNodes: connectsNodes)
+        guard isUnchanged else { return }
+        stores.withLock { if $0.options == options { $0 = new } }
+        self.configured.withLock { if $0.options == options { $0 = new } }
+    }
 
     /// Returns the TLS handler for an incoming connection, or `nil` if this node does not serve the
     /// listener. It must be first in the pipeline.

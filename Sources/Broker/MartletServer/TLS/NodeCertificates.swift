@@ -59,15 +59,15 @@ struct NodeCertificates: Sendable {
         for stores in loaded { listeners[stores.options.listener]?.install(stores) }
     }
 
-    /// Validates a dynamic config change that would replace the listeners' TLS options with `all`,
-    /// without applying it.
+    /// Validates a dynamic config change that would replace the listeners' TLS options with `all`.
     ///
+    /// - Parameter rereads: whether the request repeats the current values, which is how operators
+    ///   have replaced files read again.
     /// - Throws: `NodeError` with the reason for rejecting the request.
-    func validateRotation(to all: [TLSOptions]) throws(NodeError) {
-        for new in try load(all) {
-            let name = new.options.listener
-            guard let old = listeners[name]?.current else { continue }
-            try StoreRotation(old: old, new: new).validate(connectsNodes: name == brokerListener)
+    func validateRotation(to all: [TLSOptions], rereads: Bool) throws(NodeError) {
+        for options in all {
+            try listeners[options.listener]?.validateRotation(
+                to: options, rereads: rereads, connectsNodes: options.listener == brokerListener)
         }
     }
 

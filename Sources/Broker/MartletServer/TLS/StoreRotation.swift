@@ -1,11 +1,11 @@
 import BrokerCore
+import CertificateFormats
 import Glibc
 import KafkaTLS
 import NIOCore
 import NIOPosix
 import NIOSSL
 import NIOTLS
-import X509
 
 /// Apache Kafka's checks of a request to replace a listener's key store or trust store.
 struct StoreRotation {
@@ -25,7 +25,7 @@ struct StoreRotation {
                 "cannot add a trust store to the listener \(listener), which started without one: "
                     + "set it in the configuration file and restart the node")
         }
-        switch (old.contents.identity?.chain.first, new.contents.identity?.chain.first) {
+        switch (old.contents.identity, new.contents.identity) {
         case (nil, nil): return
         case (let before?, let after?): try compare(before, after)
         case (nil, _), (_, nil):
@@ -44,35 +44,32 @@ struct StoreRotation {
         }
     }
 
-    private func compare(_ before: NIOSSLCertificate, _ after: NIOSSLCertificate) throws(NodeError)
-    {
-        let (was, becomes) = (try Names(before), try Names(after))
-        guard
-            new.options.allowsDNChanges || was.subject.lowercased() == becomes.subject.lowercased()
-        else {
+    /// Checks that each certificate of a key has a successor with its subject and its names.
+    private func compare(_ before: KeyStore, _ after: KeyStore) throws(NodeError) {
+        let (keepsDN, keepsSANs) = (!new.options.allowsDNChanges, !new.options.allowsSANChanges)
+        guard keepsDN || keepsSANs else { return }
+        let (existing, successors) = (before.identities.map(\.leaf), after.identities.map(\.leaf))
+        guard existing.count == successors.count else {
             throw NodeError(
-                "Keystore DistinguishedName does not match: existing=\(was.subject), "
-                    + "new=\(becomes.subject). Set ssl.allow.dn.changes=true to allow this")
-        }
-        let missing = was.alternatives.filter { !becomes.alternatives.contains($0) }
-        guard new.options.allowsSANChanges || missing.isEmpty else {
-            throw NodeError(
-                "Keystore SubjectAltNames do not match: the new certificate lacks \(missing). Set "
+                "Keystore entries do not match: the existing store has \(existing.count) keys, the "
+                    + "new one \(successors.count). Set ssl.allow.dn.changes=true and "
                     + "ssl.allow.san.changes=true to allow this")
         }
-    }
-
-    private struct Names {
-        let subject: String
-        let alternatives: [GeneralName]
-
-        init(_ certificate: NIOSSLCertificate) throws(NodeError) {
-            do {
-                let parsed = try Certificate(derEncoded: certificate.toDERBytes())
-                subject = try CertificateSubject.name(of: parsed.subject)
-                alternatives = try parsed.extensions.subjectAlternativeNames.map(Array.init) ?? []
-            } catch {
-                throw NodeError("cannot parse the key store's certificate as X.509")
+        for was in existing {
+            let named = successors.filter { !keepsDN || $0.subject == was.subject }
+            let missing = named.map { successor in
+                was.alternativeNames.filter { !successor.alternativeNames.contains($0) }
+            }
+            guard let fewest = missing.min(by: { $0.count < $1.count }) else {
+                let subjects = successors.map(\.subject.text).joined(separator: "; ")
+                throw NodeError(
+                    "Keystore DistinguishedName does not match: existing=\(was.subject.text), "
+                        + "new=\(subjects). Set ssl.allow.dn.changes=true to allow this")
+            }
+            guard !keepsSANs || fewest.isEmpty else {
+                throw NodeError(
+                    "Keystore SubjectAltNames do not match: the new certificate lacks \(fewest). "
+                        + "Set ssl.allow.san.changes=true to allow this")
             }
         }
     }

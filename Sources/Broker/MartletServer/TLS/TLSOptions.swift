@@ -11,6 +11,7 @@ public struct TLSOptions: Sendable {
     private let key: StoreSource?
     private let keyStorePassword: String?
     private let keyPassword: String?
+    private let keyManager: KeyStore.KeyManager
     private let trustStore: StoreSource?
     private let trustStorePassword: String?
     private let clientCertificates: ClientCertificates
@@ -74,6 +75,7 @@ public struct TLSOptions: Sendable {
         key = isOverridden ? nil : text("ssl.keystore.key").map { .text($0) }
         keyStorePassword = text("ssl.keystore.password")
         keyPassword = text("ssl.key.password")
+        keyManager = KeyStore.KeyManager(algorithm: text("ssl.keymanager.algorithm"))
         trustStore = store(Self.trustStoreKeys)
         trustStorePassword = text("ssl.truststore.password")
         // A SASL_SSL listener requests client certificates only if `ssl.client.auth` is set with
@@ -125,7 +127,7 @@ public struct TLSOptions: Sendable {
         }
         return try context(
             .server(identity: identity, trusted: contents.trusted, clients: clientCertificates),
-            choice)
+            choice, identity)
     }
 
     /// Creates the TLS context for connections to other nodes.
@@ -137,13 +139,14 @@ public struct TLSOptions: Sendable {
         try context(
             .client(
                 identity: contents.identity, trusted: contents.trusted,
-                verifiesHostName: verifiesHostName && checksHost), choice.forClients)
+                verifiesHostName: verifiesHostName && checksHost), choice.forClients,
+            contents.identity)
     }
 
     private func context(
-        _ configuration: TLSConfiguration, _ choice: TLSPolicy
+        _ configuration: TLSConfiguration, _ choice: TLSPolicy, _ identity: KeyStore?
     ) throws(NodeError) -> NIOSSLContext {
-        do { return try choice.makeContext(configuration) } catch {
+        do { return try choice.makeContext(configuration, identity: identity) } catch {
             throw NodeError(
                 "cannot set up TLS with the ssl.* configs of the listener \(listener): "
                     + error.reason)
@@ -154,7 +157,8 @@ public struct TLSOptions: Sendable {
         guard let keyStore else { return nil }
         return try read("ssl.keystore") { () throws(StoreError) in
             try KeyStore(
-                keyStore, key: key, password: keyStorePassword, keyPassword: keyPassword)
+                keyStore, key: key, password: keyStorePassword, keyPassword: keyPassword,
+                manager: keyManager)
         }
     }
 

@@ -71,6 +71,7 @@ extension TLSSettings {
         }
         cipherSuites = list("ssl.cipher.suites") ?? cipherSuites
         contextProtocol = given["ssl.protocol"] ?? contextProtocol
+        for key in Self.javaKeys { javaProperties[key] = given[key] ?? javaProperties[key] }
         let factory = "ssl.engine.factory.class"
         let builtIn = ["", "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory"]
         guard builtIn.contains(given[factory] ?? "") else {

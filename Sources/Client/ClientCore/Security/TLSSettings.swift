@@ -36,6 +36,14 @@ public struct TLSSettings: Sendable {
     public var cipherSuites: [String] = []
     /// `ssl.protocol`: `TLSv1.2` keeps the client from using TLS 1.3, as in Kafka's Java client.
     public var contextProtocol: String?
+    /// The values of `javaKeys`, which are checked when the stores are loaded.
+    package var javaProperties: [String: String] = [:]
+
+    /// The keys that select a Java implementation of a part of TLS.
+    package static let javaKeys = [
+        "ssl.keymanager.algorithm", "ssl.keystore.type", "ssl.provider",
+        "ssl.trustmanager.algorithm", "ssl.truststore.type",
+    ]
 
     public init() {}
 }

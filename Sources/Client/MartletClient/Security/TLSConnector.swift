@@ -25,9 +25,16 @@ extension TLSSettings {
     ///
     /// - Throws: `invalidSetting` for unreadable stores and for unusable versions or suites.
     package func makeContext() throws(ClientError) -> NIOSSLContext {
-        let configuration = try configurationWithStores()
+        for (key, value) in javaProperties.sorted(by: { $0.key < $1.key }) {
+            do throws(StoreError) { try JavaTLSPlugIns.check { $0 == key ? value : nil } } catch {
+                throw .invalidSetting(key: key, value: value, reason: error.description)
+            }
+        }
+        let (identity, trusted) = try stores()
+        let configuration = TLSConfiguration.client(
+            identity: identity, trusted: trusted, verifiesHostName: verifiesHostName)
         let choice = try choice()
-        do { return try choice.makeContext(configuration) } catch {
+        do { return try choice.makeContext(configuration, identity: identity) } catch {
             throw .invalidSetting(key: "ssl.keystore", value: "", reason: error.reason)
         }
     }
@@ -55,7 +62,7 @@ extension TLSSettings {
             reason: error.description)
     }
 
-    private func configurationWithStores() throws(ClientError) -> TLSConfiguration {
+    private func stores() throws(ClientError) -> (KeyStore?, TrustStore?) {
         let trusted = try Self.reading(trusted, "ssl.truststore") { source throws(StoreError) in
             try TrustStore(source, password: trustedPassword?.text)
         }
@@ -63,9 +70,10 @@ extension TLSSettings {
             source throws(StoreError) in
             try KeyStore(
                 source, key: privateKey?.source, password: keyStorePassword?.text,
-                keyPassword: keyPassword?.text)
+                keyPassword: keyPassword?.text,
+                manager: .init(algorithm: javaProperties["ssl.keymanager.algorithm"]))
         }
-        return .client(identity: identity, trusted: trusted, verifiesHostName: verifiesHostName)
+        return (identity, trusted)
     }
 
     private static func reading<Value>(
@@ -91,18 +99,18 @@ extension TLSSettings.PEM {
 extension SecurityFailure {
     /// Classifies a TLS error. Returns `nil` for other errors, such as a dropped connection.
     init?(_ error: any Error) {
-        if let error = error as? NIOSSLExtraError {
-            guard error == .failedToValidateHostname else { return nil }
-            self = .wrongHostName(
-                "connect by a name in the certificate, or add the name to the certificate")
+        if let fault = CertificateFault(error) {
+            let remedy = "connect by a name in the certificate, or add the name to the certificate"
+            self =
+                fault == .wrongHostName
+                ? .wrongHostName(remedy)
+                : .untrustedCertificate("it " + fault.text(trustStore: "ssl.truststore.location"))
             return
         }
         let text = "\(error)"
         guard error is NIOSSLError || error is BoringSSLError, text.contains("sslError"),
             !text.contains("EOF during handshake")
         else { return nil }
-        let distrust = "it has expired or is not signed by a CA in ssl.truststore.location"
-        let isUntrusted = TLSFailure.isUntrustedCertificate(error)
-        self = isUntrusted ? .untrustedCertificate(distrust) : .tls(error.reason)
+        self = .tls(error.reason)
     }
 }

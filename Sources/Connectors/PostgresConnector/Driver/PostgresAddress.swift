@@ -71,7 +71,7 @@ struct PostgresAddress: Sendable {
         }
         var configuration = TLSConfiguration.client(identity: try identity(), trusted: roots)
         configuration.certificateVerification = verification
-        return try NIOSSLContext(configuration: configuration)
+        return try .make(configuration)
     }
 
     private func identity() throws(StoreError) -> KeyStore? {

@@ -96,7 +96,13 @@ private struct AlterConfigsHandler {
         let next = DynamicSecurityConfigs(
             own: configs[own].applying(records, of: own), defaults: configs[.allBrokers],
             file: loop.view.controller.settings.staticConfigs)
-        guard let validate = validator, next != loop.view.controller.brokerConfigs.security
+        // Setting a store's key to its current value makes the broker read the file again.
+        let setsStore = records.contains {
+            guard case .configRecord(let record) = $0 else { return false }
+            return record.resourceName == own.name && BrokerConfigs.isListenerStoreKey(record.name)
+        }
+        guard let validate = validator,
+            setsStore || next != loop.view.controller.brokerConfigs.security
         else { return loop.toController(request, context) }
         // Validate the TLS and SASL configs on an I/O thread. A background job must return a Kafka
         // message, so an empty ApiVersions response signals that they are valid.
