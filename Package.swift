@@ -72,7 +72,10 @@ let swiftTargets: [Target] = [
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
     core(
         "Client/ClientCore",
-        ["KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSASL", "KafkaText", "KafkaWire"]),
+        [
+            "KafkaConfig", "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSASL",
+            "KafkaText", "KafkaWire",
+        ]),
     shell(
         "Client/MartletClient",
         [
@@ -449,6 +452,9 @@ let testTargets: [Target] = [
             "TestSupport", "ToolSupport", "ToolTestSupport", "martlet",
         ]),
     tests("Tools/protocolgen", ["protocolgen"]),
+    tests(
+        "Project/ConfigParity",
+        ["ClientCore", "ClusterController", "KafkaConfig", "KafkaProtocol"], data: ["Golden"]),
     tests("Project/Layering", ["TestSupport"]),
 ]
 

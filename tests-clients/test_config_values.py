@@ -110,7 +110,7 @@ def test_what_cannot_change_in_a_running_node_is_refused(start):
     _, admin = start()
     for changes, reason in [
         ({"listeners": "PLAINTEXT://127.0.0.1:1"}, "restart"),
-        ({"metric_reporters": "x"}, "no effect"), ({"num_io_threads": "17"}, "double"),
+        ({"num_io_threads": "17"}, "double"),
     ]:
         with pytest.raises(KafkaException, match=reason):
             alter(admin, "broker", "4", **changes)

@@ -183,7 +183,7 @@ def test_points_of_configurations(new_cluster, tmp_path):
         ("shared-disk", "broker 3"), ("cleaner", "broker 3"), ("unclean-elections", "cluster"),
         ("ignored-setting", "broker 3"), ("open-listener", "broker 3"))}
     cause = findings["ignored-setting"]["cause"]
-    assert "log.retenton.ms" in cause and "background.threads" in cause
+    assert "log.retenton.ms" in cause and "background.threads" not in cause
     # Clients are told the address of another broker, or a name that nobody knows.
     address = f"127.0.0.1:{outside[2]}"
     for wrong, cause in [

@@ -82,3 +82,59 @@ groups:
           description: >-
             The group consumes more slowly than records are produced, or has stopped.
             martlet consumer-groups --describe shows its members.
+      - alert: KafkaControllerUnreachable
+        expr: martlet_controller_reachable == 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} has no contact with an active controller"
+          description: >-
+            The quorum has lost its majority, or this node cannot connect or authenticate to it.
+            martlet doctor shows which.
+      - alert: KafkaReplicationFails
+        expr: count by (leader) (martlet_replica_fetch_failing) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} brokers cannot replicate from broker {{ $labels.leader }}"
+          description: "The label reason of martlet_replica_fetch_failing has the cause."
+      - alert: KafkaISRFlaps
+        expr: sum by (instance) (increase(kafka_server_replicamanager_isrshrinks_total[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Followers keep leaving the ISR of partitions led by {{ $labels.instance }}"
+          description: >-
+            A follower or its network is too slow for replica.lag.time.max.ms. The leader's isr-shrank
+            events name the partitions and replicas.
+      - alert: KafkaAuthenticationFailures
+        expr: >-
+          sum by (instance, listener) (
+          increase(kafka_server_socket_server_metrics_failed_authentication_total[5m])
+          + increase(kafka_server_socket_server_metrics_failed_reauthentication_total[5m])) > 10
+        labels: {severity: warning}
+        annotations:
+          summary: "Authentications fail on listener {{ $labels.listener }} of {{ $labels.instance }}"
+          description: "The node's authentication-failed and tls-failed events have the addresses and reasons."
+      - alert: KafkaAccessDenied
+        expr: increase(martlet_authorizer_denials_total[5m]) > 10
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} denies requests for lack of an ACL"
+          description: "The node's access-denied events name the principals, operations and resources."
+      - alert: KafkaCertificateExpiresSoon
+        expr: martlet_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.subject }} in the {{ $labels.store }} of listener {{ $labels.listener }} of
+            {{ $labels.instance }} has expired or expires within 30 days
+          description: "Replace the certificate in the store, or remove it if it is no longer needed."
+      - alert: KafkaCertificateExpires
+        expr: martlet_certificate_expiry_timestamp_seconds{store="keystore"} - time() < 3 * 86400
+        labels: {severity: page}
+        annotations:
+          summary: >-
+            {{ $labels.subject }} of listener {{ $labels.listener }} of {{ $labels.instance }} has expired
+            or expires within 3 days
+          description: "New connections fail once it has expired. The node reloads its key store without a restart."

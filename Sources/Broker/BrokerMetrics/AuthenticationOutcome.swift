@@ -1,4 +1,4 @@
-/// How a connection's TLS or SASL authentication ended, as Kafka's `socket-server-metrics` count it.
+/// How a TLS or SASL authentication ended, as Kafka's `socket-server-metrics` count it.
 public enum AuthenticationOutcome: CaseIterable, Sendable {
     case succeeded
     case failed

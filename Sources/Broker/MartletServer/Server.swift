@@ -1,5 +1,6 @@
 import BrokerCore
 import ClusterController
+import KafkaConfig
 import KafkaWire
 import Logging
 import LogStorage
@@ -88,6 +89,8 @@ public final class Server: Sendable {
         let log = EventLog(logger, isStructured: configuration.logsFields)
         let open = configuration.openListeners
         if !open.isEmpty { log.report(.connection(.openListeners(open))) }
+        let irrelevant = configuration.source?.irrelevantKeys ?? []
+        if !irrelevant.isEmpty { log.report(.config(.irrelevant(irrelevant))) }
         let security = try NodeSecurity(configuration, pool, log)
         let acceptor = Acceptor(
             group: group, acceptGroup: acceptGroup,

@@ -73,6 +73,9 @@ public struct ServerConfiguration: Sendable {
             defaultPartitions: node.defaultPartitions,
             defaultReplicationFactor: node.defaultReplicationFactor,
             staticConfigs: node.staticConfigs)
+        if let timeout = node.staticConfigs.numberIfSet("broker.session.timeout.ms") {
+            settings.brokerSessionTimeoutMs = timeout
+        }
         settings.authorization = authorization
         settings.delegationTokens = delegationTokens
         settings.givenConfigs = [
@@ -92,7 +95,7 @@ extension ServerConfiguration {
     ///   value and the remedy.
     public init(_ config: BrokerConfig, workingDirectory: String) throws(NodeError) {
         try SecurityPlugIns.check(config)
-        try ImplementedKeys.checkRestrictions(config)
+        do { try config.checkSupported() } catch { throw NodeError(error.description) }
         func absolute(_ path: String) -> String {
             var path = path.hasPrefix("./") ? String(path.dropFirst(2)) : path
             if !path.hasPrefix("/") { path = "\(workingDirectory)/\(path)" }

@@ -114,6 +114,7 @@ extension ProducerSettings {
     /// - Throws: `invalidSetting`.
     public mutating func apply(_ properties: [String: String]) throws(ClientError) {
         let given = ClientProperties(values: properties)
+        try PropertyNames.checkSupported(properties, of: .producer)
         try network.apply(properties)
         switch given["acks"] {
         case nil: break

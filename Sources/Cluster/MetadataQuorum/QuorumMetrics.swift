@@ -35,6 +35,14 @@ extension QuorumReplica {
             lastCommittedMs: lastCommittedTimestamp, commits: commitWaits)
     }
 
+    /// Returns whether this member is the active leader, or has fetched from a leader within the
+    /// fetch timeout. Knowing a leader's id is not enough, because that is kept after it fails.
+    ///
+    /// - Parameter now: monotonic, in ms.
+    public func hasLeader(at now: Int64) -> Bool {
+        isActiveLeader || lastLeaderContact.map { now - $0 <= settings.fetchTimeoutMs } ?? false
+    }
+
     private var stateName: String {
         switch role {
         case .unattached: "unattached"

@@ -45,6 +45,8 @@ public final class QuorumReplica {
     public internal(set) var bytesSinceSnapshot = 0
     private(set) var lastCommittedTimestamp: Int64 = 0
     private(set) var commitWaits = CommitLatency()
+    /// When a leader last responded to this member's fetch; `nil` before the first time.
+    var lastLeaderContact: QuorumInstant?
 
     /// The log's topic and partition.
     public static let topicPartition = TopicPartition(topic: "__cluster_metadata", partition: 0)

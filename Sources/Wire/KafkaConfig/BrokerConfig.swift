@@ -52,13 +52,11 @@ public struct BrokerConfig: Sendable, ConfigValues {
     ///     controller on localhost:9092 with its data in `./data`.
     ///   - environment: All environment variables. Those that begin with `MARTLET_` set configs.
     ///   - overrides: The `key=value` arguments of the command line.
-    ///   - implemented: The keys that have an effect. Other known keys that are set are listed in
-    ///     one warning, which `nil` suppresses.
     ///   - files: The files that config providers read. If `nil`, variables are not resolved.
     /// - Throws: `ConfigError` for a value that is out of range or conflicts with another.
     public init(
         file: [PropertiesFile.Entry]?, environment: [String: String] = [:],
-        overrides: [PropertiesFile.Entry] = [], implemented: Set<String>? = nil,
+        overrides: [PropertiesFile.Entry] = [], implemented _: Set<String>? = nil,
         files: (any ConfigFiles)? = nil
     ) throws(ConfigError) {
         var layers = ConfigLayers()
@@ -73,11 +71,7 @@ public struct BrokerConfig: Sendable, ConfigValues {
             unresolved = providers.warnings
         }
         if file == nil { layers.completeWithoutFile() }
-        // Do not warn about keys that the user did not set: the defaults of a node without a file,
-        // and `node.id` and `broker.id`, each of which is derived from the other.
-        let ours = file == nil ? ConfigLayers.withoutFile.map(\.key) : ["node.id", "broker.id"]
-        try self.init(
-            set: layers.values, implemented: implemented?.union(ours), warnings: unresolved)
+        try self.init(set: layers.values, warnings: unresolved)
         providerSources = files.map { ($0, environment) }
     }
 
@@ -93,11 +87,11 @@ public struct BrokerConfig: Sendable, ConfigValues {
             overrides = try providers.resolve(overrides)
         }
         return try BrokerConfig(
-            set: staticConfigs.texts.merging(overrides) { $1 }, implemented: nil, warnings: [])
+            set: staticConfigs.texts.merging(overrides) { $1 }, warnings: [])
     }
 
     private init(
-        set: [String: String], implemented: Set<String>?, warnings unresolved: [String]
+        set: [String: String], warnings unresolved: [String]
     ) throws(ConfigError) {
         var set = set
         // The two keys are synonyms, so each defaults to the other.
@@ -122,7 +116,7 @@ public struct BrokerConfig: Sendable, ConfigValues {
             servers.append(try HostPort(bootstrapServer: entry))
         }
         quorumBootstrapServers = servers
-        warnings = unresolved + reader.warnings(implemented: implemented)
+        warnings = unresolved + reader.warnings
         try check()
     }
 

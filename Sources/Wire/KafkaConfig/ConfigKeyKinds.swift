@@ -2,8 +2,6 @@
 public struct ConfigKeyKinds: Sendable {
     /// The unknown keys, sorted.
     public private(set) var unknown: [String] = []
-    /// The keys that a broker reads at startup, sorted.
-    private(set) var known: [String] = []
     /// The keys that can only be set dynamically, sorted.
     private(set) var dynamicOnly: [String] = []
 
@@ -17,15 +15,8 @@ public struct ConfigKeyKinds: Sendable {
                 if !isKnown { unknown.append(name) }
             } else if BrokerConfigs.dynamicOnly.contains(name) {
                 dynamicOnly.append(name)
-            } else {
-                known.append(name)
             }
         }
-    }
-
-    /// Returns the known keys that are not in `implemented`.
-    public func withoutEffect(implemented: Set<String>) -> [String] {
-        known.filter { !implemented.contains(BrokerConfigs.listenerBaseName($0) ?? $0) }
     }
 
     /// Keys that Apache Kafka's own authorizer reads.

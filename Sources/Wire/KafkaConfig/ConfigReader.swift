@@ -20,22 +20,42 @@ struct ConfigReader: ConfigValues {
         set.value(name) ?? BrokerConfigs.defaultValues[name]
     }
 
-    /// Returns one warning for unknown keys, one for unimplemented keys, one for dynamic-only keys,
-    /// and one per suspicious combination.
-    func warnings(implemented: Set<String>?) -> [String] {
+    /// One warning for unknown keys, one for dynamic-only keys, and one per suspicious combination.
+    var warnings: [String] {
         var warnings: [String] = []
         func add(_ sentence: String, _ names: [String]) {
             if names.isEmpty { return }
             warnings.append("\(sentence): \(names.joined(separator: ", "))")
         }
         add("These config keys are not known and are ignored", keys.unknown)
-        if let implemented {
-            add(
-                "These config keys are known but have no effect in Martlet yet",
-                keys.withoutEffect(implemented: implemented))
-        }
         add("These config keys can only be set dynamically and are ignored", keys.dynamicOnly)
-        return warnings + consistencyWarnings
+        // Earlier versions started with these values, so they are not errors.
+        let rejected = (GroupConfigs.problems(ofBroker: self) + otherProblems).map {
+            "Apache Kafka would not start with this configuration: \($0)"
+        }
+        return warnings + consistencyWarnings + rejected
+    }
+
+    /// The violations of Kafka's startup rules that are not about the bounds of group configs.
+    private var otherProblems: [String] {
+        var problems: [String] = []
+        let listeners = list("listeners").compactMap(ListenerEndpoint.name)
+        for name in listIfSet("early.start.listeners") ?? []
+        where !(listeners + list("controller.listener.names")).contains(name) {
+            problems.append("early.start.listeners lists \(name), which is not a listener")
+        }
+        if !list("group.coordinator.rebalance.protocols").contains("classic") {
+            problems.append("group.coordinator.rebalance.protocols must include classic")
+        }
+        let tags = "group.streams.rack.aware.assignment.tags"
+        if set[tags]?.commaSeparated.count ?? 0 > list(tags).count {
+            problems.append("\(tags) must not contain duplicate tag keys")
+        }
+        for topic in ["offsets.topic", "share.coordinator.state.topic"]
+        where !(0...4).contains(number("\(topic).compression.codec")) {
+            problems.append("\(topic).compression.codec must be from 0 to 4")
+        }
+        return problems
     }
 
     private var consistencyWarnings: [String] {
@@ -55,10 +75,12 @@ struct ConfigReader: ConfigValues {
                     "A node without the controller role uses only the first entry of "
                         + "controller.listener.names: \(names[0])")
             }
-            for key in ["create.topic.policy.class.name", "alter.config.policy.class.name"]
-            where keys.known.contains(key) {
-                warnings.append("\(key) takes effect only on controllers.")
-            }
+        }
+        let selector = text("replica.selector.class") ?? ""
+        if !["", "org.apache.kafka.common.replica.RackAwareReplicaSelector"].contains(selector) {
+            warnings.append(
+                "replica.selector.class is \(selector), but only Kafka's RackAwareReplicaSelector "
+                    + "is supported, so consumers fetch from the leader.")
         }
         return warnings
     }

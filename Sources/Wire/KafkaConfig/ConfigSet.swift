@@ -25,6 +25,11 @@ public struct ConfigSet: Sendable, Equatable, ConfigValues {
     init(checking texts: [String: String]) throws(ConfigError) {
         for name in texts.keys.sorted() {
             guard let text = texts[name] else { continue }
+            // As in Kafka, a file's value of a dynamic-only key is ignored even if it is invalid.
+            if BrokerConfigs.dynamicOnly.contains(name) {
+                self[name] = text
+                continue
+            }
             let value = try BrokerConfigs.definition(name)?.parse(text, as: name)
             entries[name] = Entry(text: text, value: value ?? .text(text.javaTrimmed))
         }

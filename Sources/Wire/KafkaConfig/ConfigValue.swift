@@ -71,12 +71,27 @@ extension ConfigDefinition {
     private func whole<Number: FixedWidthInteger>(
         _ text: String, _: Number.Type, _ given: String
     ) throws(ConfigError) -> Number {
-        guard let number = Number(text) else { throw notANumber(text, given) }
+        guard let number = Number.parsedAsJava(text) else { throw notANumber(text, given) }
         return number
     }
 
     private func notANumber(_ text: String, _ given: String) -> ConfigError {
         .invalidValue(name: given, value: text, reason: "Not a number of type \(type.name)")
+    }
+}
+
+extension FixedWidthInteger {
+    /// Parses a decimal integer as Java does, which accepts the digits of every script in the Basic
+    /// Multilingual Plane.
+    package static func parsedAsJava(_ text: String) -> Self? {
+        if text.utf8.allSatisfy({ $0 < 0x80 }) { return Self(text) }
+        let digits = text.unicodeScalars.map { scalar in
+            guard scalar.value <= 0xFFFF, scalar.properties.numericType == .decimal,
+                let digit = scalar.properties.numericValue
+            else { return String(scalar) }
+            return String(Int(digit))
+        }
+        return Self(digits.joined())
     }
 }
 
@@ -92,6 +107,9 @@ private func javaDouble(_ text: String) -> Double? {
     // Swift also accepts `nan`, `inf` and similar spellings, which Java does not.
     guard first < UInt8(ascii: "A") else { return nil }
     let digits = "dDfF".utf8.contains(last) ? String(text.dropLast()) : text
-    guard digits.utf8.allSatisfy({ "0123456789+-.eE".utf8.contains($0) }) else { return nil }
+    // A hexadecimal number requires its binary exponent.
+    let hasExponent = digits.utf8.contains { "pP".utf8.contains($0) }
+    let allowed = hasExponent ? "0123456789+-.abcdefABCDEFxXpP" : "0123456789+-.eE"
+    guard digits.utf8.allSatisfy(allowed.utf8.contains) else { return nil }
     return Double(digits)
 }

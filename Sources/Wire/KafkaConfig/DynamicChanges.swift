@@ -4,18 +4,18 @@ public enum ConfigChangeEffect: Sendable, Equatable {
     case atOnce
     /// The node reads the key only from its static configuration, at startup.
     case afterRestart
-    /// The node does not act on the key.
-    case none
 }
 
 extension BrokerConfigs {
     /// Returns the effect of setting a key, with or without a listener prefix, on a running node.
-    /// Unknown keys count as `atOnce`, so that they are accepted and stored.
+    /// Unknown keys, and irrelevant keys that are dynamic in Apache Kafka, count as `atOnce`, so
+    /// that they are accepted and stored.
     public static func changeEffect(_ name: String) -> ConfigChangeEffect {
-        guard scope(name) != nil else { return .atOnce }
+        guard let definition = definition(name) else { return .atOnce }
+        if definition.keyClass == .irrelevant, !definition.isReadOnly { return .atOnce }
         let key = listenerBaseName(name) ?? name
         if appliedImmediately.contains(key) || isListenerStoreKey(name) { return .atOnce }
-        return readAtStart.contains(key) || scope(name) == .readOnly ? .afterRestart : .none
+        return .afterRestart
     }
 
     /// The dynamic broker configs of Apache Kafka that Martlet applies immediately.
@@ -37,18 +37,6 @@ extension BrokerConfigs {
         "min.insync.replicas", "num.io.threads", "producer.id.expiration.ms",
         "replica.alter.log.dirs.io.max.bytes.per.second",
         "transaction.partition.verification.enable", "unclean.leader.election.enable",
-    ]
-
-    /// The dynamic broker configs of Apache Kafka that Martlet reads only at startup.
-    static let readAtStart: Set<String> = [
-        "config.providers", "listener.security.protocol.map", "listeners", "num.network.threads",
-        "num.replica.fetchers", "sasl.enabled.mechanisms", "sasl.jaas.config",
-        "sasl.mechanism.inter.broker.protocol", "ssl.cipher.suites", "ssl.client.auth",
-        "ssl.enabled.protocols",
-        "ssl.endpoint.identification.algorithm", "ssl.key.password",
-        "ssl.keystore.certificate.chain", "ssl.keystore.key", "ssl.keystore.location",
-        "ssl.keystore.password", "ssl.keystore.type", "ssl.truststore.certificates",
-        "ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type",
     ]
 }
 
@@ -72,6 +60,11 @@ extension BrokerConfigs {
                     "Value must be at least 1 on a running node, or no client could connect to it")
         }
         try checkConsistency(new)
+        let known = GroupConfigs.problems(ofBroker: old)
+        if let problem = GroupConfigs.problems(ofBroker: new).first(where: { !known.contains($0) })
+        {
+            throw .conflict(problem)
+        }
         // Validate `cordoned.log.dirs` only if it changes, so that a stored invalid entry does not
         // block changes to other configs.
         if new.list("cordoned.log.dirs") != old.list("cordoned.log.dirs") { try checkCordoned(new) }

@@ -55,12 +55,10 @@ import Testing
         }
     }
 
-    @Test func listsImplementedAndDynamicKeys() {
-        for definition in BrokerConfigs.all where !definition.isReadOnly {
-            let name = definition.name
-            let isDynamicOnly = BrokerConfigs.dynamicOnly.contains(name)
-            guard BrokerConfigs.changeEffect(name) != .none, !isDynamicOnly else { continue }
-            #expect(ImplementedKeys.all.contains(name), "\(name)")
+    @Test func controllerUsesTheConfiguredSessionTimeout() throws {
+        for (lines, expected) in [("", Int64(9000)), ("broker.session.timeout.ms=18000", 18_000)] {
+            let settings = try start(lines).controllerSettings(clusterID: "c")
+            #expect(settings.brokerSessionTimeoutMs == expected)
         }
     }
 }

@@ -30,7 +30,7 @@ import Testing
 
             """
         return try BrokerConfig(
-            file: PropertiesFile.parse(text + lines), implemented: ImplementedKeys.all)
+            file: PropertiesFile.parse(text + lines))
     }
 
     private func settings(

@@ -29,6 +29,15 @@ import Testing
         #expect("\(error as Any)".contains("interceptors to the client's init"))
     }
 
+    @Test func errorsOmitSecrets() {
+        for name in ["ssl.engine.password", "sasl.oauthbearer.client.secret"] {
+            let error = #expect(throws: ClientError.self) {
+                try PropertyNames.check([name: "sesame"], of: .consumer)
+            }
+            #expect(!"\(error as Any)".contains("sesame"))
+        }
+    }
+
     @Test func acceptsKafkaPropertyNames() throws {
         let given = bootstrap.merging([
             "key.deserializer": "x", "group.id": "g", "metadata.recovery.strategy": "none",

@@ -92,14 +92,14 @@ import Testing
         var cluster = try TestCluster()
         for definition in BrokerConfigs.all where !definition.isReadOnly {
             let key = definition.name
-            if taken.contains(key) { continue }
+            if taken.contains(key) || definition.keyClass == .irrelevant { continue }
             let isNumber = [.int, .short, .long, .double].contains(definition.type)
             let text = definition.defaultValue ?? (isNumber ? "5" : "x")
             let result = try set(&cluster, .broker(1), [key: text])
             expectError(result.errorCode, nil, is: .invalidRequest)
             let message = try #require(result.errorMessage)
             let saysWhy = [
-                "restart it: [\(key)]", "no effect in Martlet yet, and cannot be set: [\(key)]",
+                "restart it: [\(key)]",
                 "only per-listener using the listener prefix: [\(key)]",
             ].contains { message.hasSuffix($0) }
             #expect(saysWhy, "\(key): \(message)")
@@ -110,22 +110,21 @@ import Testing
         }
     }
 
-    @Test func rejectionReasonDependsOnKey() throws {
+    @Test func rejectionNamesTheRemedy() throws {
         var cluster = try TestCluster()
-        for (key, reason) in [
-            (
-                "listeners",
-                "These configs are read only at startup. Set them in the node's configuration file "
-                    + "and restart it: [listeners]"
-            ),
-            (
-                "metric.reporters",
-                "These configs have no effect in Martlet yet, and cannot be set: [metric.reporters]"
-            ),
-        ] {
-            let result = try set(&cluster, .broker(1), [key: "PLAINTEXT://:1"])
-            expectError(result.errorCode, result.errorMessage, is: .invalidRequest, reason)
-        }
+        let result = try set(&cluster, .broker(1), ["listeners": "PLAINTEXT://:1"])
+        expectError(
+            result.errorCode, result.errorMessage, is: .invalidRequest,
+            "These configs are read only at startup. Set them in the node's configuration file "
+                + "and restart it: [listeners]")
+    }
+
+    @Test func storesIrrelevantDynamicConfig() throws {
+        var cluster = try TestCluster()
+        let result = try set(&cluster, .broker(1), ["background.threads": "12"])
+        expectError(result.errorCode, result.errorMessage, is: .none)
+        #expect(try describe(cluster, .broker(1), "background.threads").value == "12")
+        #expect(cluster.controller.brokerConfigs.ignoredKeys.isEmpty)
     }
 
     /// Earlier releases accepted such values but ignored them.

@@ -144,11 +144,11 @@ import Testing
         (.init(.group, "g"), [("consumer.session.timeout.ms", 0, "x")], .invalidConfig, nil),
         (
             .init(.group, "g"), [("streams.task.offset.interval.ms", 0, "1")], .invalidConfig,
-            "streams.task.offset.interval.ms must be at least 15000."
+            "streams.task.offset.interval.ms must be greater than or equal to 15000"
         ),
         (
             .init(.group, "g"), [("streams.num.standby.replicas", 0, "3")], .invalidConfig,
-            "streams.num.standby.replicas must be at most 2."
+            "streams.num.standby.replicas must be less than or equal to 2"
         ),
         (.init(.clientMetrics, ""), [], .invalidRequest, "Subscription name can't be empty"),
         (

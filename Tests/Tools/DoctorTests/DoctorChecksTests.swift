@@ -71,12 +71,61 @@ import Testing
         }
     }
 
+    /// Returns the findings after each follower has stopped replicating from its leader.
+    private func findings(
+        _ links: [(follower: Int32, leader: Int32)], failure: String? = nil
+    ) -> [Finding] {
+        var snapshot = Self.healthy
+        for (follower, leader) in links {
+            snapshot.brokers[Int(follower) - 1].metrics?.fetchFailures[leader] = failure
+            for (id, partition) in snapshot.now.partitions where partition.leader == leader {
+                snapshot.now.partitions[id]?.inSync.removeAll { $0 == follower }
+                snapshot.before?.partitions[id]?.inSync.removeAll { $0 == follower }
+            }
+        }
+        return DoctorReport(snapshot).findings.map(\.finding)
+    }
+
+    @Test func blamesTheBrokerThatFailsWithMostPeers() {
+        let (asLeader, asFollower): ([(Int32, Int32)], [(Int32, Int32)]) = (
+            [(1, 3), (2, 3)], [(3, 1), (3, 2)]
+        )
+        for links in [asLeader, asFollower, asLeader + asFollower] {
+            #expect(Set(findings(links.map { ($0.0, $0.1) }).map(\.subject)) == ["broker 3"])
+        }
+    }
+
+    @Test func fetchFailureDecidesBetweenTwoBrokers() throws {
+        let distrust = "the peer's certificate is expired or not trusted"
+        let finding = try #require(findings([(1, 3)], failure: distrust).first)
+        #expect(finding.subject == "broker 3" && finding.cause.hasSuffix(distrust))
+        let rejection = "the peer rejected the certificate sent to it"
+        #expect(findings([(1, 3)], failure: rejection).map(\.subject) == ["broker 1"])
+    }
+
     @Test func everyCheckHasAnInjectedFault() {
         #expect(Set(Self.plants.map(\.check)) == Set(Check.all.map(\.name)))
         #expect(Set(Check.all.map(\.name)).count == Check.all.count)
     }
 
     private static let replicaPlants = [
+        Plant("quorum-lost") {
+            $0.brokers[0].reachesController = false
+            $0.brokers[1].reachability = .connectionFailed("refused")
+            $0.brokers[2].reachability = .unknownHost
+        },
+        Plant("quorum-lost") {
+            // DescribeQuorum was denied, so only the metrics show it.
+            for index in 0..<3 { $0.brokers[index].metrics?.hasController = false }
+        },
+        Plant("controller-unreachable") {
+            for index in 0..<3 { $0.brokers[index].reachesController = index != 2 }
+        },
+        Plant("advertised-address") {
+            $0.brokers[0].reachesController = true
+            $0.brokers[2].reachability = .connectionFailed("refused")
+        },
+        Plant("certificate") { $0.brokers[2].reachability = .tlsFailed("not trusted") },
         Plant("broker-away") { $0.brokers[2].reachability = .isOffline },
         Plant("advertised-address") { $0.brokers[2].reachability = .unknownHost },
         Plant("advertised-address") { $0.brokers[2].reachability = .wrongNode("broker 1") },
@@ -115,7 +164,6 @@ import Testing
         Plant("cleaner") { $0.brokers[0].metrics?.uncleanableLogs = 1 },
         Plant("cleaner") { $0.brokers[0].metrics?.cleanerAge = 3_600_001 },
         Plant("ignored-setting") { $0.brokers[0].unknownSettings = ["log.retenton.ms"] },
-        Plant("ignored-setting") { $0.brokers[0].ineffectiveSettings = ["background.threads"] },
         Plant("open-listener") {
             $0.brokers[0].settings["listeners"] = "OUTSIDE://:9092"
             $0.brokers[0].settings["listener.security.protocol.map"] = "OUTSIDE:PLAINTEXT"

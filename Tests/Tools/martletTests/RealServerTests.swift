@@ -26,7 +26,7 @@ import ToolTestSupport
                     .init(key: "listeners", value: "PLAINTEXT://127.0.0.1:0"),
                     .init(key: "log.dirs", value: "\(directory.path)/data"),
                     .init(key: "num.network.threads", value: "1"),
-                ], implemented: ImplementedKeys.all)
+                ])
             server = try Server.start(
                 try ServerConfiguration(settings, workingDirectory: directory.path),
                 logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })

@@ -13,12 +13,11 @@ private let combined = """
     """
 
 private func load(
-    _ text: String?, environment: [String: String] = [:], overrides: [String] = [],
-    implemented: Set<String>? = nil
+    _ text: String?, environment: [String: String] = [:], overrides: [String] = []
 ) throws(ConfigError) -> BrokerConfig {
     try BrokerConfig(
         file: text.map(entries), environment: environment,
-        overrides: entries(overrides.joined(separator: "\n")), implemented: implemented)
+        overrides: entries(overrides.joined(separator: "\n")))
 }
 
 private func entries(_ text: String) -> [PropertiesFile.Entry] {
@@ -118,17 +117,11 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
         let config = try load(
             combined + "\nzookeeper.connect=x\nadvertised.host.name=y\nrsm.config.bucket=z\n"
                 + "log.cleaner.threads=2\nlistener.name.plaintext.ssl.protocol=TLSv1.3\n"
-                + "leader.replication.throttled.rate=1",
-            implemented: [
-                "process.roles", "node.id", "controller.quorum.voters", "listeners",
-                "controller.listener.names", "log.dirs",
-            ])
+                + "leader.replication.throttled.rate=1")
         #expect(
             config.warnings == [
                 "These config keys are not known and are ignored: "
                     + "advertised.host.name, zookeeper.connect",
-                "These config keys are known but have no effect in Martlet yet: "
-                    + "listener.name.plaintext.ssl.protocol, log.cleaner.threads",
                 "These config keys can only be set dynamically and are ignored: "
                     + "leader.replication.throttled.rate",
             ])

@@ -73,7 +73,7 @@ private let node = """
     }
 
     @Test func brokerIDIsSynonymOfNodeID() throws {
-        let config = try BrokerConfig(file: PropertiesFile.parse(node), implemented: ["listeners"])
+        let config = try BrokerConfig(file: PropertiesFile.parse(node))
         #expect(config.number("broker.id") == 7 && config.number("node.id") == 7)
         #expect(config.warnings.allSatisfy { !$0.contains("broker.id") })
     }

@@ -3,13 +3,8 @@ import Testing
 @testable import KafkaConfig
 
 @Suite struct DefinitionTests {
-    @Test func keysAreThoseOfApacheKafka() {
-        #expect(TopicConfigs.all.map(\.name).sorted() == KafkaKeys.topic)
-        #expect(GroupConfigs.all.map(\.name).sorted() == KafkaKeys.group)
-        #expect(ClientMetricsConfigs.all.map(\.name) == ["metrics", "interval.ms", "match"])
+    @Test func ownKeysHaveThePrefix() {
         let martlet = Set(BrokerConfigs.martlet.map(\.name))
-        let broker = BrokerConfigs.all.map(\.name).filter { !martlet.contains($0) }
-        #expect(broker.sorted() == KafkaKeys.broker)
         #expect(
             martlet == [
                 "martlet.admin.listener", "martlet.audit.log", "martlet.connect.enabled",

@@ -9,11 +9,11 @@ import Testing
         let dynamic = Set(KafkaKeys.dynamic)
         let kafkas = BrokerConfigs.appliedImmediately.filter { !$0.hasPrefix("martlet.") }
         #expect(kafkas.isSubset(of: dynamic))
-        #expect(BrokerConfigs.readAtStart.isSubset(of: dynamic))
-        #expect(BrokerConfigs.appliedImmediately.isDisjoint(with: BrokerConfigs.readAtStart))
+        #expect(kafkas.allSatisfy { BrokerConfigs.definition($0)?.keyClass == .implemented })
+        #expect(BrokerConfigs.changeEffect("background.threads") == .atOnce)
         #expect(BrokerConfigs.changeEffect("node.id") == .afterRestart)
         #expect(BrokerConfigs.changeEffect("somebodys.plug.in") == .atOnce)
-        #expect(BrokerConfigs.changeEffect("sasl.kerberos.service.name") == .none)
+        #expect(BrokerConfigs.changeEffect("sasl.kerberos.service.name") == .afterRestart)
         #expect(BrokerConfigs.changeEffect("listener.name.in.max.connections") == .atOnce)
         #expect(BrokerConfigs.changeEffect("listener.name.in.num.network.threads") == .afterRestart)
     }
@@ -54,6 +54,7 @@ import Testing
         ["max.connections.per.ip.overrides": "a"], ["max.connections.per.ip.overrides": "a:b"],
         ["log.cleaner.min.compaction.lag.ms": "2", "log.cleaner.max.compaction.lag.ms": "1"],
         ["log.dirs": "/a,/b", "cordoned.log.dirs": "/c"],
+        ["group.consumer.assignment.interval.ms": "15001"],
         ["log.dir": "/a", "cordoned.log.dirs": "/c"],
     ])
     func rejectsConflictingValues(configs: ConfigSet) {

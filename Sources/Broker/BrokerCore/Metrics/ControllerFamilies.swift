@@ -105,6 +105,10 @@ extension NodeMetrics {
             MetricFamily(
                 name("number_of_voters"), .gauge, "Number of voters in the metadata quorum.",
                 quorum.voterCount),
+            MetricFamily(
+                MetricName("martlet_controller_reachable"), .gauge,
+                "1 if this node is the active controller or has recently fetched from it.",
+                controller?.hasController == true ? 1 : 0),
         ] + channelFamilies()
     }
     private func channelFamilies() -> [MetricFamily] {

@@ -1,3 +1,4 @@
+import BrokerMetrics
 import ClusterController
 import KafkaWire
 import MetadataQuorum
@@ -6,10 +7,12 @@ import MetadataQuorum
 /// and the thread's counters.
 public struct ControllerReport: Sendable {
     var isActive: Bool
+    /// Whether this node is the active controller or has recently fetched from it.
+    public let hasController: Bool
     var quorum: QuorumMetrics
     var counts: ControllerCounts
     /// When the report was created (monotonic, ms).
-    var createdMs: Int64
+    public let createdMs: Int64
 
     /// Returns the growth of the metadata log, in records per second, over a series of reports.
     static func rate(of reports: [ControllerReport]) -> Double {
@@ -41,15 +44,19 @@ struct ControllerCounts: Sendable {
     /// records.
     var uncleanElections = 0
 
-    /// Updates the counters from the partitions that a metadata change added or modified.
+    /// Updates the counters from the partitions that a metadata change added or modified. Returns
+    /// the events for the ISR changes of the partitions that `node` leads, in partition order.
     mutating func note(
         _ delta: MetadataDelta, before: MetadataImage, after: MetadataImage, node: Int32
-    ) {
+    ) -> [ReplicationEvent] {
+        var changes: [(name: TopicPartition, was: PartitionImage, now: PartitionImage)] = []
         for (topic, partitions) in delta.changedPartitions {
             guard let old = before.topics[topic], let new = after.topics[topic] else { continue }
             for number in partitions {
                 guard let was = old[number], let now = new[number] else { continue }
-                if now.leader == node, now.isr != was.isr { countISRChange(was.isr, now.isr) }
+                if now.leader == node, now.isr != was.isr {
+                    changes.append((TopicPartition(topic: new.name, partition: number), was, now))
+                }
                 if now.leader != was.leader, now.leader != PartitionImage.noLeader,
                     !was.isr.contains(now.leader), !was.eligibleLeaderReplicas.contains(now.leader)
                 {
@@ -57,19 +64,41 @@ struct ControllerCounts: Sendable {
                 }
             }
         }
+        return changes.sorted { $0.name < $1.name }.flatMap {
+            countISRChange(of: $0.name, from: $0.was, to: $0.now, in: after)
+        }
     }
 
-    private mutating func countISRChange(_ before: [Int32], _ after: [Int32]) {
-        if before.contains(where: { !after.contains($0) }) { isrShrinks += 1 }
-        if after.contains(where: { !before.contains($0) }) { isrExpansions += 1 }
+    private mutating func countISRChange(
+        of name: TopicPartition, from was: PartitionImage, to now: PartitionImage,
+        in image: MetadataImage
+    ) -> [ReplicationEvent] {
+        var events: [ReplicationEvent] = []
+        let removed = was.isr.filter { !now.isr.contains($0) }
+        if !removed.isEmpty {
+            isrShrinks += 1
+            let isLagging = removed.contains { id in
+                guard now.replicas.contains(id), let broker = image.brokers[id] else {
+                    return false
+                }
+                return broker.isActive
+            }
+            events.append(.isrShrank(name, from: was.isr, to: now.isr, isLagging: isLagging))
+        }
+        if now.isr.contains(where: { !was.isr.contains($0) }) {
+            isrExpansions += 1
+            events.append(.isrExpanded(name, from: was.isr, to: now.isr))
+        }
+        return events
     }
 }
 
 extension NodeController {
     /// Returns the current report.
     public func report() -> ControllerReport {
-        ControllerReport(
-            isActive: active != nil, quorum: quorum.measures(), counts: counts,
-            createdMs: clock().monotonicMs)
+        let now = clock().monotonicMs
+        return ControllerReport(
+            isActive: active != nil, hasController: quorum.hasLeader(at: now),
+            quorum: quorum.measures(), counts: counts, createdMs: now)
     }
 }

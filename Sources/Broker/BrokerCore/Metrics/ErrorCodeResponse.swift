@@ -1,54 +1,66 @@
 import BrokerMetrics
 import KafkaProtocol
 
-/// A response with a top-level error code.
+/// A response whose errors count toward `ErrorsPerSec`.
 protocol ErrorCodeResponse {
+    /// The error codes of the response and of each of its topics, partitions or other items.
+    var errorCodes: [Int16] { get }
+}
+
+/// A response that has only a top-level error code.
+protocol SingleErrorResponse: ErrorCodeResponse {
     var errorCode: Int16 { get }
 }
 
+extension SingleErrorResponse {
+    var errorCodes: [Int16] { errorCode == 0 ? [] : [errorCode] }
+}
+
 extension BrokerLoop {
-    /// Counts a response's top-level error. Produce and Fetch, which are performance-critical and
-    /// have per-partition errors, count their own.
+    /// Counts a response's errors. Produce and Fetch, which are performance-critical, count their
+    /// own.
     func countError(in message: some KafkaMessage, to context: RequestContext) {
         guard context.apiKey != .produce, context.apiKey != .fetch,
-            let code = (message as? any ErrorCodeResponse)?.errorCode, code != 0
+            let response = message as? any ErrorCodeResponse
         else { return }
-        meter.failed(context.times.kind, error: code)
+        for code in response.errorCodes where code != 0 {
+            meter.failed(context.times.kind, error: code)
+        }
     }
 }
 
-extension AddOffsetsToTxnResponse: ErrorCodeResponse {}
-extension AddPartitionsToTxnResponse: ErrorCodeResponse {}
-extension AddRaftVoterResponse: ErrorCodeResponse {}
-extension AllocateProducerIDsResponse: ErrorCodeResponse {}
-extension AlterPartitionReassignmentsResponse: ErrorCodeResponse {}
-extension AlterPartitionResponse: ErrorCodeResponse {}
-extension ApiVersionsResponse: ErrorCodeResponse {}
-extension AssignReplicasToDirsResponse: ErrorCodeResponse {}
-extension BrokerHeartbeatResponse: ErrorCodeResponse {}
-extension BrokerRegistrationResponse: ErrorCodeResponse {}
-extension ConsumerGroupHeartbeatResponse: ErrorCodeResponse {}
-extension ControllerRegistrationResponse: ErrorCodeResponse {}
-extension DescribeLogDirsResponse: ErrorCodeResponse {}
-extension DescribeQuorumResponse: ErrorCodeResponse {}
-extension ElectLeadersResponse: ErrorCodeResponse {}
-extension EndTxnResponse: ErrorCodeResponse {}
-extension EnvelopeResponse: ErrorCodeResponse {}
-extension FindCoordinatorResponse: ErrorCodeResponse {}
-extension GetTelemetrySubscriptionsResponse: ErrorCodeResponse {}
-extension HeartbeatResponse: ErrorCodeResponse {}
-extension InitProducerIDResponse: ErrorCodeResponse {}
-extension JoinGroupResponse: ErrorCodeResponse {}
-extension LeaveGroupResponse: ErrorCodeResponse {}
-extension ListGroupsResponse: ErrorCodeResponse {}
-extension ListPartitionReassignmentsResponse: ErrorCodeResponse {}
-extension ListTransactionsResponse: ErrorCodeResponse {}
-extension MetadataResponse: ErrorCodeResponse {}
-extension OffsetDeleteResponse: ErrorCodeResponse {}
-extension OffsetFetchResponse: ErrorCodeResponse {}
-extension PushTelemetryResponse: ErrorCodeResponse {}
-extension RemoveRaftVoterResponse: ErrorCodeResponse {}
-extension SyncGroupResponse: ErrorCodeResponse {}
-extension UnregisterBrokerResponse: ErrorCodeResponse {}
-extension UnregisterControllerResponse: ErrorCodeResponse {}
-extension UpdateFeaturesResponse: ErrorCodeResponse {}
+extension AddOffsetsToTxnResponse: SingleErrorResponse {}
+extension AddRaftVoterResponse: SingleErrorResponse {}
+extension AllocateProducerIDsResponse: SingleErrorResponse {}
+extension ApiVersionsResponse: SingleErrorResponse {}
+extension BrokerHeartbeatResponse: SingleErrorResponse {}
+extension BrokerRegistrationResponse: SingleErrorResponse {}
+extension ConsumerGroupHeartbeatResponse: SingleErrorResponse {}
+extension ControllerRegistrationResponse: SingleErrorResponse {}
+extension CreateDelegationTokenResponse: SingleErrorResponse {}
+extension DescribeAclsResponse: SingleErrorResponse {}
+extension DescribeClientQuotasResponse: SingleErrorResponse {}
+extension DescribeClusterResponse: SingleErrorResponse {}
+extension DescribeDelegationTokenResponse: SingleErrorResponse {}
+extension EndTxnResponse: SingleErrorResponse {}
+extension EnvelopeResponse: SingleErrorResponse {}
+extension ExpireDelegationTokenResponse: SingleErrorResponse {}
+extension GetTelemetrySubscriptionsResponse: SingleErrorResponse {}
+extension HeartbeatResponse: SingleErrorResponse {}
+extension InitProducerIDResponse: SingleErrorResponse {}
+extension JoinGroupResponse: SingleErrorResponse {}
+extension ListConfigResourcesResponse: SingleErrorResponse {}
+extension ListGroupsResponse: SingleErrorResponse {}
+extension ListPartitionReassignmentsResponse: SingleErrorResponse {}
+extension ListTransactionsResponse: SingleErrorResponse {}
+extension PushTelemetryResponse: SingleErrorResponse {}
+extension RemoveRaftVoterResponse: SingleErrorResponse {}
+extension RenewDelegationTokenResponse: SingleErrorResponse {}
+extension SaslAuthenticateResponse: SingleErrorResponse {}
+extension SaslHandshakeResponse: SingleErrorResponse {}
+extension StreamsGroupHeartbeatResponse: SingleErrorResponse {}
+extension StreamsGroupTopologyDescriptionUpdateResponse: SingleErrorResponse {}
+extension SyncGroupResponse: SingleErrorResponse {}
+extension UnregisterBrokerResponse: SingleErrorResponse {}
+extension UnregisterControllerResponse: SingleErrorResponse {}
+extension UpdateRaftVoterResponse: SingleErrorResponse {}

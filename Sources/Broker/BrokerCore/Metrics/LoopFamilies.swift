@@ -56,7 +56,22 @@ extension NodeMetrics {
                 MetricName("server", "ReplicaFetcherManager", "MaxLag"), .gauge,
                 "Highest lag, in records, of any follower replica on this broker.", fetchers,
                 [Int(loops.map(\.replicaLag).max() ?? 0)]),
+            fetchFailureFamily(),
         ] + connectionFamilies()
+    }
+
+    private func fetchFailureFamily() -> MetricFamily {
+        let failures = loops.reduce(into: [Int32: String]()) {
+            $0.merge($1.fetchFailures, uniquingKeysWith: min)
+        }
+        var labels = LabelTable()
+        for (leader, reason) in failures.sorted(by: { $0.key < $1.key }) {
+            labels.add([("leader", "\(leader)"), ("reason", reason)])
+        }
+        return MetricFamily(
+            MetricName("martlet_replica_fetch_failing"), .gauge,
+            "1 for each leader from which this broker cannot replicate.", labels,
+            failures.map { _ in 1 })
     }
 
     private func connectionFamilies() -> [MetricFamily] {

@@ -25,6 +25,8 @@ public struct LoopReport: Sendable {
     var evictedFetchSessions = 0
     /// The lag, in records, of the replica that is furthest behind its leader.
     var replicaLag: Int64 = 0
+    /// The leaders from which replication fails, with the reason.
+    var fetchFailures: [Int32: String] = [:]
     /// The number of delayed requests, by kind.
     var delayedProduces = 0
     var delayedFetches = 0
@@ -67,6 +69,7 @@ extension BrokerLoop {
         var report = LoopReport(index: index, metrics: meter.metrics, traffic: traffic.total)
         fetchSessions.count(into: &report)
         report.replicaLag = fetchers.maxLag
+        report.fetchFailures = fetchers.failures
         report.connections = connections.kinds
         delayed.count(into: &report)
         return report

@@ -23,6 +23,8 @@ public struct NodeMetrics: Sendable {
     let total: LoopMetrics
     /// The total traffic of all partitions.
     let traffic: Traffic
+    /// The names of the node's listeners.
+    public var listeners: [String] = []
 
     /// - Parameters:
     ///   - controllers: recent controller thread reports, latest last; empty before the first.
@@ -51,7 +53,7 @@ public struct NodeMetrics: Sendable {
         let rows = PartitionRows(view)
         return trafficFamilies(rows) + requestFamilies() + loopFamilies() + replicaFamilies(rows)
             + partitionFamilies(rows) + topicFamilies(rows) + directoryFamilies()
-            + cleanerFamilies()
+            + cleanerFamilies() + authenticationFamilies()
             + controllerFamilies() + quorumFamilies() + groupFamilies()
     }
 

@@ -41,6 +41,8 @@ final class ReplicaFetcher: Resumable {
     /// When to resume after a connection failure (monotonic ns).
     private var backoffUntil: Int64?
     private var failures = 0
+    /// Why the last fetch failed as a whole; `nil` if it succeeded.
+    private(set) var lastFailure: String?
     private var connectionReports = FetchFailureThrottle()
     private var partitionReports = FetchFailureThrottle()
 
@@ -254,7 +256,7 @@ final class ReplicaFetcher: Resumable {
             session.reset()
             return step(on: loop)
         }
-        failures = 0
+        (failures, lastFailure) = (0, nil)
         if connectionReports.ends() {
             loop.emit(.report(.replication(.fetchResumed(leader: id.leader.rawValue))))
         }
@@ -281,6 +283,7 @@ final class ReplicaFetcher: Resumable {
         sometimes(.fetcherRests)
         let instant = now.deadline(afterMs: pauseMs(failures, on: loop))
         failures += 1
+        lastFailure = reason
         if connectionReports.shouldReport(failures: failures, now: now) {
             loop.emit(
                 .report(

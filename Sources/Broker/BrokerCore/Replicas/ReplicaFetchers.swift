@@ -10,6 +10,14 @@ final class ReplicaFetchers {
     /// The lag, in records, of the replica that is furthest behind its leader.
     var maxLag: Int64 { fetchers.values.map(\.lag).max() ?? 0 }
 
+    /// The leaders whose last fetch failed, with the reason.
+    var failures: [Int32: String] {
+        let failed = fetchers.compactMap { id, fetcher in
+            fetcher.lastFailure.map { (id.leader.rawValue, $0) }
+        }
+        return Dictionary(failed, uniquingKeysWith: min)
+    }
+
     /// Returns whether `fetcher` has been neither removed nor replaced.
     func isCurrent(_ fetcher: ReplicaFetcher) -> Bool { fetchers[fetcher.id] === fetcher }
 

@@ -1,5 +1,5 @@
 import ClusterController
-import Coordinators
+import KafkaConfig
 import KafkaRecords
 import KafkaText
 import KafkaWire
@@ -43,7 +43,7 @@ struct TelemetrySubscriptions {
     fileprivate struct Entry {
         var subscription: TelemetrySubscription
         /// All selectors must match. An invalid pattern is `nil` and matches no client.
-        var selectors: [(name: String, pattern: TopicPattern?)]
+        var selectors: [ClientMatchPattern?]
     }
     let imageOffset: Offset
     private let entries: [Entry]
@@ -53,20 +53,15 @@ struct TelemetrySubscriptions {
         let configs = view.image.configs
         entries = configs.resources.filter { $0.type == .clientMetrics }.map { resource in
             func list(_ key: String) -> [String] {
-                (configs[resource][key] ?? "").splitScalars(separator: ",")
-                    .map { String($0.filter { $0 != " " }) }
+                (configs[resource][key] ?? "").commaSeparated.filter { !$0.isEmpty }
             }
             var subscription = TelemetrySubscription(metrics: list("metrics"))
-            if let interval = configs[resource]["interval.ms"].flatMap({ Int32($0) }) {
-                subscription.intervalMs = interval
+            // A stored interval that is out of range has no parsed value, so the default applies.
+            if let interval = configs[resource].numberIfSet("interval.ms") {
+                subscription.intervalMs = Int32(clamping: interval)
             }
             return Entry(
-                subscription: subscription,
-                selectors: list("match").map { text in
-                    let parts = text.splitScalars(separator: "=", maxSplits: 1)
-                    guard parts.count == 2 else { return (text, nil) }
-                    return (String(parts[0]), try? TopicPattern(String(parts[1])))
-                })
+                subscription: subscription, selectors: list("match").map(ClientMatchPattern.init))
         }
     }
 
@@ -85,12 +80,9 @@ struct TelemetrySubscriptions {
 
 extension TelemetrySubscriptions.Entry {
     fileprivate func selects(_ client: TelemetryClientTraits) -> Bool {
-        selectors.allSatisfy { selector in
-            guard let pattern = selector.pattern, let value = client.value(of: selector.name) else {
-                return false
-            }
-            var matcher = pattern.matcher()
-            return matcher.matches(value)
+        selectors.allSatisfy { match in
+            guard let match, let value = client.value(of: match.selector) else { return false }
+            return match.pattern.matches(value)
         }
     }
 }

@@ -51,9 +51,17 @@ public enum ControllerEvent: Sendable {
 public enum ConfigEvent: Sendable {
     /// These dynamic configs are stored, but this node does not apply them.
     case notApplied([String])
+    /// These static configs are valid, and cannot change records, offsets or access.
+    case irrelevant([String])
 
     var message: EventMessage {
         switch self {
+        case .irrelevant(let names):
+            EventMessage(
+                "configs-irrelevant", .config, .info,
+                "these config keys have no effect in Martlet and can be removed: "
+                    + names.joined(separator: ", "),
+                [("configs", names.joined(separator: ", "))])
         case .notApplied(let names):
             EventMessage(
                 "configs-not-in-force", .config, .warn,

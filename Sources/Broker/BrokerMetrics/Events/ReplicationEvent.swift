@@ -5,6 +5,11 @@ public enum ReplicationEvent: Sendable {
     case fetchFailed(leader: Int32, partitions: Int, reason: String)
     case fetchResumed(leader: Int32)
     case cannotFollow(TopicPartition, leader: Int32, reason: String)
+    /// The ISR of a partition that this broker leads has lost replicas.
+    ///
+    /// - Parameter isLagging: whether one of them is still running, and so was too slow.
+    case isrShrank(TopicPartition, from: [Int32], to: [Int32], isLagging: Bool)
+    case isrExpanded(TopicPartition, from: [Int32], to: [Int32])
 
     var message: EventMessage {
         switch self {
@@ -23,6 +28,22 @@ public enum ReplicationEvent: Sendable {
                 "replica-cannot-follow", .replication, .warn,
                 "cannot replicate \(partition) from broker \(leader), retrying: \(reason)",
                 [("partition", "\(partition)"), ("leader", "\(leader)"), ("reason", reason)])
+        case .isrShrank(let partition, let old, let new, let isLagging):
+            Self.isrMessage(
+                "isr-shrank", isLagging ? .warn : .info, partition, "shrank", old, new,
+                isLagging ? ", because a follower did not keep up; check its log" : "")
+        case .isrExpanded(let partition, let old, let new):
+            Self.isrMessage("isr-expanded", .info, partition, "expanded", old, new, "")
         }
+    }
+
+    private static func isrMessage(
+        _ name: String, _ level: EventLevel, _ partition: TopicPartition, _ verb: String,
+        _ old: [Int32], _ new: [Int32], _ cause: String
+    ) -> EventMessage {
+        EventMessage(
+            name, .replication, level,
+            "the ISR of \(partition) \(verb) from \(old) to \(new)\(cause)",
+            [("partition", "\(partition)"), ("from", "\(old)"), ("to", "\(new)")])
     }
 }

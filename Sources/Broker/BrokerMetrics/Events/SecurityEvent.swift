@@ -72,7 +72,8 @@ public enum SecurityEvent: Sendable {
             EventMessage(
                 "access-denied", .authorizer, .info,
                 "denied \(denial.operation) on \(denial.resource) to \(denial.principal) from "
-                    + "\(denial.address) (\(denial.request) request on listener \(denial.listener))",
+                    + "\(denial.address) (\(denial.request) request on listener "
+                    + "\(denial.listener))",
                 [
                     ("principal", denial.principal), ("address", denial.address),
                     ("listener", denial.listener), ("request", denial.request),

@@ -28,6 +28,9 @@ final class MetricsAggregator: @unchecked Sendable {
     /// How long consumer lag is tracked after the last metrics request, in ns.
     private static let watchNs: Int64 = 900_000_000_000
 
+    /// The age at which a report of the controller's thread no longer counts, in ms.
+    private static let staleReportMs: Int64 = 10_000
+
     // MARK: Input
 
     /// Stores an event loop's report. Must be called on that loop's thread.
@@ -112,8 +115,16 @@ final class MetricsAggregator: @unchecked Sendable {
 
     // MARK: Output
 
+    /// Whether the node is the active controller or in contact with it, as of at most a second ago.
+    /// It is `false` if the controller's thread has stopped reporting.
+    var hasController: Bool {
+        guard let report = lock.withLock({ controllers.last }) else { return false }
+        return report.hasController && clock.monotonicMs - report.createdMs < Self.staleReportMs
+    }
+
     /// Returns the metrics of the node's threads, partitions and groups.
-    func metrics(_ view: BrokerView, _ scheme: NamingScheme) -> [MetricFamily] {
+    func metrics(_ view: BrokerView, _ scheme: NamingScheme, listeners: [String]) -> [MetricFamily]
+    {
         let now = clock.now
         let (reports, controllers, quorumTraffic, cleaner) = lock.withLock {
             lastRequested = now.monotonicNs
@@ -123,10 +134,11 @@ final class MetricsAggregator: @unchecked Sendable {
             )
         }
         let groups = lagLock.withLock { lags.lags(view, now: now) }
-        return NodeMetrics(
+        var metrics = NodeMetrics(
             view: view, loops: reports, controllers: controllers, quorumTraffic: quorumTraffic,
-            cleaner: cleaner, groups: groups, scheme: scheme, now: now
-        ).families()
+            cleaner: cleaner, groups: groups, scheme: scheme, now: now)
+        metrics.listeners = listeners
+        return metrics.families()
     }
 }
 

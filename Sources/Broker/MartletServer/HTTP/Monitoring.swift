@@ -34,24 +34,37 @@ struct Monitoring: Sendable {
     /// The admin HTTP listener; `nil` if none is configured or its port could not be bound.
     let listener: HTTPListener?
     private let exporter: OTLPExporter?
+    /// Logs expiring certificates; `nil` if no listener uses TLS.
+    private let expiryChecks: RepeatedTask?
 
     init(
         _ configuration: ServerConfiguration, _ shell: NodeShell, _ clients: ClientListeners,
         _ certificates: NodeCertificates, _ denials: AccessDenials, _ pool: IOThreads,
         _ eventLoop: any EventLoop, _ log: EventLog, _ logger: Logger
     ) {
+        let expiry = CertificateExpiry(certificates, log)
+        let interval = configuration.intervals.certificates
+        expiryChecks =
+            certificates.isEmpty
+            ? nil
+            : eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: interval) { _ in
+                expiry.check(now: Clock().wallMs)
+            }
+        let listeners = (configuration.bindings + configuration.controllerBindings).map(\.name)
         let metrics: @Sendable (NamingScheme) -> [MetricFamily] = { scheme in
             let directories = shell.view.directories.statuses().map(\.path)
-            return shell.fold.metrics(shell.view, scheme) + shell.memory.metrics()
-                + denials.metrics() + ProcessMetrics.families() + [
+            return shell.fold.metrics(shell.view, scheme, listeners: listeners)
+                + shell.memory.metrics() + denials.metrics() + ProcessMetrics.families() + [
+                    expiry.metrics(),
                     ProcessMetrics.devices(
                         of: directories,
-                        label: scheme == .confluent ? "logdirectory" : "logDirectory")
+                        label: scheme == .confluent ? "logdirectory" : "logDirectory"),
                 ]
         }
         let routes = NodeRoutes(
             metrics: metrics, clientMetrics: { shell.fold.clientMetrics() },
-            isServing: { clients.isOpen }, clusterID: shell.view.settings.clusterID,
+            isServing: { clients.isOpen }, hasController: { shell.fold.hasController },
+            clusterID: shell.view.settings.clusterID,
             readableSince: { shell.fold.readableSince($0, in: $1) })
         listener = configuration.http.flatMap { Self.listen($0, routes, log, logger) }
         let started = Clock().wallMs
@@ -87,6 +100,7 @@ struct Monitoring: Sendable {
     }
 
     func stop() throws {
+        expiryChecks?.cancel()
         exporter?.stop()
         try listener?.close()
     }

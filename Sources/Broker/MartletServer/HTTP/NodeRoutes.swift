@@ -11,6 +11,8 @@ struct NodeRoutes: Sendable {
     let clientMetrics: @Sendable () -> [MetricFamily]
     /// Whether clients can connect.
     let isServing: @Sendable () -> Bool
+    /// Whether the node is the active controller or in contact with it.
+    let hasController: @Sendable () -> Bool
     let clusterID: String
     /// Returns when an offset first became readable by consumers, in ms since the epoch; `nil` if
     /// that was not tracked.
@@ -20,9 +22,13 @@ struct NodeRoutes: Sendable {
         router.get("metrics") { request, _ in answer(request) { metrics($0) } }
         router.get("metrics/clients") { request, _ in answer(request) { _ in clientMetrics() } }
         router.get("health") { _, _ in Self.state("up", isGood: true) }
-        router.get("ready") { _, _ in
-            let isServing = isServing()
-            return Self.state(isServing ? "ready" : "starting", isGood: isServing)
+        router.get("ready") { request, _ in
+            guard isServing() else { return Self.state("starting", isGood: false) }
+            let needsQuorum = request.uri.queryParameters["quorum"] != nil
+            guard !needsQuorum || hasController() else {
+                return Self.state("no-controller", isGood: false)
+            }
+            return Self.state("ready", isGood: true)
         }
         router.get("log-time/:topic/:partition/:offset") { _, context in
             let parameters = context.parameters

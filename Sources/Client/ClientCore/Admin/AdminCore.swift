@@ -57,6 +57,7 @@ public struct AdminSettings: Sendable {
     ///
     /// - Throws: `invalidSetting`.
     public mutating func apply(_ properties: [String: String]) throws(ClientError) {
+        try PropertyNames.checkSupported(properties, of: .admin)
         try network.apply(properties)
         let given = ClientProperties(values: properties)
         if let text = properties["bootstrap.controllers"] {

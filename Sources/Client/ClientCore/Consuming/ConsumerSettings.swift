@@ -56,6 +56,7 @@ public struct ConsumerSettings: Sendable {
     /// - Throws: `invalidSetting`.
     public mutating func apply(_ properties: [String: String]) throws(ClientError) {
         let given = ClientProperties(values: properties)
+        try PropertyNames.checkSupported(properties, of: .consumer)
         try network.apply(properties)
         if let id = given["group.id"], group == nil { group = GroupSettings(id: id) }
         try group?.apply(properties)

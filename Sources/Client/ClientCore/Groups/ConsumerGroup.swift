@@ -64,8 +64,9 @@ struct ConsumerGroup {
         case nil: []
         case .topics(let names): UTF8Set(names).sortedByBytes()
         case .pattern(_, let matches):
-            metadata.topics.values.filter { !$0.isInternal && matches($0.name) }.map(\.name)
-                .sorted()
+            metadata.topics.values.filter {
+                !($0.isInternal && settings.excludesInternalTopics) && matches($0.name)
+            }.map(\.name).sorted()
         }
     }
 

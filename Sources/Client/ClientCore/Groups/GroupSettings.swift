@@ -52,6 +52,8 @@ public struct GroupSettings: Sendable {
     public var commitsAutomatically = true
     /// `auto.commit.interval.ms`
     public var commitInterval = Duration.seconds(5)
+    /// `exclude.internal.topics`: keeps a pattern subscription from matching internal topics.
+    public var excludesInternalTopics = true
 
     public init(id: String) { self.id = id }
 
@@ -93,6 +95,7 @@ public struct GroupSettings: Sendable {
         try given.take("max.poll.interval.ms", into: &rebalanceTimeout)
         try given.take("enable.auto.commit", into: &commitsAutomatically)
         try given.take("auto.commit.interval.ms", into: &commitInterval)
+        try given.take("exclude.internal.topics", into: &excludesInternalTopics)
     }
 }
 

@@ -31,31 +31,21 @@ enum ConfigSchema {
                 throw .init(
                     .invalidRequest, "Unknown client metrics configuration: \(key)")
             }
-            let parsed = try parse(value, as: definition)
-            if key == "interval.ms", let ms = parsed.number, !(100...3_600_000).contains(ms) {
+            // Kafka reports an interval that is out of range as INVALID_REQUEST.
+            if key == "interval.ms", let ms = Int32.parsedAsJava(value.javaTrimmed),
+                !definition.allows(Int64(ms))
+            {
                 throw .init(
                     .invalidRequest,
                     "Invalid value \(ms) for interval.ms, interval must be between 100 and "
                         + "3600000 (1 hour)")
             }
+            let parsed = try parse(value, as: definition)
             guard key == "match", case .list(let patterns) = parsed else { continue }
-            for pattern in patterns where !isMatchPattern(pattern) {
+            for pattern in patterns where ClientMatchPattern(pattern) == nil {
                 throw .init(.invalidConfig, "Illegal client matching pattern: \(pattern)")
             }
         }
-    }
-
-    private static let matchParameters = [
-        "client_instance_id", "client_id", "client_software_name", "client_software_version",
-        "client_source_address", "client_source_port",
-    ]
-
-    /// Returns whether a pattern names a known client attribute. The regular expression is not
-    /// parsed.
-    private static func isMatchPattern(_ pattern: String) -> Bool {
-        let parts = pattern.splitScalars(separator: "=", omittingEmptySubsequences: false)
-        guard parts.count == 2, !parts[1].isEmpty else { return false }
-        return matchParameters.contains(String(parts[0].filter { $0 != " " }))
     }
 
     /// Parses a value according to its definition. Throws INVALID_CONFIG on failure.
@@ -92,6 +82,8 @@ extension Controller {
         do throws(ConfigError) {
             try TopicConfigs.validate(
                 configs, defaults: brokerConfigs.topicDefaults, existing: existing)
+            try FlushConfigs.check(
+                changeFrom: existing, to: ConfigSet(configs), broker: brokerConfigs)
         } catch {
             throw .init(.invalidConfig, error.description)
         }
@@ -137,9 +129,6 @@ extension Controller {
             "These configs are read only at startup. Set them in the node's configuration file "
                 + "and restart it",
             changed.filter { BrokerConfigs.changeEffect($0) == .afterRestart })
-        try refuse(
-            "These configs have no effect in Martlet yet, and cannot be set",
-            changed.filter { BrokerConfigs.changeEffect($0) == .none })
         try checkChange(ConfigSet(configs), of: resource)
     }
 
@@ -159,42 +148,18 @@ extension Controller {
         }
         do throws(ConfigError) {
             try BrokerConfigs.checkChange(from: current, to: next)
+            try FlushConfigs.check(
+                changeFrom: image.configs[resource], to: configs, broker: current)
         } catch {
             throw .init(.invalidRequest, error.description)
         }
     }
 
-    /// Checks group configs against the broker's bounds, such as
-    /// `group.consumer.min.session.timeout.ms`.
     private func validateGroup(_ configs: [String: String]) throws(DecisionFailure) {
-        for (key, value) in configs.sorted(by: { $0.key < $1.key }) {
-            guard let definition = GroupConfigs.definition(key) else {
-                throw .init(
-                    .invalidConfig, ConfigError.unknownKey(name: key, resource: "group").description
-                )
-            }
-            let parsed = try ConfigSchema.parse(value, as: definition)
-            guard case .number(let number) = parsed else { continue }
-            let low = brokerBound("min", of: key)
-            let high = brokerBound("max", of: key)
-            let isWithin = number >= low ?? number && number <= high ?? number
-            if isWithin { continue }
-            guard let low, let high else {
-                let bound = low.map { "at least \($0)" } ?? high.map { "at most \($0)" } ?? ""
-                throw .init(.invalidConfig, "\(key) must be \(bound).")
-            }
-            throw .init(
-                .invalidConfig, "\(key) must be in the range \(low) to \(high) inclusive.")
+        do throws(ConfigError) {
+            try GroupConfigs.validate(configs, broker: brokerConfigs)
+        } catch {
+            throw .init(.invalidConfig, error.description)
         }
-    }
-
-    /// Returns the broker's bound for a group key: `group.share.max.…` for `share.…` and, following
-    /// Kafka's naming, `group.streams.max.standby.replicas` for `streams.num.standby.replicas`.
-    private func brokerBound(_ bound: String, of key: String) -> Int64? {
-        let parts = key.split(separator: ".", maxSplits: 1)
-        guard parts.count == 2 else { return nil }
-        let subject = parts[1].hasPrefix("num.") ? parts[1].dropFirst(4) : parts[1]
-        let name = "group.\(parts[0]).\(bound).\(subject)"
-        return brokerConfigs.numberIfSet(name)
     }
 }

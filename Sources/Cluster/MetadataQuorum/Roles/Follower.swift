@@ -151,6 +151,7 @@ extension QuorumReplica {
 
     func recordSuccessfulFetch(_ role: FollowerRole) {
         role.hasFetched = true
+        lastLeaderContact = now.monotonic
         role.fetchDeadline = now.monotonic + settings.fetchTimeoutMs
     }
 

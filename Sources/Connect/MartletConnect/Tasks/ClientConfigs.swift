@@ -87,8 +87,8 @@ struct ClientConfigs: Sendable {
         properties("consumer", [:])["group.id"] ?? "connect-\(connector)"
     }
 
-    /// Logs an unsupported client setting as a warning instead of failing the task: configs written
-    /// for Kafka's worker may contain Java-only settings.
+    /// Logs an unknown client setting as a warning instead of failing the task, as Kafka's worker
+    /// does.
     private func warnOnFailure(_ check: () throws(ClientError) -> Void) {
         do throws(ClientError) { try check() } catch {
             log.warning("ignoring a Kafka client setting: \(error)")

@@ -20,7 +20,9 @@ extension ClusterSnapshot {
         brokers.compactMap { broker in
             let cause: String
             switch broker.reachability {
-            case .reachable, .isOffline: return nil
+            case .reachable, .isOffline, .tlsFailed: return nil
+            // Without a controller, a broker that is down is never fenced.
+            case .unknownHost where isQuorumLost, .connectionFailed where isQuorumLost: return nil
             case .unknownHost: cause = "this machine cannot resolve that host name"
             case .connectionFailed(let reason):
                 cause = "this machine cannot connect to that address (\(reason))"
@@ -38,17 +40,10 @@ extension ClusterSnapshot {
 
     func ignoredSettings() -> [Finding] {
         reachableBrokers.compactMap { broker in
-            let unknown = broker.unknownSettings.sorted()
-            let idle = broker.ineffectiveSettings.sorted()
-            guard !unknown.isEmpty || !idle.isEmpty else { return nil }
-            let causes = [
-                unknown.isEmpty ? nil : "unknown config keys: \(Formatting.list(unknown))",
-                idle.isEmpty
-                    ? nil : "config keys without effect in Martlet: \(Formatting.list(idle))",
-            ]
+            guard !broker.unknownSettings.isEmpty else { return nil }
             return Finding(
                 subject: "broker \(broker.id)",
-                cause: causes.compactMap(\.self).joined(separator: "; "),
+                cause: "unknown config keys: \(Formatting.list(broker.unknownSettings.sorted()))",
                 effect: "the node ignores these keys",
                 remedy: "correct the names, or remove the keys from its server.properties "
                     + "(docs/reference/configuration.md lists the supported keys)",
@@ -80,39 +75,93 @@ extension ClusterSnapshot {
             return Finding(
                 subject: certificate.address,
                 cause: left > 0
-                    ? "the TLS certificate expires in \(Formatting.duration(left)), at \(end)"
-                    : "the TLS certificate expired at \(end)",
-                effect: "clients reject connections once it has expired",
+                    ? "\(certificate.name) expires in \(Formatting.duration(left)), at \(end)"
+                    : "\(certificate.name) expired at \(end)",
+                effect: certificate.isBetweenNodes
+                    ? "once it has expired, nodes cannot open new connections to each other, so "
+                        + "replication or the quorum fails"
+                    : "clients reject connections once it has expired",
                 remedy: "renew the certificate",
+                command: nil)
+        }
+    }
+
+    /// Returns the brokers with which TLS fails, unless an expired certificate explains it.
+    func rejectedCertificates() -> [Finding] {
+        brokers.compactMap { broker in
+            guard case .tlsFailed(let reason) = broker.reachability,
+                !certificates.contains(where: { $0.address == broker.address && $0.end < now.time })
+            else { return nil }
+            return Finding(
+                subject: "broker \(broker.id)",
+                cause: "TLS with \(broker.address) fails, although it works with other brokers: "
+                    + reason,
+                effect: "clients cannot reach the partitions that it leads",
+                remedy: "check the key store and trust store of that listener on broker "
+                    + "\(broker.id)",
                 command: nil)
         }
     }
 }
 
-/// One entry of the `listeners` config.
+/// One entry of the `listeners` or `advertised.listeners` config.
 struct ListenerText {
     /// The listener as it is configured: `NAME://host:port`.
     var text: String
     var securityProtocol: String
 
+    /// The listener's name, in uppercase.
+    var name: String { text.prefix { $0 != ":" }.uppercased() }
+
     /// Parses the listeners from a broker's configs.
-    static func all(_ settings: [String: String]) -> [ListenerText] {
-        var protocols: [String: String] = [:]
-        for pair in list(settings["listener.security.protocol.map"]) {
-            let parts = pair.split(separator: ":").map { String($0).trimmed.uppercased() }
-            if parts.count == 2 { protocols[parts[0]] = parts[1] }
-        }
-        return list(settings["listeners"]).map { text in
+    static func all(_ settings: [String: String], key: String = "listeners") -> [ListenerText] {
+        list(settings[key]).map { text in
             let name = text.prefix { $0 != ":" }.uppercased()
-            return ListenerText(text: text, securityProtocol: protocols[name] ?? name)
+            return ListenerText(text: text, securityProtocol: securityProtocol(of: name, settings))
         }
     }
 
-    private static func list(_ text: String?) -> [String] {
+    /// Returns the security protocol of a listener name according to a broker's configs.
+    static func securityProtocol(of name: String, _ settings: [String: String]) -> String {
+        for pair in list(settings["listener.security.protocol.map"]) {
+            let parts = pair.split(separator: ":").map { String($0).trimmed.uppercased() }
+            if parts.count == 2, parts[0] == name { return parts[1] }
+        }
+        return name
+    }
+
+    /// Splits a comma-separated config value.
+    static func list(_ text: String?) -> [String] {
         (text ?? "").split(separator: ",").map { String($0).trimmed }.filter { !$0.isEmpty }
     }
 
     /// Whether the listener binds a loopback address, so that only the broker's machine can reach
     /// it.
     var isLocal: Bool { HostPort.parseListener(text)?.address.isLoopback ?? false }
+}
+
+extension ClusterSnapshot.Broker {
+    /// The names of the controller listeners, in uppercase. Nodes connect to the first.
+    var controllerListeners: [String] {
+        ListenerText.list(settings["controller.listener.names"]?.uppercased())
+    }
+
+    /// The controllers in the broker's configs: `host:port`, and the ID in a static quorum.
+    var controllers: [(id: String?, address: String)] {
+        let voters = ListenerText.list(settings["controller.quorum.voters"])
+        let entries =
+            voters.isEmpty
+            ? ListenerText.list(settings["controller.quorum.bootstrap.servers"]) : voters
+        return entries.map { entry in
+            let parts = entry.split(separator: "@", maxSplits: 1).map(String.init)
+            return parts.count == 2 ? (parts[0], parts[1]) : (nil, entry)
+        }
+    }
+
+    /// Returns whether nodes connect to each other through a listener.
+    func connectsNodes(_ listener: String) -> Bool {
+        let own =
+            settings["inter.broker.listener.name"] ?? settings["security.inter.broker.protocol"]
+        return listener == own?.uppercased() || controllerListeners.contains(listener)
+    }
 }

@@ -2,6 +2,12 @@ extension Check {
     /// All checks, in the order of the output.
     static let all: [Check] = [
         Check(
+            "quorum-lost", "no active controller, because a majority of the voters is unavailable"
+        ) { $0.lostQuorum() },
+        Check(
+            "controller-unreachable", "a broker that cannot reach the active controller"
+        ) { $0.isolatedBrokers() },
+        Check(
             "broker-away", "a broker that is registered but fenced"
         ) { $0.fencedBrokers() },
         Check(
@@ -11,7 +17,8 @@ extension Check {
         ) { $0.wrongAddresses() },
         Check("no-leader", "a partition without a leader") { $0.leaderlessPartitions() },
         Check(
-            "out-of-sync", "a replica that stays out of sync and does not catch up"
+            "out-of-sync",
+            "a replica that stays out of sync, or a leader that its followers cannot fetch from"
         ) { $0.laggingReplicas() },
         Check(
             "min-insync-replicas",
@@ -55,7 +62,7 @@ extension Check {
             needs: .metrics
         ) { $0.idleCleaners() },
         Check(
-            "ignored-setting", "a key in `server.properties` that is unknown or has no effect",
+            "ignored-setting", "a key in `server.properties` that is unknown",
             needs: .settings
         ) { $0.ignoredSettings() },
         Check(
@@ -63,8 +70,9 @@ extension Check {
             needs: .settings
         ) { $0.openListeners() },
         Check(
-            "certificate", "a certificate that expires within 30 days", needs: .certificates
-        ) { $0.expiringCertificates() },
+            "certificate", "a certificate that expires within 30 days, or that is rejected",
+            needs: .certificates
+        ) { $0.expiringCertificates() + $0.rejectedCertificates() },
         Check("leader-skew", "a broker that leads far more partitions than the average") {
             $0.leaderSkew()
         },

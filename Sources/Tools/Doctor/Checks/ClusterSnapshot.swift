@@ -13,6 +13,9 @@ struct ClusterSnapshot {
     var ages: [TopicPartition: Ages] = [:]
     var transactions: [HangingTransactionInfo] = []
     var certificates: [Certificate] = []
+    /// The configured controller addresses that do not accept connections from this machine. They
+    /// are probed only if no broker reaches a controller.
+    var unreachableControllers: [String] = []
     /// The most recent state of the partitions, consumer groups and quorum voters.
     var now = Sample()
     /// The same state a few seconds earlier. It is sampled twice only if a check needs a trend,
@@ -64,10 +67,16 @@ struct ClusterSnapshot {
     }
 
     struct Certificate {
-        /// The address that presented the certificate.
+        /// The address that presented the certificate, or the broker whose metrics list it.
         var address: String
         /// When the certificate expires, in milliseconds since 1970.
         var end: Int64
+        /// Which certificate it is, as a finding names it.
+        var name = "the TLS certificate"
+        /// The broker that uses it; `nil` for a node that is only a controller.
+        var broker: Int32?
+        /// Whether nodes use it to connect to each other.
+        var isBetweenNodes = false
     }
 }
 
@@ -118,6 +127,8 @@ extension ClusterSnapshot {
             case connectionFailed(String)
             /// A different node responds at the broker's advertised address.
             case wrongNode(String)
+            /// The broker accepts connections, but the TLS handshake with it fails.
+            case tlsFailed(String)
         }
         var id: Int32
         /// The advertised `host:port`.
@@ -125,9 +136,11 @@ extension ClusterSnapshot {
         var reachability = Reachability.reachable
         /// The broker's configs, by key.
         var settings: [String: String] = [:]
-        /// The keys in its `server.properties` that are unknown, and those that have no effect.
+        /// Whether the active controller responds to a request that this broker forwards; `nil` if
+        /// that is unknown.
+        var reachesController: Bool?
+        /// The keys in its `server.properties` that are unknown.
         var unknownSettings: [String] = []
-        var ineffectiveSettings: [String] = []
         /// The log directories, by path.
         var directories: [String: Directory] = [:]
         var metrics: NodeMetrics?

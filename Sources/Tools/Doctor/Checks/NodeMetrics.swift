@@ -15,6 +15,22 @@ struct NodeMetrics: Equatable {
     /// Milliseconds since the start of the last completed cleaning pass; `nil` if none has
     /// completed.
     var cleanerAge: Int64?
+    /// Whether the node is the active controller or in contact with it.
+    var hasController: Bool?
+    /// The leaders from which the broker cannot replicate, with the reason.
+    var fetchFailures: [Int32: String] = [:]
+    /// The certificates in the key stores and trust stores of all listeners.
+    var certificates: [StoredCertificate] = []
+
+    /// A certificate in one of a listener's stores.
+    struct StoredCertificate: Equatable {
+        var listener: String
+        /// `keystore` or `truststore`.
+        var store: String
+        var subject: String
+        /// When it expires, in milliseconds since 1970.
+        var end: Int64
+    }
 }
 
 extension NodeMetrics {
@@ -37,6 +53,20 @@ extension NodeMetrics {
                 if let path = sample.labels["logDirectory"] { devices[path] = whole }
             case "kafka_log_logcleanermanager_uncleanable_partitions_count":
                 uncleanableLogs = (uncleanableLogs ?? 0) + (whole ?? 0)
+            case "martlet_controller_reachable": hasController = whole == 1
+            case "martlet_replica_fetch_failing":
+                if let leader = sample.labels["leader"].flatMap({ Int32($0) }) {
+                    fetchFailures[leader] = sample.labels["reason"]
+                }
+            case "martlet_certificate_expiry_timestamp_seconds":
+                guard let end = Int64(exactly: (sample.value * 1000).rounded()), end > 0 else {
+                    continue
+                }
+                certificates.append(
+                    StoredCertificate(
+                        listener: sample.labels["listener"] ?? "",
+                        store: sample.labels["store"] ?? "",
+                        subject: sample.labels["subject"] ?? "", end: end))
             default: cleanerAge = whole.flatMap { $0 < 0 ? nil : $0 }
             }
         }
@@ -44,7 +74,8 @@ extension NodeMetrics {
 
     private static let names: Set<String> = [
         "kafka_broker_info", "martlet_time_seconds", "process_open_fds", "process_max_fds",
-        "martlet_log_directory_device",
+        "martlet_log_directory_device", "martlet_controller_reachable",
+        "martlet_replica_fetch_failing", "martlet_certificate_expiry_timestamp_seconds",
         "kafka_log_logcleanermanager_uncleanable_partitions_count",
         "kafka_log_logcleanermanager_time_since_last_run_ms",
     ]

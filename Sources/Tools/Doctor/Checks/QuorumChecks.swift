@@ -6,6 +6,61 @@ extension ClusterSnapshot {
     /// half second.
     private static let silenceLimitMs: Int64 = 10_000
 
+    /// The reachable brokers that have no active controller.
+    private var brokersWithoutController: [Broker] {
+        reachableBrokers.filter { ($0.reachesController ?? $0.metrics?.hasController) == false }
+    }
+
+    /// Whether no broker reaches an active controller.
+    var isQuorumLost: Bool {
+        !brokersWithoutController.isEmpty
+            && !reachableBrokers.contains {
+                ($0.reachesController ?? $0.metrics?.hasController) == true
+            }
+    }
+
+    func lostQuorum() -> [Finding] {
+        guard isQuorumLost, let witness = brokersWithoutController.first else { return [] }
+        var cause = ["no controller is active, so the metadata quorum has lost its majority"]
+        let voters = witness.controllers.filter { $0.id != nil }.count
+        if voters > 0 { cause[0] += " (\(voters / 2 + 1) of \(voters) voters)" }
+        let silent = witness.controllers.filter { unreachableControllers.contains($0.address) }
+            .map { id, address in id.map { "\($0) at \(address)" } ?? address }
+        if !silent.isEmpty {
+            cause.append("controllers that accept no connection: \(Formatting.list(silent))")
+        }
+        let down = brokers.filter {
+            switch $0.reachability {
+            case .isOffline, .unknownHost, .connectionFailed: true
+            case .reachable, .wrongNode, .tlsFailed: false
+            }
+        }
+        if !down.isEmpty { cause.append("down: \(Formatting.brokers(down.map(\.id)))") }
+        return [
+            Finding(
+                subject: "quorum", cause: cause.joined(separator: "; "),
+                effect: "leaders are not elected, failed brokers are not fenced, and topics, "
+                    + "configs and ACLs cannot change",
+                remedy: "start the controllers that are down, with their existing data "
+                    + "directories; if they are running, check their logs for network, "
+                    + "certificate and authentication errors",
+                command: "martlet server --config server.properties")
+        ]
+    }
+
+    func isolatedBrokers() -> [Finding] {
+        guard !isQuorumLost else { return [] }
+        return brokersWithoutController.map { broker in
+            Finding(
+                subject: "broker \(broker.id)",
+                cause: "the broker cannot reach the active controller, although other brokers can",
+                effect: "it serves outdated metadata, and is fenced when its session expires",
+                remedy: "check its log for network, certificate and authentication errors on the "
+                    + "controller listener",
+                command: nil)
+        }
+    }
+
     func evenVoters() -> [Finding] {
         let count = now.voters.count
         guard count > 0, count.isMultiple(of: 2) else { return [] }

@@ -118,58 +118,6 @@ extension ClusterSnapshot {
         return findings
     }
 
-    func laggingReplicas() -> [Finding] {
-        let away = Set(brokers.filter { $0.reachability == .isOffline }.map(\.id))
-        var behind: [Int32: [TopicPartition]] = [:]
-        for (id, partition) in now.partitions where partition.leader != nil {
-            for replica in partition.replicas
-            where !away.contains(replica) && isStuck(replica, of: id, partition) {
-                behind[replica, default: []].append(id)
-            }
-        }
-        return behind.sorted { $0.key < $1.key }.map { broker, partitions in
-            let missing = partitions.reduce(0) {
-                $0 + (now.partitions[$1]?.missing[broker] ?? 0)
-            }
-            let throttle = throttle(of: broker)
-            return Finding(
-                subject: "broker \(broker)",
-                cause: "\(Formatting.count(partitions.count, "replica")) out of sync for at least "
-                    + "\(interval), \(Formatting.bytes(missing)) behind, including "
-                    + "\(partitions.sorted()[0])",
-                effect: "these partitions have fewer in-sync replicas; below min.insync.replicas, "
-                    + "writes with acks=all are rejected",
-                remedy: throttle.map { "remove its replication throttle of \($0) bytes/s" }
-                    ?? "check the broker's log for the reason why it does not replicate",
-                command: throttle.map { _ in
-                    "martlet configs --alter --entity-type brokers --entity-name \(broker) "
-                        + "--delete-config \(Self.throttleKey) \(connection)"
-                })
-        }
-    }
-
-    private static let throttleKey = "follower.replication.throttled.rate"
-
-    /// Returns a broker's follower replication throttle in bytes per second, or `nil` if it is
-    /// unthrottled.
-    private func throttle(of broker: Int32) -> Int64? {
-        let text = brokers.first { $0.id == broker }?.settings[Self.throttleKey]
-        return text.flatMap { Int64($0) }.flatMap { $0 == .max ? nil : $0 }
-    }
-
-    /// Returns whether a replica was out of sync in both samples and reduced its lag by less than a
-    /// tenth.
-    private func isStuck(_ replica: Int32, of id: TopicPartition, _ partition: Partition) -> Bool {
-        guard let earlier = before?.partitions[id], earlier.replicas.contains(replica),
-            !earlier.inSync.contains(replica), !partition.inSync.contains(replica)
-        else { return false }
-        guard let then = earlier.missing[replica], let now = partition.missing[replica], then > 0
-        else {
-            return true
-        }
-        return now > then - then / 10
-    }
-
     /// Returns the command that sets a config.
     func alter(_ type: String, _ name: String, _ config: String) -> String {
         "martlet configs --alter --entity-type \(type) --entity-name \(Formatting.quoted(name)) "

@@ -45,6 +45,8 @@ struct BrokerQueries {
         case .broker(.invalidRequest, _): return .wrongNode("another broker of the cluster")
         case .disconnected(let reason): return .connectionFailed(reason)
         case .timedOut: return .connectionFailed("the request timed out")
+        case .security(.untrustedCertificate), .security(.wrongHostName), .security(.tls):
+            return .tlsFailed(error.description)
         default:
             session.recordGap(.settings, "broker \(id)", error.cause)
             return .reachable
@@ -67,7 +69,7 @@ extension ClusterSnapshot.Broker {
     /// Records the broker's configs.
     fileprivate mutating func take(_ entries: [ConfigEntry]) {
         for entry in entries { settings[entry.name] = entry.value }
-        // Look for unknown and ineffective keys only on Martlet nodes. An Apache Kafka broker,
+        // Look for unknown keys only on Martlet nodes. An Apache Kafka broker,
         // which lacks `martlet.durability`, supports a different set of keys.
         guard settings["martlet.durability"] != nil else { return }
         let given = entries.filter { entry in
@@ -76,7 +78,6 @@ extension ClusterSnapshot.Broker {
         let kinds = ConfigKeyKinds(
             Dictionary(given.map { ($0.name, $0.value ?? "") }, uniquingKeysWith: { $1 }))
         unknownSettings = kinds.unknown
-        ineffectiveSettings = kinds.withoutEffect(implemented: ImplementedKeys.all)
     }
 }
 

@@ -4,32 +4,34 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// Reads the expiry time of a TLS listener's certificate. It does not check trust, which is left to
-/// the client that has already connected there.
+/// Reads the expiry time of a TLS listener's certificate, without checking trust and without
+/// completing the handshake.
 enum CertificateQuery {
     private static let timeLimit = TimeAmount.seconds(10)
 
-    /// Returns the expiry time of the certificate at `host:port`, in milliseconds since 1970.
-    static func end(at text: String) throws(QueryError) -> Int64 {
-        do {
-            guard let address = try BrokerAddress.list(text).first else {
-                throw QueryError(reason: "'\(text)' is not a valid address")
+    /// Returns the expiry time of the certificate at each `host:port`, in milliseconds since 1970.
+    /// The addresses are queried concurrently.
+    static func ends(at addresses: [String]) -> [Result<Int64, QueryError>] {
+        let attempts = addresses.map { text in Result { try fetch(text) } }
+        return zip(addresses, attempts).map { text, attempt in
+            Result { try attempt.get().wait() }.mapError { error in
+                error as? QueryError
+                    ?? QueryError(reason: "cannot read the certificate of \(text): \(error.reason)")
             }
-            return try fetch(address)
-        } catch {
-            throw error as? QueryError
-                ?? QueryError(reason: "cannot read the certificate of \(text): \(error.reason)")
         }
     }
 
-    private static func fetch(_ address: BrokerAddress) throws -> Int64 {
+    private static func fetch(_ text: String) throws -> EventLoopFuture<Int64> {
+        guard let address = try BrokerAddress.list(text).first else {
+            throw QueryError(reason: "'\(text)' is not a valid address")
+        }
+        let context = try NIOSSLContext(configuration: .client())
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
         let end = eventLoop.makePromise(of: Int64.self)
-        let context = try NIOSSLContext(configuration: .client())
         let timeout = eventLoop.scheduleTask(in: timeLimit) {
             end.fail(QueryError(reason: "\(address) did not present a certificate within 10 s"))
         }
-        defer { timeout.cancel() }
+        end.futureResult.whenComplete { _ in timeout.cancel() }
         ClientBootstrap(group: eventLoop).connectTimeout(timeLimit)
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
@@ -40,7 +42,11 @@ enum CertificateQuery {
                             if let own = chain.first {
                                 end.succeed(Int64(own.notValidAfter) * 1000)
                             }
-                            // Only the certificate was needed, so abort the handshake.
+                            // Close the socket before the verdict. A TLS alert would count as a
+                            // failed authentication on the node.
+                            let pipeline = channel.pipeline.syncOperations
+                            try? pipeline.context(handlerType: NIOSSLClientHandler.self)
+                                .close(promise: nil)
                             verdict.succeed(.failed)
                         })
                     try channel.pipeline.syncOperations.addHandler(handler)
@@ -60,6 +66,6 @@ enum CertificateQuery {
                     end.futureResult.whenComplete { _ in channel.close(promise: nil) }
                 }
             }
-        return try end.futureResult.wait()
+        return end.futureResult
     }
 }

@@ -10,7 +10,9 @@ struct SampleQueries {
     /// - Throws: if the cluster's topics cannot be described.
     func takeSample(_ brokers: inout [ClusterSnapshot.Broker]) throws -> ClusterSnapshot.Sample {
         var sample = ClusterSnapshot.Sample(time: Clocks.wall)
-        sample.voters = voters()
+        // Without a controller, the request would only time out again.
+        let contacts = brokers.compactMap(\.reachesController)
+        if contacts.isEmpty || contacts.contains(true) { sample.voters = voters() }
         for (id, partition) in try session.cluster.partitions() {
             sample.partitions[id] = .init(
                 leader: partition.leader?.rawValue, replicas: partition.replicas.map(\.rawValue),

@@ -24,6 +24,7 @@ struct SnapshotQueries {
         snapshot.connection = connection
         snapshot.brokers = BrokerQueries(session: session, clusterID: cluster.clusterID)
             .brokers(cluster.nodes)
+        ControllerQueries(session: session).probe(&snapshot)
         let samples = SampleQueries(session: session)
         snapshot.now = try samples.takeSample(&snapshot.brokers)
         snapshot.topics = topics(Set(snapshot.now.partitions.keys.map(\.topic)))
@@ -36,7 +37,8 @@ struct SnapshotQueries {
         snapshot.ages = ages(snapshot)
         snapshot.transactions = transactions(snapshot)
         fetchMetrics(&snapshot.brokers)
-        snapshot.certificates = certificates(snapshot)
+        snapshot.certificates = CertificateQueries(session: session, usesTLS: usesTLS)
+            .certificates(snapshot)
         snapshot.gaps = session.gaps
         return snapshot
     }
@@ -127,7 +129,7 @@ struct SnapshotQueries {
             .mapValues { $0.offset?.rawValue }
     }
 
-    // MARK: Transactions, certificates, metrics
+    // MARK: Transactions and metrics
 
     private func transactions(
         _ snapshot: ClusterSnapshot
@@ -157,31 +159,6 @@ struct SnapshotQueries {
                     brokers[index], at: metrics[brokers[index].id])
             } catch {
                 session.recordGap(.metrics, "broker \(brokers[index].id)", error.reason)
-            }
-        }
-    }
-
-    private func certificates(_ snapshot: ClusterSnapshot) -> [ClusterSnapshot.Certificate] {
-        guard usesTLS else {
-            for broker in snapshot.reachableBrokers {
-                let hidden = ListenerText.all(broker.settings).filter {
-                    $0.securityProtocol.hasSuffix("SSL")
-                }
-                guard !hidden.isEmpty else { continue }
-                let reason =
-                    "this connection does not use TLS; connect to "
-                    + "\(Formatting.list(hidden.map(\.text))) to check the certificate"
-                session.recordGap(.certificates, "broker \(broker.id)", reason)
-            }
-            return []
-        }
-        return snapshot.reachableBrokers.compactMap { broker in
-            do throws(QueryError) {
-                return .init(
-                    address: broker.address, end: try CertificateQuery.end(at: broker.address))
-            } catch {
-                session.recordGap(.certificates, "broker \(broker.id)", error.reason)
-                return nil
             }
         }
     }

@@ -154,8 +154,10 @@ enum ConsoleConsumerTool: Tool {
         let cluster = try AdminSession(servers: servers, properties, id: "console-consumer")
         defer { cluster.close() }
         let names = try cluster.call { try await $0.listTopics(includingInternal: true) }
+        let includesInternal =
+            properties["exclude.internal.topics"]?.trimmed.lowercased() == "false"
         let found = names.map(\.name).filter {
-            pattern.matches($0) && !InternalTopics.names.contains($0)
+            pattern.matches($0) && (includesInternal || !InternalTopics.names.contains($0))
         }
         guard !found.isEmpty else { throw Failure("No topic matches --include '\(text)'.") }
         return found

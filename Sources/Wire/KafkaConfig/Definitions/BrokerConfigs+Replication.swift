@@ -1,81 +1,82 @@
 extension BrokerConfigs {
     /// Keys of replication and leader election.
     static let replication: [ConfigDefinition] = [
-        define(
+        irrelevant(
             "controller.socket.timeout.ms", .int, "30000", .any, .medium, .readOnly,
             "Socket timeout in milliseconds between the controller and a broker."),
-        define(
+        implemented(
             "default.replication.factor", .int, "1", .any, .medium, .readOnly,
             "Default replication factor of a new topic."),
-        define(
+        implemented(
             "replica.lag.time.max.ms", .long, "30000", .any, .high, .readOnly,
             "Milliseconds that a follower may lag behind the leader before it is removed from the "
                 + "ISR."),
-        define(
+        implemented(
             "replica.socket.timeout.ms", .int, "30000", .any, .high, .readOnly,
             "Milliseconds that a follower waits for a fetch response."),
-        define(
+        irrelevant(
             "replica.socket.receive.buffer.bytes", .int, "65536", .any, .high, .readOnly,
             "Socket receive buffer (SO_RCVBUF) of replication connections, in bytes."),
-        define(
+        implemented(
             "replica.fetch.max.bytes", .int, "1048576", .atLeast(0), .medium, .readOnly,
             "Maximum bytes per partition in a follower's fetch."),
-        define(
+        implemented(
             "replica.fetch.wait.max.ms", .int, "500", .any, .high, .readOnly,
             "Maximum milliseconds that a follower's fetch waits at the leader for new data."),
-        define(
+        implemented(
             "replica.fetch.backoff.ms", .int, "1000", .atLeast(0), .medium, .readOnly,
             "Milliseconds that a follower backs off after a fetch error."),
-        define(
+        implemented(
             "replica.fetch.min.bytes", .int, "1", .any, .high, .readOnly,
             "Minimum bytes that a follower's fetch waits for."),
-        define(
+        implemented(
             "replica.fetch.response.max.bytes", .int, "10485760", .atLeast(0), .medium, .readOnly,
             "Maximum bytes in a fetch response to a follower."),
-        define(
+        implemented(
             "num.replica.fetchers", .int, "1", .atLeast(1), .high, .clusterWide,
             "Number of replica fetchers per source broker."),
-        define(
+        implemented(
             "replica.high.watermark.checkpoint.interval.ms", .long, "5000", .any, .high, .readOnly,
             "Milliseconds between updates of the high watermark checkpoint."),
-        define(
+        irrelevant(
             "fetch.purgatory.purge.interval.requests", .int, "1000", .any, .medium, .readOnly,
             "Number of completed requests after which the fetch purgatory is purged."),
-        define(
+        irrelevant(
             "producer.purgatory.purge.interval.requests", .int, "1000", .any, .medium, .readOnly,
             "Number of completed requests after which the producer purgatory is purged."),
-        define(
+        irrelevant(
             "delete.records.purgatory.purge.interval.requests", .int, "1", .any, .medium, .readOnly,
             "Number of completed requests after which the DeleteRecords purgatory is purged."),
-        define(
+        implemented(
             "auto.leader.rebalance.enable", .boolean, "true", .any, .high, .readOnly,
             "Moves leadership back to preferred replicas automatically."),
-        define(
+        implemented(
             "leader.imbalance.check.interval.seconds", .long, "300", .atLeast(1), .high, .readOnly,
             "Seconds between checks for partitions that are not led by their preferred replica."),
-        hidden(
+        implemented(
             "unclean.leader.election.interval.ms", .long, "300000", .atLeast(1), .medium, .readOnly,
-            "Milliseconds between checks for partitions that need an unclean leader election."),
-        define(
+            "Milliseconds between checks for partitions that need an unclean leader election."
+        ).hidden,
+        implemented(
             "unclean.leader.election.enable", .boolean, "false", .any, .high, .clusterWide,
             "Allows a replica outside the ISR to become leader as a last resort, which may lose "
                 + "records."
         ),
-        define(
+        implemented(
             "security.inter.broker.protocol", .string, "PLAINTEXT", .oneOf(SecurityProtocol.names),
             .medium, .readOnly,
             "Security protocol between brokers. It cannot be set together with "
                 + "`inter.broker.listener.name`."),
-        define(
+        implemented(
             "inter.broker.listener.name", .string, nil, .any, .medium, .readOnly,
             "Listener for traffic between brokers. It cannot be set together with "
                 + "`security.inter.broker.protocol`."
         ),
-        define(
+        implemented(
             "replica.selector.class", .string, nil, .any, .medium, .readOnly,
-            "Class that selects the replica that a consumer fetches from. The default is the "
-                + "leader."),
-        define(
+            "Class that selects the replica that a consumer fetches from. Only Kafka's "
+                + "`RackAwareReplicaSelector` has an effect; the default is the leader."),
+        irrelevant(
             "follower.fetch.last.tiered.offset.enable", .boolean, "false", .any, .medium,
             .clusterWide,
             "Lets an empty follower start replicating after the last tiered offset (KIP-1023)."),

@@ -64,10 +64,12 @@ public struct ConfigDefinition: Sendable, Equatable {
     public let importance: ConfigImportance
     /// The scope in which the key can be updated dynamically.
     public let scope: ConfigScope
+    /// Whether the key takes effect, is ignored, or is restricted to its default.
+    public let keyClass: ConfigClass
     /// A one-sentence description, including units.
     public let documentation: String
     /// Whether DescribeConfigs omits the key unless it is set.
-    public let isInternal: Bool
+    public private(set) var isInternal = false
 }
 
 extension ConfigDefinition {
@@ -78,8 +80,15 @@ extension ConfigDefinition {
     ) {
         self.init(
             name: name, type: type, defaultValue: defaultValue, validValues: validValues,
-            importance: importance, scope: .resource, documentation: documentation,
-            isInternal: false)
+            importance: importance, scope: .resource, keyClass: .implemented,
+            documentation: documentation)
+    }
+
+    /// The same definition as an internal key.
+    var hidden: ConfigDefinition {
+        var definition = self
+        definition.isInternal = true
+        return definition
     }
 
     /// Whether the key can only be set in the file, on the command line or in the environment.
@@ -89,22 +98,51 @@ extension ConfigDefinition {
     public var isSensitive: Bool { type == .password }
 }
 
-/// Creates the definition of a public key. The arguments are unlabeled to keep the tables readable.
+/// Defines a key that takes effect as in Apache Kafka. The arguments are unlabeled to keep the
+/// tables readable.
+func implemented(
+    _ name: String, _ type: ConfigType, _ defaultValue: String?, _ validValues: ValidValues,
+    _ importance: ConfigImportance, _ scope: ConfigScope, _ documentation: String
+) -> ConfigDefinition {
+    ConfigDefinition(
+        name: name, type: type, defaultValue: defaultValue, validValues: validValues,
+        importance: importance, scope: scope, keyClass: .implemented,
+        documentation: documentation)
+}
+
+/// Defines a key that is accepted and has no effect.
+func irrelevant(
+    _ name: String, _ type: ConfigType, _ defaultValue: String?, _ validValues: ValidValues,
+    _ importance: ConfigImportance, _ scope: ConfigScope, _ documentation: String
+) -> ConfigDefinition {
+    ConfigDefinition(
+        name: name, type: type, defaultValue: defaultValue, validValues: validValues,
+        importance: importance, scope: scope, keyClass: .irrelevant,
+        documentation: documentation)
+}
+
+/// Defines a key for which only the default and the values in `accepts` are allowed.
+///
+/// - Parameter instead: the alternative, as a sentence without its period.
+func unsupported(
+    _ name: String, _ type: ConfigType, _ defaultValue: String?, _ validValues: ValidValues,
+    _ importance: ConfigImportance, _ scope: ConfigScope, _ documentation: String,
+    instead: String, accepts: [String] = []
+) -> ConfigDefinition {
+    ConfigDefinition(
+        name: name, type: type, defaultValue: defaultValue, validValues: validValues,
+        importance: importance, scope: scope,
+        keyClass: .unsupported(instead: instead, accepts: accepts),
+        documentation: documentation)
+}
+
+/// Defines a TLS or SASL key, whose reader rejects the values that it does not support.
 func define(
     _ name: String, _ type: ConfigType, _ defaultValue: String?, _ validValues: ValidValues,
     _ importance: ConfigImportance, _ scope: ConfigScope, _ documentation: String
 ) -> ConfigDefinition {
     ConfigDefinition(
         name: name, type: type, defaultValue: defaultValue, validValues: validValues,
-        importance: importance, scope: scope, documentation: documentation, isInternal: false)
-}
-
-/// Creates the definition of an internal key.
-func hidden(
-    _ name: String, _ type: ConfigType, _ defaultValue: String?, _ validValues: ValidValues,
-    _ importance: ConfigImportance, _ scope: ConfigScope, _ documentation: String
-) -> ConfigDefinition {
-    ConfigDefinition(
-        name: name, type: type, defaultValue: defaultValue, validValues: validValues,
-        importance: importance, scope: scope, documentation: documentation, isInternal: true)
+        importance: importance, scope: scope, keyClass: .implemented,
+        documentation: documentation)
 }

@@ -2,89 +2,96 @@
 public enum GroupConfigs {
     /// Every key, internal ones included.
     public static let all: [ConfigDefinition] = [
-        define(
+        implemented(
             "consumer.session.timeout.ms", .int, "45000", .atLeast(1), .medium, .resource,
             "Milliseconds without a heartbeat after which a member is removed."),
-        define(
+        implemented(
             "consumer.heartbeat.interval.ms", .int, "5000", .atLeast(1), .medium, .resource,
             "Milliseconds between heartbeats of a member."),
-        define(
+        implemented(
             "consumer.assignment.interval.ms", .int, "1000", .atLeast(0), .medium, .resource,
             "Minimum milliseconds between assignment updates."),
-        hidden(
+        irrelevant(
             "consumer.assignor.offload.enable", .boolean, "true", .any, .medium, .resource,
-            "Computes assignments on a background thread."),
-        define(
+            "Computes assignments on a background thread."
+        ).hidden,
+        irrelevant(
             "share.session.timeout.ms", .int, "45000", .atLeast(1), .medium, .resource,
             "Milliseconds without a heartbeat after which a member is removed."),
-        define(
+        irrelevant(
             "share.heartbeat.interval.ms", .int, "5000", .atLeast(1), .medium, .resource,
             "Milliseconds between heartbeats of a member."),
-        define(
+        irrelevant(
             "share.record.lock.duration.ms", .int, "30000", .atLeast(1000), .medium, .resource,
             "Milliseconds that a member holds the lock on an acquired record."),
-        define(
+        irrelevant(
             "share.delivery.count.limit", .int, "5", .atLeast(2), .medium, .resource,
             "Maximum number of delivery attempts for a record."),
-        define(
+        irrelevant(
             "share.partition.max.record.locks", .int, "2000", .atLeast(100), .medium, .resource,
             "Maximum number of record locks per share partition."),
-        define(
+        irrelevant(
             "share.auto.offset.reset", .string, "latest", .shareOffsetReset, .medium, .resource,
             "Initial offset of a share partition: `earliest`, `latest`, or `by_duration:` "
                 + "followed by an ISO 8601 duration."
         ),
-        define(
+        irrelevant(
             "share.isolation.level", .string, "read_uncommitted",
             .oneOf(["read_committed", "read_uncommitted"]), .medium, .resource,
             "Whether records of open and aborted transactions are delivered."),
-        define(
+        irrelevant(
             "share.renew.acknowledge.enable", .boolean, "true", .any, .medium, .resource,
             "Allows members to renew the lock on a record."),
-        define(
+        irrelevant(
             "share.assignment.interval.ms", .int, "1000", .atLeast(0), .medium, .resource,
             "Minimum milliseconds between assignment updates."),
-        hidden(
+        irrelevant(
             "share.assignor.offload.enable", .boolean, "true", .any, .medium, .resource,
-            "Computes assignments on a background thread."),
-        define(
+            "Computes assignments on a background thread."
+        ).hidden,
+        implemented(
             "streams.session.timeout.ms", .int, "45000", .atLeast(1), .medium, .resource,
             "Milliseconds without a heartbeat after which a member is removed."),
-        define(
+        implemented(
             "streams.heartbeat.interval.ms", .int, "5000", .atLeast(1), .medium, .resource,
             "Milliseconds between heartbeats of a member."),
-        define(
+        implemented(
             "streams.num.standby.replicas", .int, "0", .atLeast(0), .medium, .resource,
             "Number of standby replicas for each task."),
-        define(
+        implemented(
             "streams.initial.rebalance.delay.ms", .int, "3000", .atLeast(0), .medium, .resource,
             "Milliseconds that a new group waits for more members before its first rebalance."),
-        define(
+        implemented(
             "streams.assignment.interval.ms", .int, "1000", .atLeast(0), .medium, .resource,
             "Minimum milliseconds between assignment updates."),
-        hidden(
+        irrelevant(
             "streams.assignor.offload.enable", .boolean, "true", .any, .medium, .resource,
-            "Computes assignments on a background thread."),
-        hidden(
+            "Computes assignments on a background thread."
+        ).hidden,
+        implemented(
             "streams.task.offset.interval.ms", .int, "60000", .atLeast(1), .medium, .resource,
-            "Milliseconds between a member's reports of its tasks' changelog offsets."),
-        hidden(
+            "Milliseconds between a member's reports of its tasks' changelog offsets."
+        ).hidden,
+        irrelevant(
             "streams.num.warmup.replicas", .int, "2", .atLeast(0), .medium, .resource,
-            "Maximum number of concurrent warm-up tasks."),
-        define(
+            "Maximum number of concurrent warm-up tasks."
+        ).hidden,
+        implemented(
             "streams.rack.aware.assignment.tags", .list, "", .list(of: [], allowsEmpty: true), .low,
             .resource,
             "Client tag keys used to spread standby replicas across racks."),
-        hidden(
+        implemented(
             "streams.acceptable.recovery.lag", .long, "10000", .atLeast(0), .medium, .resource,
-            "Maximum changelog lag, in offsets, at which a client counts as caught up on a task."),
-        define(
+            "Maximum changelog lag, in offsets, at which a client counts as caught up on a task."
+        ).hidden,
+        unsupported(
             "streams.assignor.name", .string, nil, .any, .medium, .resource,
-            "Assignor of this group, one of `group.streams.assignors`."),
-        define(
+            "Assignor of this group, one of `group.streams.assignors`.",
+            instead: "Use the `sticky` assignor", accepts: ["sticky"]),
+        irrelevant(
             "errors.deadletterqueue.topic.name", .string, "", .any, .medium, .resource,
             "Dead-letter topic of this share group; empty for none (KIP-1191)."),
-        define(
+        irrelevant(
             "errors.deadletterqueue.copy.record.enable", .boolean, "false", .any, .medium,
             .resource,
             "Copies the original key, value and headers into the dead-letter record (KIP-1191)."),

@@ -2,139 +2,142 @@
 public enum TopicConfigs {
     /// Every key, internal ones included.
     public static let all: [ConfigDefinition] = [
-        define(
+        implemented(
             "segment.bytes", .int, "1073741824", .atLeast(1048576), .medium, .resource,
             "Size in bytes at which the active segment is rolled."),
-        define(
+        implemented(
             "segment.ms", .long, "604800000", .atLeast(1), .medium, .resource,
             "Milliseconds after which the active segment is rolled even if it is not full."),
-        define(
+        implemented(
             "segment.jitter.ms", .long, "0", .atLeast(0), .medium, .resource,
             "Maximum random milliseconds subtracted from `segment.ms`, so that segments do not "
                 + "all roll at once."
         ),
-        define(
+        implemented(
             "segment.index.bytes", .int, "10485760", .atLeast(4), .medium, .resource,
             "Maximum size in bytes of each offset index and time index file."),
-        define(
+        irrelevant(
             "flush.messages", .long, "9223372036854775807", .atLeast(1), .medium, .resource,
-            "Number of records after which the log is synced to disk. With "
-                + "`martlet.durability=flushed`, every acknowledged batch is synced regardless."
+            "Number of records after which Kafka syncs the log. Martlet syncs all records; with "
+                + "`martlet.durability=replicated`, only the default is accepted."
         ),
-        define(
+        irrelevant(
             "flush.ms", .long, "9223372036854775807", .atLeast(0), .medium, .resource,
-            "Maximum milliseconds before a record is synced to disk."),
-        define(
+            "Maximum milliseconds before Kafka syncs a record. It is treated like `flush.messages`."
+        ),
+        implemented(
             "retention.bytes", .long, "-1", .any, .medium, .resource,
             "Maximum size in bytes of a partition before its oldest segments are deleted; -1 for "
                 + "no limit."),
-        define(
+        implemented(
             "retention.ms", .long, "604800000", .atLeast(-1), .medium, .resource,
             "Age in milliseconds at which segments are deleted; -1 for no limit."),
-        define(
+        implemented(
             "max.message.bytes", .int, "1048588", .atLeast(0), .medium, .resource,
             "Maximum size in bytes of a record batch, after compression."),
-        define(
+        implemented(
             "index.interval.bytes", .int, "4096", .atLeast(0), .medium, .resource,
             "Bytes of log data between index entries."),
-        define(
+        implemented(
             "delete.retention.ms", .long, "86400000", .atLeast(0), .medium, .resource,
             "Milliseconds that a compacted topic retains tombstones."),
-        define(
+        implemented(
             "min.compaction.lag.ms", .long, "0", .atLeast(0), .medium, .resource,
             "Minimum milliseconds that a record stays uncompacted."),
-        define(
+        implemented(
             "max.compaction.lag.ms", .long, "9223372036854775807", .atLeast(1), .medium, .resource,
             "Maximum milliseconds before a record becomes eligible for compaction."),
-        define(
+        implemented(
             "file.delete.delay.ms", .long, "60000", .atLeast(0), .medium, .resource,
             "Milliseconds between removing a segment from the log and deleting its files."),
-        define(
+        implemented(
             "min.cleanable.dirty.ratio", .double, "0.5", .realBetween(0, 1), .medium, .resource,
             "Minimum fraction of a log that must be uncompacted before compaction starts."),
-        define(
+        implemented(
             "cleanup.policy", .list, "delete", .list(of: ["compact", "delete"], allowsEmpty: true),
             .medium, .resource,
             "Cleanup policy for old segments: `delete`, `compact`, both, or empty for neither."),
-        define(
+        implemented(
             "unclean.leader.election.enable", .boolean, "false", .any, .medium, .resource,
             "Allows a replica outside the ISR to become leader as a last resort, which may lose "
                 + "records."
         ),
-        define(
+        implemented(
             "min.insync.replicas", .int, "1", .atLeast(1), .medium, .resource,
             "Minimum number of in-sync replicas required to accept a write with `acks=all`."),
-        define(
+        implemented(
             "compression.type", .string, "producer",
             .oneOf(["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"]), .medium,
             .resource,
             "Compression codec of stored batches; `producer` keeps the producer's codec."),
-        define(
+        implemented(
             "compression.gzip.level", .int, "-1", .gzipLevel, .medium, .resource,
             "Compression level used when `compression.type` is gzip."),
-        define(
+        implemented(
             "compression.lz4.level", .int, "9", .between(1, 17), .medium, .resource,
             "Compression level used when `compression.type` is lz4."),
-        define(
+        implemented(
             "compression.zstd.level", .int, "3", .between(-131072, 22), .medium, .resource,
             "Compression level used when `compression.type` is zstd."),
-        define(
+        irrelevant(
             "preallocate", .boolean, "false", .any, .medium, .resource,
             "Preallocates the disk space of a new segment."),
-        define(
+        implemented(
             "message.timestamp.type", .string, "CreateTime",
             .oneOf(["CreateTime", "LogAppendTime"]), .medium, .resource,
             "Whether a record's timestamp is set by the producer (`CreateTime`) or by the broker "
                 + "(`LogAppendTime`)."),
-        define(
+        implemented(
             "message.timestamp.before.max.ms", .long, "9223372036854775807", .atLeast(0), .medium,
             .resource,
             "Maximum milliseconds that a record's timestamp may be earlier than the broker's "
                 + "clock."),
-        define(
+        implemented(
             "message.timestamp.after.max.ms", .long, "3600000", .atLeast(0), .medium, .resource,
             "Maximum milliseconds that a record's timestamp may be later than the broker's clock."),
-        define(
+        implemented(
             "leader.replication.throttled.replicas", .list, "", .throttledReplicas, .medium,
             .resource,
             "Replicas throttled on the leader's side, as partition:broker pairs or `*`."),
-        define(
+        implemented(
             "follower.replication.throttled.replicas", .list, "", .throttledReplicas, .medium,
             .resource,
             "Replicas throttled on the follower's side, as partition:broker pairs or `*`."),
-        define(
+        unsupported(
             "remote.storage.enable", .boolean, "false", .any, .medium, .resource,
-            "Enables tiered storage for the topic. Not supported: `true` is rejected."),
-        define(
+            "Enables tiered storage for the topic.",
+            instead: "Keep all records on the brokers' disks"),
+        irrelevant(
             "local.retention.ms", .long, "-2", .atLeast(-2), .medium, .resource,
             "Age in milliseconds at which uploaded segments are deleted from local disk; -2 uses "
                 + "`retention.ms`."
         ),
-        define(
+        irrelevant(
             "local.retention.bytes", .long, "-2", .atLeast(-2), .medium, .resource,
             "Maximum bytes kept on local disk before uploaded segments are deleted from it; -2 "
                 + "uses `retention.bytes`."),
-        define(
+        irrelevant(
             "remote.log.copy.disable", .boolean, "false", .any, .medium, .resource,
             "Stops uploads to remote storage and keeps the remote data readable."),
-        define(
+        irrelevant(
             "remote.copy.lag.ms", .long, "0", .atLeast(-1), .medium, .resource,
             "Milliseconds after its last record at which a rolled segment may be uploaded; 0 for "
                 + "immediately, -1 to use the local retention (KIP-1241)."
         ),
-        define(
+        irrelevant(
             "remote.copy.lag.bytes", .long, "-1", .atLeast(-1), .medium, .resource,
             "Bytes of newer log data after which a rolled segment may be uploaded; 0 for "
                 + "immediately, -1 to use the local retention (KIP-1241)."
         ),
-        define(
+        irrelevant(
             "remote.log.delete.on.disable", .boolean, "false", .any, .medium, .resource,
             "Deletes the remote data when tiered storage is turned off for the topic."),
-        define(
+        irrelevant(
             "errors.deadletterqueue.group.enable", .boolean, "false", .any, .medium, .resource,
             "Allows share groups to use this topic as their dead-letter queue (KIP-1191)."),
-        hidden(
+        implemented(
             "internal.segment.bytes", .int, nil, .any, .medium, .resource,
-            "Segment size for tests, exempt from the minimum of `segment.bytes`."),
+            "Segment size for tests, exempt from the minimum of `segment.bytes`."
+        ).hidden,
     ]
 }

@@ -5,6 +5,21 @@ import Testing
 
 /// Tests the metrics of the metadata quorum.
 @Suite struct QuorumMeasureTests {
+    /// A voter remembers its leader's id for as long as no election succeeds.
+    @Test func nodesReportLosingAndRegainingTheController() throws {
+        let cluster = try TestCluster()
+        try cluster.runUntilServing()
+        func count() -> Int { [1, 2, 3].count { cluster[$0].controller.report().hasController } }
+        try cluster.run { count() == 3 }
+        cluster.isolated = [1, 2, 3]
+        try cluster.run { count() == 0 }
+        let end = cluster.clock.now.monotonicMs + 10_000
+        try cluster.run { count() > 0 || cluster.clock.now.monotonicMs >= end }
+        #expect(count() == 0)
+        cluster.isolated = []
+        try cluster.run { count() == 3 }
+    }
+
     @Test func leaderReportsCommitLatency() throws {
         let cluster = try TestCluster()
         try cluster.runUntilServing()

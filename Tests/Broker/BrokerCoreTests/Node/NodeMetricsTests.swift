@@ -30,6 +30,28 @@ import Testing
 
     private let traffic = "kafka_server_brokertopicmetrics_"
 
+    @Test func countsTheErrorOfEachItem() throws {
+        let node = try TestNode()
+        let client = node.connect()
+        _ = try client.call(
+            CreateTopicsRequest(
+                topics: ["a/b", "c/d", "good"].map {
+                    .init(name: $0, numPartitions: 1, replicationFactor: 1)
+                }, timeoutMs: 30_000))
+        _ = try client.call(
+            ListOffsetsRequest(
+                replicaID: -1,
+                topics: [.init(name: "none", partitions: [.init(partitionIndex: 0)])]))
+        let found = samples(node)
+        func errors(_ request: String, _ error: String) -> Double? {
+            found[
+                "kafka_network_requestmetrics_errors_total"
+                    + "{request=\"\(request)\",error=\"\(error)\"}"]
+        }
+        #expect(errors("CreateTopics", "INVALID_TOPIC_EXCEPTION") == 2)
+        #expect(errors("ListOffsets", "UNKNOWN_TOPIC_OR_PARTITION") == 1)
+    }
+
     @Test func countsClientTraffic() throws {
         let node = try TestNode(loops: 2)
         let client = node.connect()

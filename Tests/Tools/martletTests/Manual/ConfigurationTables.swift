@@ -1,27 +1,30 @@
-import KafkaProtocol
-import MartletServer
-
-@testable import BrokerCore
 @testable import KafkaConfig
 
 /// The tables of docs/reference/configuration.md, made from the definitions that the node reads.
 enum ConfigurationTables {
     /// All tables, keyed by their name in the page.
     static var all: [String: String] {
-        var tables: [String: String] = [
-            "topic": table(TopicConfigs.all, serves: servesTopicKey),
-            "group": table(GroupConfigs.all, serves: servesGroupKey),
-            "client-metrics": table(ClientMetricsConfigs.all) { _ in
-                serves(.getTelemetrySubscriptions)
-            },
-        ]
-        for (name, definitions) in brokerTables {
-            tables[name] = table(definitions) { ImplementedKeys.all.contains($0.name) }
+        var tables: [String: String] = [:]
+        for (name, definitions) in serverTables { tables[name] = table(definitions) }
+        let security = ClientKeys.security.filter {
+            $0.keyClass != BrokerConfigs.definition($0.name)?.keyClass
+        }
+        for (name, definitions) in clientTables + [("client-security", security)] {
+            tables[name] = table(definitions, showsChanges: false)
         }
         return tables
     }
 
-    private static let brokerTables = [
+    private static let clientTables = [
+        ("clients", ClientKeys.common),
+        ("producer", ClientKeys.recordClients + ClientKeys.producerOnly),
+        ("consumer", ClientKeys.recordClients + ClientKeys.consumerOnly),
+        ("admin", ClientKeys.adminOnly),
+    ].map { name, definitions in (name, definitions.sorted { $0.name < $1.name }) }
+
+    private static let serverTables = [
+        ("topic", TopicConfigs.all), ("group", GroupConfigs.all),
+        ("client-metrics", ClientMetricsConfigs.all),
         ("martlet", BrokerConfigs.martlet), ("node", BrokerConfigs.node),
         ("network", BrokerConfigs.network), ("log", BrokerConfigs.log),
         ("replication", BrokerConfigs.replication), ("groups", BrokerConfigs.groups),
@@ -32,19 +35,29 @@ enum ConfigurationTables {
     ]
 
     private static func table(
-        _ definitions: [ConfigDefinition], serves: (ConfigDefinition) -> Bool
+        _ definitions: [ConfigDefinition], showsChanges: Bool = true
     ) -> String {
-        var text = "| key | type | default | served | at run time | meaning |\n"
-        text += "|---|---|---|---|---|---|\n"
-        for definition in definitions where !definition.isInternal {
+        var text =
+            "| key | type | default | class |\(showsChanges ? " at run time |" : "") meaning |\n"
+        text += "|---|---|---|---|\(showsChanges ? "---|" : "")---|\n"
+        for definition in definitions {
+            let (name, note) = keyClass(of: definition)
             let cells = [
-                "`\(definition.name)`", type(of: definition), defaultValue(of: definition),
-                serves(definition) ? "yes" : "no", change(of: definition),
-                definition.documentation,
+                "`\(definition.name)`" + (definition.isInternal ? " (internal)" : ""),
+                type(of: definition), defaultValue(of: definition), name,
+                showsChanges ? change(of: definition) : nil, definition.documentation + note,
             ]
-            text += "| " + cells.map(escape).joined(separator: " | ") + " |\n"
+            text += "| " + cells.compactMap(\.self).map(escape).joined(separator: " | ") + " |\n"
         }
         return text
+    }
+
+    private static func keyClass(of definition: ConfigDefinition) -> (name: String, note: String) {
+        switch definition.keyClass {
+        case .implemented: ("implemented", "")
+        case .irrelevant: ("irrelevant", "")
+        case .unsupported(let instead, _): ("unsupported", " \(instead).")
+        }
     }
 
     private static func type(of definition: ConfigDefinition) -> String {
@@ -73,29 +86,6 @@ enum ConfigurationTables {
             guard BrokerConfigs.changeEffect(definition.name) == .atOnce else { return "no" }
             return definition.scope == .perBroker ? "one broker" : "yes"
         }
-    }
-
-    /// A topic key is served if the broker key for its default is. Some topic keys have no such
-    /// broker key.
-    private static func servesTopicKey(_ definition: ConfigDefinition) -> Bool {
-        let synonyms = TopicConfigs.synonyms(definition.name)
-        guard synonyms.isEmpty else {
-            return synonyms.contains { ImplementedKeys.all.contains($0.name) }
-        }
-        return definition.name.hasSuffix(".replication.throttled.replicas")
-    }
-
-    /// A group key is served if its group type is.
-    private static func servesGroupKey(_ definition: ConfigDefinition) -> Bool {
-        switch definition.name.prefix(while: { $0 != "." }) {
-        case "consumer": serves(.consumerGroupHeartbeat)
-        case "streams": serves(.streamsGroupHeartbeat)
-        default: serves(.shareGroupHeartbeat)
-        }
-    }
-
-    private static func serves(_ key: APIKey) -> Bool {
-        API.served(on: .broker).contains { $0.key == key }
     }
 
     private static func escape(_ cell: String) -> String {

@@ -94,8 +94,9 @@ extension NodeController {
             publish()
         }
         guard !run.delta.isEmpty else { return }
-        counts.note(
+        let isrChanges = counts.note(
             run.delta, before: before, after: controller.image, node: options.nodeID.rawValue)
+        for change in isrChanges { environment.report(.replication(change)) }
         lingering.note(
             run.delta.brokers, before: before, after: controller.image, now: clock().monotonicMs)
         apply(run.delta, since: before)

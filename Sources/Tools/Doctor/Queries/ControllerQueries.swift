@@ -1,0 +1,76 @@
+import KafkaProtocol
+import KafkaText
+import MartletClient
+import NIOCore
+import NIOPosix
+import ToolSupport
+
+/// Finds out which brokers reach an active controller.
+struct ControllerQueries {
+    let session: TolerantSession
+
+    /// Sends DescribeQuorum to every reachable broker, which forwards it to the active controller.
+    /// If none gets a response, probes the controllers' addresses.
+    func probe(_ snapshot: inout ClusterSnapshot) {
+        let ids = snapshot.reachableBrokers.map(\.id)
+        let results = session.call(.quorum) { admin in
+            await withTaskGroup(of: (Int32, Bool?).self) { group in
+                for id in ids {
+                    group.addTask { (id, await Self.reachesController(id, admin)) }
+                }
+                var results: [Int32: Bool] = [:]
+                for await (id, result) in group { results[id] = result }
+                return results
+            }
+        }
+        for index in snapshot.brokers.indices {
+            snapshot.brokers[index].reachesController = results?[snapshot.brokers[index].id]
+        }
+        guard snapshot.isQuorumLost, let broker = snapshot.reachableBrokers.first else { return }
+        session.recordGap(.quorum, "", "no controller is active")
+        snapshot.unreachableControllers = Self.unreachable(
+            broker.controllers.map(\.address).filter { broker.isVisible($0) })
+    }
+
+    /// Returns `nil` if the outcome proves nothing, as when the request is denied.
+    private static func reachesController(_ broker: Int32, _ admin: Admin) async -> Bool? {
+        let request = DescribeQuorumRequest(
+            topics: [.init(topicName: "__cluster_metadata", partitions: [.init(partitionIndex: 0)])]
+        )
+        do throws(ClientError) {
+            let response = try await admin.send(request, to: .broker(BrokerID(broker))).response
+            let codes =
+                [response.errorCode] + response.topics.flatMap(\.partitions).map(\.errorCode)
+            if codes.allSatisfy({ $0 == 0 }) { return true }
+            return codes.contains(KafkaError.requestTimedOut.rawValue) ? false : nil
+        } catch {
+            if case .timedOut = error { return false }
+            return nil
+        }
+    }
+
+    /// Returns the addresses that do not accept a TCP connection within 5 s.
+    private static func unreachable(_ addresses: [String]) -> [String] {
+        let attempts = addresses.compactMap { text in
+            (try? BrokerAddress.list(text).first).map { address in
+                let channel = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+                    .connectTimeout(.seconds(5))
+                    .connect(host: address.host, port: Int(address.port))
+                return (text, channel.flatMap { $0.close() })
+            }
+        }
+        return attempts.filter { (try? $0.1.wait()) == nil }.map(\.0)
+    }
+}
+
+extension ClusterSnapshot.Broker {
+    /// Returns whether a `host:port` in the broker's configs means the same on this machine. A
+    /// loopback address does only if the broker runs here.
+    func isVisible(_ text: String) -> Bool {
+        guard let other = try? BrokerAddress.list(text).first,
+            let own = try? BrokerAddress.list(address).first
+        else { return false }
+        return !HostPort(host: other.host, port: Int(other.port)).isLoopback
+            || HostNames.isLocal(own.host)
+    }
+}

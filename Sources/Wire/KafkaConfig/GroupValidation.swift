@@ -1,0 +1,113 @@
+import KafkaText
+
+/// The rules between the group configs of a group and those of its broker.
+extension GroupConfigs {
+    private static let groupTypes = ["consumer", "share", "streams"]
+
+    /// Validates all configs of a group: their names, their values, and the broker's bounds, such
+    /// as `group.consumer.min.session.timeout.ms`.
+    ///
+    /// - Throws: `ConfigError` for the first invalid key in name order.
+    public static func validate(
+        _ configs: [String: String], broker: some ConfigValues
+    ) throws(ConfigError) {
+        var numbers: [String: Int64] = [:]
+        for (name, text) in configs.sorted(by: { $0.key < $1.key }) {
+            guard let definition = definition(name) else {
+                throw .unknownKey(name: name, resource: "group")
+            }
+            let value = try definition.parse(text)
+            numbers[name] = value.number
+            let problem =
+                value.number.flatMap { boundsProblem(name, $0, as: name, broker) }
+                ?? textProblem(name, text.javaTrimmed, broker)
+            if let problem { throw .conflict(problem) }
+        }
+        for type in groupTypes {
+            let session = "\(type).session.timeout.ms"
+            let heartbeat = "\(type).heartbeat.interval.ms"
+            guard numbers[session] != nil || numbers[heartbeat] != nil else { continue }
+            try require(
+                numbers[session] ?? broker.number("group." + session)
+                    > numbers[heartbeat] ?? broker.number("group." + heartbeat),
+                "\(session) must be greater than \(heartbeat)")
+        }
+    }
+
+    /// Returns the violations of Apache Kafka's rules by a broker's own group configs.
+    static func problems(ofBroker broker: some ConfigValues) -> [String] {
+        var problems = all.compactMap { definition in
+            let name = "group." + definition.name
+            return broker.numberIfSet(name).flatMap {
+                boundsProblem(definition.name, $0, as: name, broker)
+            }
+        }
+        for type in groupTypes {
+            let session = "group.\(type).session.timeout.ms"
+            let heartbeat = "group.\(type).heartbeat.interval.ms"
+            if broker.number(session) > broker.number(heartbeat) { continue }
+            problems.append("\(session) must be greater than \(heartbeat)")
+        }
+        if broker.number("group.share.max.share.sessions") < broker.number("group.share.max.size") {
+            problems.append("group.share.max.share.sessions must be at least group.share.max.size")
+        }
+        return problems + assignorProblems(broker)
+    }
+
+    private static func assignorProblems(_ broker: some ConfigValues) -> [String] {
+        let builtIn = [
+            ("group.consumer.assignors", ["uniform", "range"]),
+            ("group.share.assignors", ["simple"]),
+        ]
+        let package = "org.apache.kafka.coordinator.group.assignor."
+        return builtIn.flatMap { key, names in
+            let classes = names.map { package + $0 + "assignor" }
+            return broker.list(key).filter {
+                !names.contains($0) && !classes.contains($0.lowercased())
+            }.map {
+                "\(key) lists \($0), which is not a built-in assignor "
+                    + "(\(names.joined(separator: ", "))) and is ignored"
+            }
+        }
+    }
+
+    /// Returns why `number` violates the broker's bounds for the group key `key`, or `nil`.
+    ///
+    /// - Parameter name: the key to name in the message.
+    private static func boundsProblem(
+        _ key: String, _ number: Int64, as name: String, _ broker: some ConfigValues
+    ) -> String? {
+        // Kafka's name for the bound of `streams.num.standby.replicas` omits `num.`.
+        let parts = key.split(separator: ".", maxSplits: 1)
+        guard parts.count == 2 else { return nil }
+        let subject = parts[1].hasPrefix("num.") ? parts[1].dropFirst(4) : parts[1]
+        let low = broker.numberIfSet("group.\(parts[0]).min.\(subject)")
+        let high = broker.numberIfSet("group.\(parts[0]).max.\(subject)")
+        if number >= low ?? number, number <= high ?? number { return nil }
+        return switch (low, high) {
+        case (let low?, let high?): "\(name) must be in the range \(low) to \(high) inclusive."
+        case (let low?, nil): "\(name) must be greater than or equal to \(low)"
+        case (nil, let high): "\(name) must be less than or equal to \(high ?? number)"
+        }
+    }
+
+    private static func textProblem(
+        _ name: String, _ text: String, _ broker: some ConfigValues
+    ) -> String? {
+        switch name {
+        case "streams.rack.aware.assignment.tags":
+            let tags = text.commaSeparated
+            return tags.withoutDuplicates.count == tags.count
+                ? nil : "\(name) must not contain duplicate tag keys."
+        case "streams.assignor.name":
+            let known = broker.list("group.streams.assignors")
+            return known.contains(text)
+                ? nil
+                : "\(name) '\(text)' is not a registered task assignor. Registered assignors are: "
+                    + "[\(known.joined(separator: ", "))]."
+        case "errors.deadletterqueue.topic.name":
+            return text.hasPrefix("__") ? "\(name): DLQ topic name must not start with '__'" : nil
+        default: return nil
+        }
+    }
+}
