@@ -16,8 +16,9 @@ public enum ControllerEvent: Sendable {
                 "fenced broker \(broker) and moved leadership of its partitions: \(reason)",
                 [("broker", "\(broker)"), ("reason", reason)])
         case .heartbeatRefused(let reason):
+            // NOT_CONTROLLER is routine while the quorum elects a leader.
             EventMessage(
-                "heartbeat-refused", .controller, .warn,
+                "heartbeat-refused", .controller, reason == "NOT_CONTROLLER" ? .info : .warn,
                 "the controller rejected this broker's heartbeat: \(reason)", [("reason", reason)])
         case .registrationReplaced(let broker):
             EventMessage(
