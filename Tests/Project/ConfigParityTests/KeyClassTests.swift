@@ -84,7 +84,7 @@ import Testing
 
     @Test(arguments: [
         ["partitioner.class": "org.apache.kafka.clients.producer.RoundRobinPartitioner"],
-        ["interceptor.classes": "com.example.Encrypt"],
+        ["interceptor.classes": "com.example.Encrypt"], ["security.providers": "com.example.Fips"],
         ["transaction.two.phase.commit.enable": "true"],
         ["config.providers": "env", "transactional.id": "${env:ID}"],
     ])

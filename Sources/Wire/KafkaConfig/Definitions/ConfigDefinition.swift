@@ -135,14 +135,3 @@ func unsupported(
         keyClass: .unsupported(instead: instead, accepts: accepts),
         documentation: documentation)
 }
-
-/// Defines a TLS or SASL key, whose reader rejects the values that it does not support.
-func define(
-    _ name: String, _ type: ConfigType, _ defaultValue: String?, _ validValues: ValidValues,
-    _ importance: ConfigImportance, _ scope: ConfigScope, _ documentation: String
-) -> ConfigDefinition {
-    ConfigDefinition(
-        name: name, type: type, defaultValue: defaultValue, validValues: validValues,
-        importance: importance, scope: scope, keyClass: .implemented,
-        documentation: documentation)
-}
