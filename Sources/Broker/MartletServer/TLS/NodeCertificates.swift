@@ -77,7 +77,8 @@ struct NodeCertificates: Sendable {
     {
         listeners.sorted { $0.key < $1.key }.map { name, certificates in
             let contents = certificates.current.contents
-            return (name, contents.identity?.chain ?? [], contents.trusted?.certificates ?? [])
+            let chains = contents.identity?.identities.flatMap(\.chain) ?? []
+            return (name, chains, contents.trusted?.certificates ?? [])
         }
     }
 
