@@ -99,6 +99,7 @@ VALUES = {
 DIFFERENCES = {
     "controller DescribeDelegationToken nobody": {range(1, 4): ["errorCode=0"]},
     "controller DescribeDelegationToken admin": {range(1, 4): ["errorCode=0"]},
+    "controller DescribeUserScramCredentials nobody": {range(1): ["errorCode=31 with message"]},
     "controller DescribeUserScramCredentials admin": {range(1): ["errorCode=0", "results.errorCode=0"]},
     "controller FetchSnapshot admin": {range(2): ["errorCode=0", "topics.partitions.errorCode=98"]},
     "controller Fetch admin": {

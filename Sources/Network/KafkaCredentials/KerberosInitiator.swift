@@ -16,6 +16,9 @@ struct KerberosInitiator: Sendable {
 
     /// Runs the requests to the KDC, which block. It is serial, because they update shared caches.
     private static let queue = DispatchQueue(label: "martlet.kerberos")
+    /// The maximum time in the queue. Without it, the requests of connections that have timed out
+    /// would accumulate while the KDC is unreachable.
+    private static let queueTimeout = Duration.seconds(30)
 
     /// - Throws: `SaslSettingError` if the library is missing or a keytab cannot be read.
     init(
@@ -38,7 +41,11 @@ struct KerberosInitiator: Sendable {
 
     /// Obtains a ticket for the service on `host`, and calls `completion` on another thread.
     func start(for host: String, _ completion: @escaping CredentialSource.Completion) {
+        let deadline = ContinuousClock.now + Self.queueTimeout
         Self.queue.async {
+            guard .now < deadline else {
+                return completion(.failure(.unusableCredentials("the KDC does not respond")))
+            }
             var reasons: [String] = []
             for source in settings.sources {
                 do throws(DataError) {

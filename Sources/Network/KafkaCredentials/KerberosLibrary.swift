@@ -94,7 +94,8 @@ package struct KerberosLibrary: @unchecked Sendable {
     let acquireCredentials: AcquireCredentials
     let releaseCredentials: ReleaseHandle
     let initiate: Initiate
-    /// The object identifiers for `name@REALM` and `service@host`, and the set with only Kerberos 5.
+    /// The object identifiers for `name@REALM` and `service@host`, and the set with only
+    /// Kerberos 5.
     let principalNameType: Handle
     let serviceNameType: Handle
     let kerberosMechanisms: Handle

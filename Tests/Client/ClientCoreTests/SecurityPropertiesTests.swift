@@ -132,6 +132,26 @@ import Testing
         #expect(kerberos.principal == "a@R" && kerberos.serviceName == "kafka")
     }
 
+    @Test func createsKerberosAndTokenSettingsInCode() throws {
+        let all: [SaslSettings] = [
+            .kerberos(principal: "a@R", keytab: "/k"), .kerberos(serviceName: "other"),
+            .delegationToken(.sha256, id: "id", hmac: [0xFF]),
+        ]
+        #expect(all.map(\.mechanism) == [.gssapi, .gssapi, .scramSHA256])
+        let origins = all.compactMap { sasl -> SaslConfiguration.Origin? in
+            if case .configured(let configuration) = sasl { configuration.origin } else { nil }
+        }
+        guard case .settings(.kerberos(let keytab)) = origins[0],
+            case .settings(.kerberos(let cache)) = origins[1],
+            case .settings(.delegationToken(.sha256, "id", "/w==")) = origins[2]
+        else {
+            Issue.record("wrong settings: \(origins)")
+            return
+        }
+        #expect(keytab == .init(serviceName: "kafka", principal: "a@R", sources: [.keytab("/k")]))
+        #expect(cache == .init(serviceName: "other", principal: nil, sources: [.ticketCache(nil)]))
+    }
+
     @Test func readsDelegationToken() throws {
         let jaas = "x.ScramLoginModule required username=id password=hmac tokenauth=TRUE;"
         let found = try credentials(["sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": jaas])

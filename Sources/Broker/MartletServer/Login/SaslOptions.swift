@@ -42,7 +42,7 @@ public struct SaslOptions: Sendable {
                 config.interBrokerListenerName, "sasl.mechanism.inter.broker.protocol", config,
                 properties)
         } catch {
-            // As in Kafka, a dedicated controller needs none: it only probes whether brokers listen.
+            // As in Kafka, a dedicated controller needs none: it only probes the brokers' ports.
             if config.isBroker { throw error }
         }
         if let name = config.controllerListenerNames.first {
