@@ -17,6 +17,12 @@ enum Seeds {
         all.merge(texts.mapValues { $0.map { Array($0.utf8) } }) { $0 + $1 }
         all["sasl"] = saslSeeds
         all["sasl-server"] = saslServerSeeds
+        all["jaas"] = [
+            #"A { m required a="${dir}\101" /* b=c */; n optional; }; // d"#,
+            "x.M required a='b' c=1@2;",
+        ].map { Array($0.utf8) }
+        all["json-web-token"] = ["e30.eyJleHAiOjF9.AA", #"{"exp":9e15,"a":[{"b":"\":"}]}"#]
+            .map { Array($0.utf8) }
         all["quorum-member"] = memberSeeds
         all["client-metrics"] = metricsSeeds
         all["peer-connection"] = peerSeeds
