@@ -76,7 +76,7 @@ package enum CredentialSettings: Sendable {
 
 /// The settings for authenticating with Kerberos: the options of Java's `Krb5LoginModule`.
 package struct KerberosClientSettings: Sendable, Equatable {
-    /// Where the client's ticket-granting ticket comes from.
+    /// The source of the client's ticket-granting ticket.
     package enum Source: Sendable, Equatable {
         /// A ticket cache that `kinit` fills; `nil` for the user's default cache.
         case ticketCache(String?)

@@ -5,6 +5,7 @@ import Testing
 
 @testable import KafkaConnection
 
+/// Tests version negotiation, authentication and the matching of responses, without I/O.
 @Suite struct OutgoingConnectionTests {
     private typealias Connection = OutgoingConnection<String>
     private var connection = Connection(clientID: "me")
