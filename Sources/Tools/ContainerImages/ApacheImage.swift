@@ -11,20 +11,34 @@ enum ApacheImage {
     static let mountedConfig = "/mnt/shared/config/server.properties"
 
     /// Returns the `ssl.*` configs for the stores and password files under `/etc/kafka/secrets`.
-    static func tlsConfigs(_ container: Container) throws(Failure) -> [String: String] {
+    ///
+    /// The scripts read these variables only if the name of an advertised listener ends in `SSL`,
+    /// and those of the trust store only if `KAFKA_SSL_CLIENT_AUTH` enables client certificates.
+    /// They then override other settings. Otherwise, the files that exist are only fallbacks.
+    static func tlsConfigs(
+        _ container: Container
+    ) throws(Failure) -> (overrides: [String: String], fallbacks: [String: String]) {
         let secrets = container.root + "/etc/kafka/secrets/"
-        var configs: [String: String] = [:]
-        for store in ["keystore", "truststore"] {
-            let file = container["KAFKA_SSL_\(store.uppercased())_FILENAME"]
-            configs["ssl.\(store).location"] = file.map { secrets + $0 }
-        }
+        let usesTLS = container["KAFKA_ADVERTISED_LISTENERS"]?.contains("SSL://") == true
+        let checksClients = container["KAFKA_SSL_CLIENT_AUTH"]?.hasPrefix("requ") == true
+        var overrides: [String: String] = [:]
+        var fallbacks: [String: String] = [:]
         for part in ["key", "keystore", "truststore"] {
-            let variable = "KAFKA_SSL_\(part.uppercased())_CREDENTIALS"
-            guard let file = container[variable] else { continue }
-            configs["ssl.\(part).password"] = try Container.secret(
-                at: secrets + file, namedBy: variable)
+            let isRead = usesTLS && (part != "truststore" || checksClients)
+            for (suffix, key) in [("FILENAME", "location"), ("CREDENTIALS", "password")] {
+                let variable = "KAFKA_SSL_\(part.uppercased())_\(suffix)"
+                guard let file = container[variable], isRead || TextFile.exists(secrets + file)
+                else { continue }
+                var value = secrets + file
+                if key == "password" { value = try Container.secret(at: value, namedBy: variable) }
+                if isRead {
+                    overrides["ssl.\(part).\(key)"] = value
+                } else {
+                    fallbacks["ssl.\(part).\(key)"] = value
+                }
+            }
         }
-        return configs
+        return (overrides, fallbacks)
     }
 
     /// Returns a value for `listeners` that binds the advertised ports on all interfaces.

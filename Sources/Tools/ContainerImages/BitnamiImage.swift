@@ -4,13 +4,14 @@ import ToolSupport
 
 /// The TLS, SASL and quorum settings that the scripts of `bitnami/kafka` derive from variables.
 struct BitnamiImage {
-    /// A config file that is mounted here is used alone, without the variables.
-    static let mountedConfig = "/bitnami/kafka/config/server.properties"
+    /// A config file that is mounted at one of these paths is used alone, without the variables.
+    static let mountedConfigs = configDirectories.reversed().map { $0 + "server.properties" }
 
-    private typealias Credentials = (user: String, password: String)
+    /// A SASL user.
+    typealias Credentials = (user: String, password: String)
 
-    /// The environment variables that Bitnami's image evaluates with a shell. Martlet rejects them,
-    /// and suggests the replacement listed here.
+    /// The environment variables that Bitnami's image evaluates with a shell, and their
+    /// replacements. The entry point of Martlet's image evaluates and removes them.
     private static let unsupported = [
         "KAFKA_NODE_ID_COMMAND": "KAFKA_CFG_NODE_ID",
         "KAFKA_BROKER_ID_COMMAND": "KAFKA_CFG_NODE_ID",
@@ -22,7 +23,10 @@ struct BitnamiImage {
     ]
     private static let configDirectories = ["/opt/bitnami/kafka/config/", "/bitnami/kafka/config/"]
 
-    private let container: Container
+    /// The password of each user for which the environment sets none.
+    private static let defaultPassword = "bitnami"
+
+    let container: Container
     /// The configs that the user has set. They override all derived ones.
     private let given: [String: String]
 
@@ -37,7 +41,11 @@ struct BitnamiImage {
 
     /// Returns the quorum, TLS and SASL configs that Bitnami's scripts derive from the environment.
     func configs() throws(Failure) -> [String: String] {
-        var configs: [String: String] = [:]
+        // Bitnami's image starts from Kafka's sample config file, which is for a single node.
+        var configs = [
+            "offsets.topic.replication.factor": "1", "transaction.state.log.min.isr": "1",
+            "transaction.state.log.replication.factor": "1",
+        ]
         if given["controller.quorum.voters"] == nil {
             configs["controller.quorum.bootstrap.servers"] = "localhost:9093"
         }
@@ -53,6 +61,30 @@ struct BitnamiImage {
             }
         }
         return configs
+    }
+
+    /// Returns a warning if a user of a SASL listener has the image's well-known default password.
+    func warnings() throws(Failure) -> [String] {
+        let secured = listeners.filter { $0.securityProtocol.hasPrefix("SASL") }.map(\.name)
+        guard !secured.isEmpty, !hasJAASFile else { return [] }
+        var users = [("KAFKA_CLIENT_PASSWORDS", try clients())]
+        if secured.contains(interBrokerListener) {
+            users.append(("KAFKA_INTER_BROKER_PASSWORD", [try credentials("INTER_BROKER")]))
+        }
+        if secured.contains(where: controllerListeners.contains) {
+            users.append(("KAFKA_CONTROLLER_PASSWORD", [try credentials("CONTROLLER")]))
+        }
+        return users.flatMap { variable, users in
+            users.filter { $0.password == Self.defaultPassword }.map {
+                "The SASL user '\($0.user)' has the default password of Bitnami's image. "
+                    + "Set \(variable)."
+            }
+        }
+    }
+
+    /// Whether `KAFKA_SKIP_KRAFT_STORAGE_INIT` leaves formatting to the user.
+    var skipsFormatting: Bool {
+        ["1", "yes", "true"].contains(container["KAFKA_SKIP_KRAFT_STORAGE_INIT"]?.lowercased() ?? "")
     }
 
     /// Returns the cluster ID from `KAFKA_CLUSTER_ID`, or else from `KAFKA_KRAFT_CLUSTER_ID`.
@@ -85,10 +117,10 @@ struct BitnamiImage {
         for mechanism in mechanisms where mechanism.hasPrefix("SCRAM") {
             var users = try clients()
             if given["sasl.mechanism.inter.broker.protocol"] == mechanism {
-                users += try credentials("INTER_BROKER").map { [$0] } ?? []
+                users.append(try credentials("INTER_BROKER"))
             }
             if given["sasl.mechanism.controller.protocol"] == mechanism {
-                users += try credentials("CONTROLLER").map { [$0] } ?? []
+                users.append(try credentials("CONTROLLER"))
             }
             for (user, password) in users {
                 options += ["--add-scram", "\(mechanism)=[name=\(user),password=\(password)]"]
@@ -98,13 +130,13 @@ struct BitnamiImage {
     }
 
     /// Returns a variable's value, or the contents of the file that `NAME_FILE` names.
-    private func value(_ name: String) throws(Failure) -> String? {
+    func value(_ name: String) throws(Failure) -> String? {
         guard let path = container[name + "_FILE"] else { return container[name] }
         return try Container.secret(at: path, namedBy: name + "_FILE")
     }
 
     /// The listeners that the node binds or connects to.
-    private var listeners: [(name: String, securityProtocol: String)] {
+    var listeners: [(name: String, securityProtocol: String)] {
         var protocols: [String: String] = [:]
         for entry in (given["listener.security.protocol.map"] ?? "").uppercased().commaSeparated {
             let parts = entry.split(separator: ":").map { String($0).trimmed }
@@ -120,11 +152,21 @@ struct BitnamiImage {
         (given["controller.listener.names"] ?? "CONTROLLER").uppercased().commaSeparated
     }
 
-    private var mechanisms: [String] {
+    private var interBrokerListener: String {
+        given["inter.broker.listener.name"]?.uppercased() ?? "INTERNAL"
+    }
+
+    private var hasJAASFile: Bool {
+        container.firstExisting(Self.configDirectories.map { $0 + "kafka_jaas.conf" }) != nil
+    }
+
+    /// The enabled SASL mechanisms.
+    var mechanisms: [String] {
         (given["sasl.enabled.mechanisms"] ?? "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512").commaSeparated
     }
 
-    private func tlsConfigs() throws(Failure) -> [String: String] {
+    /// Returns the configs for the stores in the directory `certs`.
+    func tlsConfigs() throws(Failure) -> [String: String] {
         let type = try value("KAFKA_TLS_TYPE")?.uppercased() ?? "JKS"
         guard type == "JKS" || type == "PEM" else {
             throw Failure("KAFKA_TLS_TYPE=\(type) is invalid.", remedy: "Use JKS or PEM.")
@@ -176,47 +218,55 @@ struct BitnamiImage {
             configs["sasl.enabled.mechanisms"] = given["sasl.mechanism.controller.protocol"]
             users = []
             own = try credentials("CONTROLLER")
-        } else if listener == given["inter.broker.listener.name"]?.uppercased() ?? "INTERNAL" {
+        } else if listener == interBrokerListener {
             own = try credentials("INTER_BROKER")
         }
         // If `kafka_jaas.conf` is mounted, derive no JAAS configs from the environment variables.
-        guard container.firstExisting(Self.configDirectories.map { $0 + "kafka_jaas.conf" }) == nil
-        else { return configs }
-        func quoted(_ text: String) -> String {
-            "\"\(text.replacing("\\", with: "\\\\").replacing("\"", with: "\\\""))\""
-        }
+        guard !hasJAASFile else { return configs }
         for mechanism in enabled where mechanism == "PLAIN" || mechanism.hasPrefix("SCRAM") {
-            let module = mechanism == "PLAIN" ? "plain.PlainLoginModule" : "scram.ScramLoginModule"
-            var words = ["org.apache.kafka.common.security.\(module) required"]
-            if let own {
-                words += ["username=\(quoted(own.user))", "password=\(quoted(own.password))"]
-            }
-            if mechanism == "PLAIN" {
-                words += (users + (own.map { [$0] } ?? [])).map {
-                    "user_\($0.user)=\(quoted($0.password))"
-                }
-            }
-            configs["\(mechanism.lowercased()).sasl.jaas.config"] =
-                words.joined(separator: " ") + ";"
+            configs["\(mechanism.lowercased()).sasl.jaas.config"] = Self.jaasConfig(
+                mechanism, own: own, accepting: users + (own.map { [$0] } ?? []))
         }
         return configs
     }
 
-    /// Returns the SASL user and password for inter-broker or controller connections; `nil` if
-    /// `KAFKA_<role>_PASSWORD` is not set.
-    private func credentials(_ role: String) throws(Failure) -> Credentials? {
-        guard let password = try value("KAFKA_\(role)_PASSWORD") else { return nil }
-        let fallback = role == "CONTROLLER" ? "controller_user" : "user"
-        return (try value("KAFKA_\(role)_USER") ?? fallback, password)
+    /// Returns a `sasl.jaas.config` for PLAIN or SCRAM.
+    ///
+    /// - Parameters:
+    ///   - own: the credentials for outgoing connections.
+    ///   - users: the users that a PLAIN listener accepts.
+    static func jaasConfig(
+        _ mechanism: String, own: Credentials?, accepting users: [Credentials]
+    ) -> String {
+        func quoted(_ text: String) -> String {
+            "\"\(text.replacing("\\", with: "\\\\").replacing("\"", with: "\\\""))\""
+        }
+        let module = mechanism == "PLAIN" ? "plain.PlainLoginModule" : "scram.ScramLoginModule"
+        var words = ["org.apache.kafka.common.security.\(module) required"]
+        if let own {
+            words += ["username=\(quoted(own.user))", "password=\(quoted(own.password))"]
+        }
+        if mechanism == "PLAIN" { words += users.map { "user_\($0.user)=\(quoted($0.password))" } }
+        return words.joined(separator: " ") + ";"
     }
 
-    private func clients() throws(Failure) -> [Credentials] {
-        func list(_ name: String, _ olderName: String) throws(Failure) -> [String] {
-            let text = try value(container[olderName] == nil ? name : olderName) ?? ""
+    /// Returns the SASL user and password for inter-broker or controller connections.
+    private func credentials(_ role: String) throws(Failure) -> Credentials {
+        let fallback = role == "CONTROLLER" ? "controller_user" : "user"
+        return (
+            try value("KAFKA_\(role)_USER") ?? fallback,
+            try value("KAFKA_\(role)_PASSWORD") ?? Self.defaultPassword
+        )
+    }
+
+    /// Returns the users of `KAFKA_CLIENT_USERS`.
+    func clients() throws(Failure) -> [Credentials] {
+        func list(_ name: String, _ olderName: String, _ fallback: String) throws(Failure) -> [String] {
+            let text = try value(container[olderName] == nil ? name : olderName) ?? fallback
             return text.split { $0 == "," || $0 == ";" || $0.isWhitespace }.map(String.init)
         }
-        let users = try list("KAFKA_CLIENT_USERS", "KAFKA_BROKER_USER")
-        let passwords = try list("KAFKA_CLIENT_PASSWORDS", "KAFKA_BROKER_PASSWORD")
+        let users = try list("KAFKA_CLIENT_USERS", "KAFKA_BROKER_USER", "user")
+        let passwords = try list("KAFKA_CLIENT_PASSWORDS", "KAFKA_BROKER_PASSWORD", Self.defaultPassword)
         guard users.count == passwords.count else {
             throw Failure(
                 "KAFKA_CLIENT_USERS has \(users.count) entries, and KAFKA_CLIENT_PASSWORDS has "

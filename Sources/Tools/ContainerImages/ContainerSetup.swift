@@ -16,10 +16,12 @@ package struct ContainerSetup {
         "listeners": "PLAINTEXT://:9092,CONTROLLER://:9093",
         "advertised.listeners": "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093",
         "controller.listener.names": "CONTROLLER", "inter.broker.listener.name": "PLAINTEXT",
-        "log.dirs": defaultLogDirectory, "offsets.topic.replication.factor": "1",
+        "log.dirs": Volumes.defaultLogDirectory, "offsets.topic.replication.factor": "1",
         "transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1",
     ]
-    private static let defaultLogDirectory = "/var/lib/martlet/data"
+    /// The line to print once the node serves. It contains the two messages of Apache Kafka for
+    /// which Testcontainers and other tools wait.
+    package static let readyLine = "Transitioning from RECOVERY to RUNNING. Kafka Server started"
 
     /// The node's resulting configs, which the server uses instead of its config file. `MARTLET_*`
     /// variables and `--override` take precedence over them.
@@ -31,6 +33,18 @@ package struct ContainerSetup {
     /// Whether the environment sets `process.roles`. The variables then configure the whole node,
     /// as in Kafka's images, and the single-node defaults of Martlet's image are dropped.
     private let isDefinedByVariables: Bool
+    /// Whether an earlier step has applied the variables, and may have formatted the directories.
+    private var isConfigured = false
+
+    /// Creates the setup for a file that already contains the result of applying the variables, as
+    /// the `launch` script of Confluent's image receives it.
+    package init(configured file: [PropertiesFile.Entry], environment: [String: String]) {
+        entries = file
+        container = Container(environment: environment)
+        bitnami = nil
+        isDefinedByVariables = true
+        isConfigured = true
+    }
 
     /// - Parameter file: the entries of the file that `--config` names.
     /// - Throws: `Failure` for a variable that is invalid or unsupported.
@@ -43,7 +57,7 @@ package struct ContainerSetup {
         var given = try variables.entries()
         var base = file
         let isImageFile = file.valuesByKey == Self.imageDefaults
-        let bitnamiFile = container.firstExisting([BitnamiImage.mountedConfig])
+        let bitnamiFile = container.firstExisting(BitnamiImage.mountedConfigs)
         if let path = bitnamiFile ?? container.firstExisting([ApacheImage.mountedConfig]) {
             guard isImageFile else {
                 throw Failure(
@@ -76,12 +90,15 @@ package struct ContainerSetup {
         let bitnami = variables.isBitnami ? try BitnamiImage(container, given: merged) : nil
         self.bitnami = bitnami
         var derived = given.isEmpty ? [:] : try bitnami?.configs() ?? [:]
+        if !given.isEmpty { warnings += try bitnami?.warnings() ?? [] }
         if merged["listeners"] == nil, let advertised = values["advertised.listeners"] {
             derived["listeners"] = ApacheImage.listeners(advertised: advertised)
         }
-        if isImageFile { derived["log.dirs"] = Self.logDirectory(container) }
+        if isImageFile { derived["log.dirs"] = Volumes(container: container).logDirectory }
+        let secrets = try ApacheImage.tlsConfigs(container)
         let layers = [
-            Self.entries(derived), base, given, Self.entries(try ApacheImage.tlsConfigs(container)),
+            Self.entries(secrets.fallbacks), Self.entries(derived), base, given,
+            Self.entries(secrets.overrides),
         ]
         entries = Self.entries(BrokerConfig.properties(layers: layers))
     }
@@ -90,31 +107,36 @@ package struct ContainerSetup {
         values.sorted(by: <).map { PropertiesFile.Entry(key: $0.key, value: $0.value) }
     }
 
-    /// Returns the default log directory. A volume at another image's path is used, because records
-    /// that are written beside it would be lost with the container.
-    private static func logDirectory(_ container: Container) -> String {
-        let (bitnami, confluent) = ("/bitnami/kafka/data", "/var/lib/kafka/data")
-        let known = [
-            defaultLogDirectory, bitnami, confluent, "/tmp/kafka-logs", "/tmp/kraft-combined-logs",
-        ]
-        let formatted = known.first { container.firstExisting([$0 + "/meta.properties"]) != nil }
-        if let formatted { return container.root + formatted }
-        if container.firstExisting(["/bitnami"]) != nil { return container.root + bitnami }
-        return container.firstExisting([confluent]) ?? container.root + defaultLogDirectory
+    /// Writes the client configs that Bitnami's image provides, unless the files exist. Returns a
+    /// warning for each file that cannot be written, as on a read-only file system.
+    package func writeClientFiles() throws(Failure) -> [String] {
+        guard let bitnami, container.firstExisting(["/opt/bitnami/kafka/config"]) != nil,
+            container.firstExisting(BitnamiImage.mountedConfigs) == nil
+        else { return [] }
+        let text = PropertiesFile.write(Self.entries(try bitnami.clientConfigs()))
+        var warnings: [String] = []
+        for path in BitnamiImage.clientFiles where container.firstExisting([path]) == nil {
+            do throws(Failure) { try TextFile.write(container.root + path, text) } catch {
+                warnings.append(error.message)
+            }
+        }
+        return warnings
     }
 
     /// Formats the empty log directories if the environment sets a cluster ID or `process.roles`.
     /// Otherwise it does nothing, and a single node formats them itself at startup.
     package func formatLogDirectories(of config: BrokerConfig, _ console: Console) throws {
         let requested = try container["CLUSTER_ID"] ?? bitnami?.clusterID()
-        guard requested != nil || isDefinedByVariables else { return }
+        guard requested != nil || isDefinedByVariables, bitnami?.skipsFormatting != true
+        else { return }
         let node = try NodeProperties(config.staticConfigs.texts, "The container's configuration")
+        try Volumes.checkOwner(of: node.metadataDirectory)
         let stored = MetaPropertiesEnsemble.load(
             directories: node.directories, metadataDirectory: node.metadataDirectory,
             from: PosixFileSystem())
         // If a directory is already formatted, continue only to check its cluster ID against
         // `CLUSTER_ID`. The node checks the stored IDs themselves at startup.
-        guard container["CLUSTER_ID"] != nil || stored.valid.isEmpty else { return }
+        guard (container["CLUSTER_ID"] != nil && !isConfigured) || stored.valid.isEmpty else { return }
         var random = SystemRandomNumberGenerator()
         let fallback =
             bitnami == nil ? ApacheImage.defaultClusterID : "\(KafkaUUID.random(using: &random))"

@@ -39,7 +39,9 @@ package struct KafkaVariables {
 
     /// Selects the variables of `environment` that set configs.
     package init(_ environment: [String: String]) {
-        let isBitnami = environment.keys.contains { $0.hasPrefix(Self.bitnamiPrefix) }
+        let isBitnami =
+            environment["BITNAMI_APP_NAME"] == "kafka"
+            || environment.keys.contains { $0.hasPrefix(Self.bitnamiPrefix) }
         self.isBitnami = isBitnami
         variables = environment.sorted { $0.key < $1.key }.compactMap { name, value in
             if let key = BrokerConfig.key(ofVariable: name, prefix: Self.bitnamiPrefix) {

@@ -6,6 +6,7 @@ extension ToolGroup {
         "Produce, consume and inspect records",
         [
             ConsoleProducerTool.self, ConsoleConsumerTool.self, ProducerPerformanceTool.self,
-            ConsumerPerformanceTool.self, ReplicaVerificationTool.self, TraceTool.self,
+            ConsumerPerformanceTool.self, EndToEndLatencyTool.self, VerifiableProducerTool.self,
+            VerifiableConsumerTool.self, ReplicaVerificationTool.self, TraceTool.self,
         ])
 }

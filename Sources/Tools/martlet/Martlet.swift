@@ -25,7 +25,7 @@ import ToolSupport
     private static let services = ToolGroup(
         "Run a service",
         [
-            ServerTool.self, GatewayTool.self, ConnectStandaloneTool.self,
+            ServerTool.self, ServerStopTool.self, GatewayTool.self, ConnectStandaloneTool.self,
             ConnectDistributedTool.self, ConnectMirrorMakerTool.self, ConnectTool.self,
         ])
 

@@ -99,8 +99,9 @@ struct ContainerSetupTests {
                 == ["node.id": "5", "super.users": "User:ann", "log.dirs": "/data"])
     }
 
-    @Test func bitnamisMountedFileOverridesVariablesWithAWarning() throws {
-        try mount(BitnamiImage.mountedConfig, "node.id=3\nlog.dirs=/data")
+    @Test(arguments: BitnamiImage.mountedConfigs)
+    func bitnamisMountedFileOverridesVariablesWithAWarning(path: String) throws {
+        try mount(path, "node.id=3\nlog.dirs=/data")
         let setup = try setup(["KAFKA_CFG_NODE_ID": "5"])
         #expect(setup.entries.valuesByKey == ["node.id": "3", "log.dirs": "/data"])
         #expect(setup.warnings.first?.hasSuffix("no effect: KAFKA_CFG_NODE_ID") == true)
@@ -117,11 +118,66 @@ struct ContainerSetupTests {
     @Test func apachesSecretsBecomeTLSConfigs() throws {
         try mount("/etc/kafka/secrets/password", "sesame\n")
         let configs = try configs([
+            "KAFKA_ADVERTISED_LISTENERS": "SSL://a:1", "KAFKA_SSL_KEYSTORE_PASSWORD": "other",
             "KAFKA_SSL_KEYSTORE_FILENAME": "k.jks", "KAFKA_SSL_KEYSTORE_CREDENTIALS": "password",
         ])
         #expect(configs["ssl.keystore.location"] == root.path + "/etc/kafka/secrets/k.jks")
         #expect(configs["ssl.keystore.password"] == "sesame")
         #expect(configs["ssl.keystore.filename"] == nil)
+    }
+
+    @Test func secretsThatApachesScriptsSkipAreOnlyFallbacks() throws {
+        try mount("/etc/kafka/secrets/password", "sesame")
+        let configs = try configs([
+            "KAFKA_ADVERTISED_LISTENERS": "SECURE://a:1", "KAFKA_SSL_KEYSTORE_PASSWORD": "other",
+            "KAFKA_SSL_KEYSTORE_CREDENTIALS": "password", "KAFKA_SSL_KEY_CREDENTIALS": "password",
+            "KAFKA_SSL_TRUSTSTORE_CREDENTIALS": "missing",
+        ])
+        #expect(configs["ssl.keystore.password"] == "other")
+        #expect(configs["ssl.key.password"] == "sesame")
+        #expect(configs["ssl.truststore.password"] == nil)
+    }
+
+    @Test(arguments: [
+        ("/bitnami", "/bitnami/kafka/data"), ("/bitnami/kafka", "/bitnami/kafka/data"),
+        ("/var/lib/kafka", "/var/lib/kafka/data"), ("/var/lib/kafka/data", "/var/lib/kafka/data"),
+        ("/tmp/kafka-logs", "/tmp/kafka-logs"), ("/bitnami/kafka/config", "/var/lib/martlet/data"),
+    ])
+    func newNodeUsesTheMountedVolume(mountPoint: String, directory: String) throws {
+        try mount("/bitnami/kafka/unrelated")
+        try mount("/proc/self/mountinfo", "1 0 8:1 / / rw\n2 1 8:1 /volume \(mountPoint) rw\n")
+        #expect(try configs([:])["log.dirs"] == root.path + directory)
+    }
+
+    @Test func bitnamiHasSingleNodeReplicationFactors() throws {
+        let configs = try configs([
+            "KAFKA_CFG_PROCESS_ROLES": "broker", "KAFKA_CFG_TRANSACTION_STATE_LOG_MIN_ISR": "2",
+        ])
+        #expect(configs["offsets.topic.replication.factor"] == "1")
+        #expect(configs["transaction.state.log.min.isr"] == "2")
+    }
+
+    @Test func bitnamisDefaultPasswordIsReported() throws {
+        var environment = ["KAFKA_CFG_LISTENERS": "SASL_PLAINTEXT://:1"]
+        #expect(try setup(environment).warnings.first?.contains("KAFKA_CLIENT_PASSWORDS") == true)
+        environment["KAFKA_CLIENT_PASSWORDS"] = "secret"
+        #expect(try setup(environment).warnings == [])
+    }
+
+    @Test func bitnamisClientFilesHoldTheFirstUser() throws {
+        try mount("/opt/bitnami/kafka/config/producer.properties", "client.id=mounted")
+        let setup = try setup([
+            "KAFKA_CFG_LISTENERS": "CLIENT://:1", "KAFKA_CLIENT_USERS": "ann,bob",
+            "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP": "CLIENT:SASL_PLAINTEXT",
+            "KAFKA_CLIENT_PASSWORDS": "a,b",
+        ])
+        #expect(try setup.writeClientFiles() == [])
+        let files = try BitnamiImage.clientFiles.map {
+            try TextFile.properties(root.path + $0).valuesByKey
+        }
+        #expect(files[0] == ["client.id": "mounted"])
+        #expect(files[1]["sasl.mechanism"] == "SCRAM-SHA-512")
+        #expect(files[1]["sasl.jaas.config"]?.hasSuffix(#"username="ann" password="a";"#) == true)
     }
 
     @Test func bitnamiRequiresClientCertificatesByDefault() throws {
@@ -163,7 +219,7 @@ struct ContainerSetupTests {
         (["KAFKA_NODE_ID": "1", "KAFKA_CFG_NODE_ID": "2"], "KAFKA_CFG_NODE_ID and KAFKA_NODE_ID"),
         (["KAFKA_ZOOKEEPER_CONNECT": "zk:2181"], "zookeeper.connect"),
         (["KAFKA_CFG_NODE_ID": "1", "KAFKA_EXTRA_FLAGS": "--override a=b"], "KAFKA_EXTRA_FLAGS"),
-        (["KAFKA_SSL_KEY_CREDENTIALS": "missing"], "KAFKA_SSL_KEY_CREDENTIALS"),
+        (["KAFKA_SSL_KEY_CREDENTIALS": "missing", "KAFKA_ADVERTISED_LISTENERS": "SSL://a:1"], "KAFKA_SSL_KEY_CREDENTIALS"),
         (["KAFKA_CFG_LISTENERS": "SSL://:9092"], "kafka.truststore.jks"),
         (["KAFKA_BROKER_RACK": "\\u12"], "KAFKA_BROKER_RACK"),
     ])

@@ -25,6 +25,31 @@ import ToolTestSupport
         for name in MissingTools.linkNames { #expect(tools.named(name) == nil, "\(name)") }
     }
 
+    /// The names are those of the scripts in `bin/` of Apache Kafka 4.4.
+    @Test func everyScriptOfKafkaRunsOrNamesItsAlternative() {
+        let scripts = """
+            connect-distributed connect-internal-topics connect-mirror-maker connect-plugin-path
+            connect-standalone kafka-acls kafka-broker-api-versions kafka-client-metrics
+            kafka-cluster kafka-configs kafka-console-consumer kafka-console-producer
+            kafka-console-share-consumer kafka-consumer-groups kafka-consumer-perf-test
+            kafka-delegation-tokens kafka-delete-records kafka-dump-log kafka-e2e-latency
+            kafka-features kafka-get-offsets kafka-groups kafka-jmx kafka-leader-election
+            kafka-log-dirs kafka-metadata-quorum kafka-metadata-shell kafka-producer-perf-test
+            kafka-reassign-partitions kafka-replica-verification kafka-run-class kafka-server-start
+            kafka-server-stop kafka-share-consumer-perf-test kafka-share-groups kafka-storage
+            kafka-streams-application-reset kafka-streams-groups kafka-topics kafka-transactions
+            kafka-verifiable-consumer kafka-verifiable-producer kafka-verifiable-share-consumer
+            trogdor
+            """
+        let links = tools.capture("tool-names").out.split(separator: "\n")
+        for name in scripts.split(whereSeparator: \.isWhitespace).map({ "\($0).sh" }) {
+            #expect(links.contains(Substring(name)), "\(name)")
+            #expect(
+                tools.named(name) != nil || MissingTools.failure(for: name)?.remedy != nil,
+                "\(name)")
+        }
+    }
+
     @Test func linkNameSelectsTool() {
         let console = Console(captures: true)
         #expect(tools.run(["/opt/bin/kafka-topics.sh", "--help"], console) == 0)

@@ -55,8 +55,8 @@ import Testing
         let described = try node.run(
             "streams-groups", "--describe", "--group", "tally", "--verbose")
         let rows = described.out.split(separator: "\n").map { $0.split(separator: " ") }
-        #expect(rows.contains(["tally", "words", "0", "3", "3", "0"]))
-        #expect(rows.contains(["tally", "tally-by-word-repartition", "0", "3", "3", "0"]))
+        #expect(rows.contains(["tally", "words", "0", "3", "0", "3", "0"]))
+        #expect(rows.contains(["tally", "tally-by-word-repartition", "0", "3", "0", "3", "0"]))
         #expect(described.errors.contains("has no active members"))
 
         let dry = try node.run(

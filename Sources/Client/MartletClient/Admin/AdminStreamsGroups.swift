@@ -57,6 +57,10 @@ public struct StreamsGroupDescription: Sendable, Hashable {
     public var topologyEpoch: Int32?
     public var subtopologies: [Subtopology]
     public var members: [Member]
+    /// The broker that coordinates the group.
+    public var coordinator: BrokerID
+    /// The task assignor; `nil` if the broker is too old to report it.
+    public var assignor: String?
 }
 
 extension Admin {
@@ -76,8 +80,9 @@ extension Admin {
     ) async -> UTF8Dictionary<Result<StreamsGroupDescription, ClientError>> {
         await each(id: ids) { id throws(ClientError) in
             let request = StreamsGroupDescribeRequest(groupIDs: [id])
-            return try await self.call(.group(id), request) { response throws(ClientError) in
-                guard let group = response.groups.first else {
+            return try await self.exchange(.group(id), { _ in request }) {
+                reply throws(ClientError) in
+                guard let group = reply.response.groups.first else {
                     throw .malformedResponse("the StreamsGroupDescribe response contains no group")
                 }
                 try ClientError.check(code: group.errorCode, group.errorMessage)
@@ -90,7 +95,8 @@ extension Admin {
                             repartitionSinkTopics: part.repartitionSinkTopics,
                             repartitionSourceTopics: part.repartitionSourceTopics.map(\.name),
                             changelogTopics: part.stateChangelogTopics.map(\.name))
-                    }, members: group.members.map { .init($0) })
+                    }, members: group.members.map { .init($0) },
+                    coordinator: reply.broker ?? .none, assignor: group.assignorName)
             }
         }
     }

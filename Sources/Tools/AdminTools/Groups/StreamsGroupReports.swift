@@ -44,28 +44,56 @@ struct StreamsGroupReports {
         }
         let width = max(15, group.id.count)
         if options.has("--members") {
-            guard !group.members.isEmpty else { return }
-            let rows = group.members.map { member in
-                [group.id, member.id, member.processID, member.clientID, member.assignment.text]
-            }
-            let widths = (1...3).map { column in
-                TextColumns.width(rows.map { $0[column] }, atLeast: 15)
-            }
-            write(
-                ["GROUP", "MEMBER", "PROCESS", "CLIENT-ID", "ASSIGNMENTS"], rows, [width] + widths)
+            if !group.members.isEmpty { showMembers(group, width) }
         } else if options.has("--state") {
-            let epochs = options.has("--verbose")
-            write(
-                ["GROUP", "STATE"] + (epochs ? ["GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH"] : [])
-                    + ["#MEMBERS"],
-                [
-                    [group.id, group.state]
-                        + (epochs ? ["\(group.epoch)", "\(group.assignmentEpoch)"] : [])
-                        + ["\(group.members.count)"]
-                ], [width, 25] + (epochs ? [15, 25] : []))
+            try showState(group, width)
         } else {
             try showOffsets(group, width)
         }
+    }
+
+    private func showMembers(_ group: StreamsGroupDescription, _ width: Int) {
+        let members = group.members
+        let memberWidth = TextColumns.width(members.map(\.id), atLeast: 15)
+        let lastWidths = [members.map(\.processID), members.map(\.clientID)].map {
+            TextColumns.width($0, atLeast: 15)
+        }
+        guard options.has("--verbose") else {
+            return write(
+                ["GROUP", "MEMBER", "PROCESS", "CLIENT-ID", "ASSIGNMENTS"],
+                members.map { [group.id, $0.id, $0.processID, $0.clientID, $0.assignment.text()] },
+                [width, memberWidth] + lastWidths)
+        }
+        // Kafka prints no separator between the topology epoch and the member ID.
+        let epoch = TextColumns.pad("\(group.topologyEpoch ?? -1)", 15)
+        let rows: [[String]] = members.map { member in
+            [
+                group.id, "\(group.assignmentEpoch)", epoch + member.id,
+                member.isClassic ? "classic" : "streams", "\(member.epoch)", member.processID,
+                member.clientID, member.assignment.text() + member.target.text(prefix: "TARGET-"),
+            ]
+        }
+        write(
+            [
+                "GROUP", "TARGET-ASSIGNMENT-EPOCH", "TOPOLOGY-EPOCH MEMBER", "MEMBER-PROTOCOL",
+                "MEMBER-EPOCH", "PROCESS", "CLIENT-ID", "ASSIGNMENTS",
+            ], rows, [width, 25, 15 + memberWidth, 15, 15] + lastWidths)
+    }
+
+    private func showState(_ group: StreamsGroupDescription, _ width: Int) throws {
+        let address = try cluster.call { try await $0.describeCluster().nodes }
+            .first { $0.id == group.coordinator }?.address
+        let host = address.map { "\($0.host):\($0.port)" } ?? GroupReports.missing
+        let (coordinator, assignor) = ("\(host) (\(group.coordinator))", group.assignor ?? "")
+        var header = ["GROUP", "COORDINATOR (ID)", "ASSIGNOR", "STATE"]
+        var row = [group.id, coordinator, assignor, group.state]
+        var widths = [width, max(25, coordinator.count), max(15, assignor.count), 25]
+        if options.has("--verbose") {
+            header += ["GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH"]
+            row += ["\(group.epoch)", "\(group.assignmentEpoch)"]
+            widths += [15, 25]
+        }
+        write(header + ["#MEMBERS"], [row + ["\(group.members.count)"]], widths)
     }
 
     private func write(_ header: [String], _ rows: [[String]], _ widths: [Int]) {
@@ -74,40 +102,53 @@ struct StreamsGroupReports {
 
     // MARK: Offsets
 
-    private struct Place {
+    private struct PartitionOffsets {
         var partition: TopicPartition
         var committed: CommittedOffset?
+        var start: Offset?
         var end: Offset?
+        /// The distance from the committed offset to the end; without a commit, from the start.
         var lag: Int64? {
-            end.map { $0.rawValue - (committed?.offset.rawValue ?? 0) }
+            guard let end, let position = committed?.offset ?? start else { return nil }
+            return end.rawValue - position.rawValue
         }
     }
 
-    private func places(of group: StreamsGroupDescription) throws -> [Place] {
+    /// Returns the offsets of all partitions of the group's source and repartition topics.
+    private func offsets(of group: StreamsGroupDescription) throws -> [PartitionOffsets] {
         let topics = group.inputTopics.union(group.subtopologies.flatMap(\.repartitionSourceTopics))
         let committed = try cluster.call { try await $0.listGroupOffsets(group.id) }
-            .filter { topics.contains($0.key.topic) }
-        let ends = try cluster.offsets(.latest, of: Array(committed.keys))
-        return committed.keys.sorted().map {
-            Place(partition: $0, committed: committed[$0], end: ends[$0])
+        // A group can name topics that do not exist yet.
+        let existing = try cluster.call { try await $0.listTopics() }.map(\.name)
+            .filter(topics.contains)
+        guard !existing.isEmpty else { return [] }
+        let partitions = try cluster.partitions(of: existing).keys.sorted()
+        let starts = try cluster.offsets(.earliest, of: partitions)
+        let ends = try cluster.offsets(.latest, of: partitions)
+        return partitions.map {
+            PartitionOffsets(
+                partition: $0, committed: committed[$0], start: starts[$0], end: ends[$0])
         }
     }
 
     private func showOffsets(_ group: StreamsGroupDescription, _ width: Int) throws {
-        let places = try places(of: group)
+        let partitions = try offsets(of: group)
         let isVerbose = options.has("--verbose")
         func text(_ number: Int64?) -> String { number.map { "\($0)" } ?? GroupReports.missing }
-        let rows = places.map { place in
-            [group.id, place.partition.topic, "\(place.partition.partition)"]
-                + (isVerbose
-                    ? [text(place.committed?.offset.rawValue), text(place.end?.rawValue)] : [])
-                + [text(place.lag)]
+        let rows: [[String]] = partitions.map { offsets in
+            let epoch = Int64(offsets.committed?.leaderEpoch.rawValue ?? -1)
+            let details = [
+                offsets.committed?.offset.rawValue, epoch < 0 ? nil : epoch, offsets.end?.rawValue,
+            ]
+            let numbers: [Int64?] = (isVerbose ? details : []) + [offsets.lag]
+            return [group.id, offsets.partition.topic, "\(offsets.partition.partition)"]
+                + numbers.map(text)
         }
-        let topic = TextColumns.width(places.map(\.partition.topic), atLeast: 15)
+        let topic = TextColumns.width(partitions.map(\.partition.topic), atLeast: 15)
+        let details = isVerbose ? ["CURRENT-OFFSET", "LEADER-EPOCH", "LOG-END-OFFSET"] : []
         write(
-            ["GROUP", "TOPIC", "PARTITION"]
-                + (isVerbose ? ["CURRENT-OFFSET", "LOG-END-OFFSET"] : [])
-                + ["OFFSET-LAG"], rows, [width, topic, 10] + (isVerbose ? [15, 15] : []))
+            ["GROUP", "TOPIC", "PARTITION"] + details + ["OFFSET-LAG"], rows,
+            [width, topic, 10] + (isVerbose ? [15, 15, 15, 15] : []))
     }
 
     // MARK: JSON
@@ -125,13 +166,13 @@ struct StreamsGroupReports {
                     ]
                 }),
             "partitions": .array(
-                try places(of: group).map { place in
+                try offsets(of: group).map { offsets in
                     [
-                        "topic": .string(place.partition.topic),
-                        "partition": .integer(place.partition.partition),
-                        "currentOffset": .integerOrNull(place.committed?.offset.rawValue),
-                        "logEndOffset": .integerOrNull(place.end?.rawValue),
-                        "lag": .integerOrNull(place.lag),
+                        "topic": .string(offsets.partition.topic),
+                        "partition": .integer(offsets.partition.partition),
+                        "currentOffset": .integerOrNull(offsets.committed?.offset.rawValue),
+                        "logEndOffset": .integerOrNull(offsets.end?.rawValue),
+                        "lag": .integerOrNull(offsets.lag),
                     ]
                 }),
         ]
@@ -145,11 +186,11 @@ extension StreamsGroupDescription.Task {
 
 extension StreamsGroupDescription.Assignment {
     /// A member's tasks by role and subtopology, formatted as `ACTIVE: 0:[1,2]; STANDBY: 1:[0]; `.
-    fileprivate var text: String {
+    fileprivate func text(prefix: String = "") -> String {
         [("ACTIVE", active), ("STANDBY", standby), ("WARMUP", warmup)].map { name, tasks in
             guard !tasks.isEmpty else { return "" }
             let parts = UTF8Dictionary(grouping: tasks, by: \.subtopology).sortedByKey()
-            return "\(name): "
+            return "\(prefix)\(name): "
                 + parts.map { part, tasks in
                     "\(part):[\(tasks.map { "\($0.partition)" }.joined(separator: ","))]; "
                 }.joined()

@@ -11,10 +11,31 @@ package enum MissingTools {
             ["connect-plugin-path"],
             "Connectors are built into the binary; a worker lists them at GET /connector-plugins."
         ),
-        (["kafka-server-stop"], "Stop a node with Ctrl-C, kill PID or systemctl stop martlet."),
         (
             ["kafka-share-groups", "kafka-console-share-consumer"],
             "Use consumer groups and kafka-consumer-groups instead."
+        ),
+        (
+            ["kafka-share-consumer-perf-test"],
+            "Use consumer groups and kafka-consumer-perf-test instead."
+        ),
+        (
+            ["kafka-verifiable-share-consumer"],
+            "Use consumer groups and kafka-verifiable-consumer instead."
+        ),
+        (["kafka-jmx"], "A node serves its metrics at http://NODE:9404/metrics instead of JMX."),
+        (
+            ["trogdor"],
+            "Generate load with kafka-producer-perf-test and kafka-consumer-perf-test instead."
+        ),
+        (["kafka-mirror-maker"], "Use connect-mirror-maker instead."),
+        (
+            ["kafka-preferred-replica-election"],
+            "Use kafka-leader-election --election-type preferred instead."
+        ),
+        (
+            ["zookeeper-server-start", "zookeeper-server-stop", "zookeeper-shell"],
+            "ZooKeeper is not supported; configure KRaft with process.roles instead."
         ),
         (["kafka-run-class"], "Martlet has no Java classes; 'martlet help' lists its commands."),
     ]

@@ -15,19 +15,17 @@ enum ServerLauncher {
     /// SIGTERM and SIGINT shut the node down gracefully; a second signal terminates the process
     /// immediately. After a fatal failure the node stops itself, with exit code 1.
     ///
-    /// - Parameter isContainer: whether to apply the variables of Kafka's container images, and to
-    ///   format new log directories as those images do.
+    /// - Parameter container: the configuration that Kafka's container images derive from the
+    ///   environment. It replaces the file's, and formats new log directories as those images do.
     static func run(
-        config: String?, overrides: [(key: String, value: String)], isContainer: Bool = false,
-        _ console: Console
+        config: String?, overrides: [(key: String, value: String)],
+        container: ContainerSetup? = nil, _ console: Console
     ) throws -> Int32 {
         // Configure Swift's backtracer for the child processes, before any thread reads the
         // environment. Its prompt and its symbol lookup would delay the restart of a crashed child.
         setenv("SWIFT_BACKTRACE", "interactive=no,symbolicate=fast,warnings=suppressed", 0)
         let environment = ProcessInfo.processInfo.environment
         let file = try config.map { try TextFile.properties($0) }
-        let container =
-            isContainer ? try ContainerSetup(file: file ?? [], environment: environment) : nil
         let settings = try BrokerConfig(
             file: container?.entries ?? file, environment: environment,
             overrides: overrides.map { .init(key: $0.key, value: $0.value) },
@@ -38,6 +36,7 @@ enum ServerLauncher {
         for warning in ignored + settings.warnings { logger.warning("\(warning)") }
         let gateway = try GatewayAddOn(settings, isDefault: config == nil)
         let connect = try ConnectAddOn(settings)
+        for warning in try container?.writeClientFiles() ?? [] { logger.warning("\(warning)") }
         try container?.formatLogDirectories(of: settings, console)
         let signals = StopSignals()
         let server: Server
@@ -53,6 +52,7 @@ enum ServerLauncher {
         var addOns: [Supervisor] = []
         let failure = signals.wait {
             console.print("Martlet is ready: \(readyMessage(to: server))")
+            if container != nil { console.print(ContainerSetup.readyLine) }
             let rest = gateway?.launch(settings, listeners: server.listeners, console)
             console.flush()
             addOns = [rest, connect?.launch(settings, listeners: server.listeners)].compactMap {

@@ -1,3 +1,6 @@
+import ContainerImages
+import Foundation
+import KafkaText
 import ToolSupport
 
 /// `martlet server`, `kafka-server-start.sh`.
@@ -19,6 +22,18 @@ enum ServerTool: Tool {
             "--container",
             help: "Apply KAFKA_* and KAFKA_CFG_* variables and format new log directories, as "
                 + "Kafka's container images do. The entry point of Martlet's image passes it."),
+        .value(
+            "--configure-only", label: "file",
+            help: "With --container: write the resulting configs to this file, and exit.",
+            isHidden: true),
+        .flag(
+            "--configured",
+            help: "With --container: --configure-only wrote the config file, so apply no variables.",
+            isHidden: true),
+        .value(
+            "--container-root", label: "directory",
+            help: "With --container: the directory that contains the images' fixed paths.",
+            isHidden: true),
         .daemon,
     ]
 
@@ -37,12 +52,33 @@ enum ServerTool: Tool {
             }
             overrides.append((String(parts[0]).trimmed, String(parts[1]).trimmed))
         }
-        let isContainer = options.has("--container")
-        guard !isContainer || !files.isEmpty else {
-            throw Failure.usage("--container requires --config.")
+        let container = try container(options, config: files.first)
+        if let container, let path = options.value("--configure-only") {
+            for warning in container.warnings { console.error(warning) }
+            try TextFile.write(path, PropertiesFile.write(container.entries))
+            return 0
         }
         return try ServerLauncher.run(
-            config: files.first, overrides: overrides, isContainer: isContainer, console)
+            config: files.first, overrides: overrides, container: container, console)
+    }
+
+    /// Returns the configuration that `--container` selects; nil without that option.
+    private static func container(
+        _ options: ParsedOptions, config: String?
+    ) throws(Failure) -> ContainerSetup? {
+        guard options.has("--container") else {
+            let dependent = ["--configure-only", "--configured", "--container-root"]
+            guard let option = dependent.first(where: options.has) else { return nil }
+            throw .usage("\(option) requires --container.")
+        }
+        guard let config else { throw .usage("--container requires --config.") }
+        let file = try TextFile.properties(config)
+        let environment = ProcessInfo.processInfo.environment
+        if options.has("--configured") {
+            return ContainerSetup(configured: file, environment: environment)
+        }
+        return try ContainerSetup(
+            file: file, environment: environment, root: options.value("--container-root") ?? "")
     }
 }
 
