@@ -156,7 +156,8 @@ class Service:
     def spawn(self):
         with open(self.output, "w") as output:
             self.process = subprocess.Popen(
-                self.command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+                self.command, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                start_new_session=True)
 
     def start(self):
         """Starts it again."""
@@ -169,8 +170,9 @@ class Service:
         return "Martlet is ready" in text or "Martlet Connect is ready" in text
 
     def kill(self):
-        """As by `kill -9`."""
-        self.process.kill()
+        """As by `kill -9`, with the programs that a starter script has started."""
+        if self.process.poll() is None:
+            os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait()
 
     def stop(self, number=signal.SIGTERM):

@@ -1,0 +1,3 @@
+#!/bin/bash
+# The default command of bitnami/kafka.
+exec martlet-entrypoint server "$@"
