@@ -76,8 +76,9 @@ def test_consumer_reports_rebalances_records_and_commits(node, protocol):
         connection.sendall(wire.produce(topic, 0, wire.record_batch([b"a", b'"b"', b"c"])))
         wire.read_frame(connection)
     line = f"verifiable-consumer --topic {topic} --group-id {topic} --group-protocol {protocol}"
-    # Kafka's tool also prints this event when it exits by itself, after shutdown_complete.
-    outputs = run(node, f"{line} --max-messages 2 --verbose") + run(node, f"{line} --max-messages 1 --enable-autocommit")
+    outputs = run(node, f"{line} --max-messages 2 --verbose")
+    outputs += run(node, f"{line} --max-messages 1 --enable-autocommit")
+    # Kafka's tool also prints shutdown_requested when it exits by itself, after shutdown_complete.
     compare(f"consumer {protocol}", re.sub(r".*shutdown_requested.*\n", "", outputs))
 
 

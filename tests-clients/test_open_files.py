@@ -50,6 +50,12 @@ def test_raises_the_soft_limit_to_the_hard_limit(limited_server):
     server = limited_server("-Sn 256")
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     assert resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE) == (hard, hard)
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(wire.connect(server.port, 60)) for _ in range(300)]
+        assert all(map(is_served, connections))
+        admin = AdminClient({"bootstrap.servers": server.bootstrap})
+        admin.create_topics([NewTopic("t", 1, 1)])["t"].result(60)
+        produce(confluent_kafka.Producer({"bootstrap.servers": server.bootstrap}), [0])
 
 
 def test_rejects_connections_and_serves_more_partitions_than_descriptors(limited_server):

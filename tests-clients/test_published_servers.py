@@ -13,10 +13,10 @@ import pytest
 import image_scripts
 from certificates import Authority
 from cluster import KAFKA_HOME
+from identity_provider import Provider, encode
 from java_programs import OPTIONS
 from martlet_server import BINARY, ROOT, wait_for
 from published_servers import DEPLOYMENTS, FOLDER, MOUNTED_CONFIG, Deployment, properties_text
-from test_oauth import Provider, plain
 
 VERDICTS = FOLDER / "verdicts.json"
 MODULES = {
@@ -64,14 +64,15 @@ class Clients:
 
     def tokens(self):
         def token(user="admin", **claims):
-            return self.provider.token(user, **{"aud": "account", "iss": f"{self.provider.address}/realms/kafka"} | claims)
+            expected = {"aud": "account", "iss": f"{self.provider.address}/realms/kafka"}
+            return self.provider.token(user, **expected | claims)
 
         header, claims, signature = token().split(".")
         return {
             "valid token": token(), "other subject": token("guest"), "other audience": token(aud="other"),
             "other issuer": token(iss="other"), "expired token": token(iat=1000, exp=2000),
             "altered token": f"{header}.{token('root').split('.')[1]}.{signature}",
-            "unsigned token": plain(b'{"alg":"none"}') + f".{claims}."}
+            "unsigned token": encode(b'{"alg":"none"}') + f".{claims}."}
 
     def credentials(self, deployment):
         """Returns the SASL configs to try, by their labels."""
@@ -83,7 +84,8 @@ class Clients:
             for mechanism in list(MODULES)[:3] for label, user, password in passwords}
         if "OAUTHBEARER" in str(deployment.published):
             handler = {"sasl.login.callback.handler.class": "Authentications$TokenOption"}
-            found |= {label: sasl("OAUTHBEARER", f'token="{token}"') | handler for label, token in self.tokens().items()}
+            for label, token in self.tokens().items():
+                found[label] = sasl("OAUTHBEARER", f'token="{token}"') | handler
         return found
 
     def attempts(self, protocol, deployment):
@@ -128,7 +130,7 @@ def clients(java, tmp_path_factory):
     with line_server(java.command("Authentications"), folder / "log") as process:
         clients = Clients(process, folder)
         yield clients
-        clients.provider.server.shutdown()
+        clients.provider.close()
 
 
 @contextlib.contextmanager
@@ -190,9 +192,10 @@ def apache_kafka(tmp_path_factory):
 @pytest.mark.parametrize("name", DEPLOYMENTS)
 def test_recorded_verdicts_are_kafkas(apache_kafka, clients, tmp_path, name):
     deployment = clients.deployment(name, tmp_path)
+    scripts = image_scripts.bitnami if deployment.image == "bitnami/kafka" else image_scripts.apache
     nodes = []
     for node in deployment.nodes:
-        configs, options = (image_scripts.bitnami if deployment.image == "bitnami/kafka" else image_scripts.apache)(node)
+        configs, options = scripts(node)
         config = node.write("/kafka.properties", properties_text({"log.dir": node.root / "data"} | configs))
         nodes.append({"config": str(config), "format": options + deployment.scram_options()})
     flags = deployment.nodes[-1].environment.get("KAFKA_OPTS", "").split()

@@ -30,9 +30,9 @@ package struct ContainerSetup {
     package private(set) var warnings: [String] = []
     private let container: Container
     private let bitnami: BitnamiImage?
-    /// Whether the environment sets `process.roles`. The variables then configure the whole node,
-    /// as in Kafka's images, and the single-node defaults of Martlet's image are dropped.
-    private let isDefinedByVariables: Bool
+    /// Whether the node was configured for one of Kafka's images, which format log directories even
+    /// without a cluster ID.
+    private let formatsByDefault: Bool
     /// Whether an earlier step has applied the variables, and may have formatted the directories.
     private var isConfigured = false
 
@@ -42,7 +42,7 @@ package struct ContainerSetup {
         entries = file
         container = Container(environment: environment)
         bitnami = nil
-        isDefinedByVariables = true
+        formatsByDefault = true
         isConfigured = true
     }
 
@@ -74,8 +74,10 @@ package struct ContainerSetup {
             }
         }
         let values = given.valuesByKey
+        // With `process.roles`, the variables configure the whole node, as in Kafka's images.
         let isDefinedByVariables = values["process.roles"] != nil
-        self.isDefinedByVariables = isDefinedByVariables
+        let mountsQuorum = base != file && base.valuesByKey["controller.quorum.voters"] != nil
+        formatsByDefault = isDefinedByVariables || mountsQuorum
         guard isDefinedByVariables || values["zookeeper.connect"] == nil else {
             throw Failure(
                 "The environment sets zookeeper.connect, and ZooKeeper is not supported.",
@@ -123,11 +125,12 @@ package struct ContainerSetup {
         return warnings
     }
 
-    /// Formats the empty log directories if the environment sets a cluster ID or `process.roles`.
-    /// Otherwise it does nothing, and a single node formats them itself at startup.
+    /// Formats the empty log directories if the environment sets a cluster ID or `process.roles`,
+    /// or if a mounted file lists the voters. Otherwise it does nothing, and a single node formats
+    /// them itself at startup.
     package func formatLogDirectories(of config: BrokerConfig, _ console: Console) throws {
         let requested = try container["CLUSTER_ID"] ?? bitnami?.clusterID()
-        guard requested != nil || isDefinedByVariables, bitnami?.skipsFormatting != true
+        guard requested != nil || formatsByDefault, bitnami?.skipsFormatting != true
         else { return }
         let node = try NodeProperties(config.staticConfigs.texts, "The container's configuration")
         try Volumes.checkOwner(of: node.metadataDirectory)

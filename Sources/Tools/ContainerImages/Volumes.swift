@@ -5,7 +5,7 @@ import ToolSupport
 struct Volumes {
     /// The log directory of Martlet's own image.
     static let defaultLogDirectory = "/var/lib/martlet/data"
-    /// The log directories of Kafka's images, and the mount points at which compose files keep them.
+    /// The log directories of Kafka's images, and the mount points of their usual volumes.
     private static let directories: [(path: String, mountPoints: [String])] = [
         ("/bitnami/kafka/data", ["/bitnami", "/bitnami/kafka"]),
         ("/tmp/kafka-logs", []), ("/tmp/kraft-combined-logs", []),

@@ -128,7 +128,7 @@ private struct RoundTrips: Sendable {
         headerSize = try number("--record-header-size", from: -1)
         let size = valueSize + keySize + headerCount * (headerKeySize + max(0, headerSize) + 2)
         guard size <= Self.maxRecordBytes else {
-            throw .usage("Each record would have \(size) bytes; the limit is \(Self.maxRecordBytes).")
+            throw .usage("A record of \(size) bytes exceeds the limit of \(Self.maxRecordBytes).")
         }
     }
 

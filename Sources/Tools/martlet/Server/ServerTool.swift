@@ -28,7 +28,7 @@ enum ServerTool: Tool {
             isHidden: true),
         .flag(
             "--configured",
-            help: "With --container: --configure-only wrote the config file, so apply no variables.",
+            help: "With --container: apply no variables, as --configure-only wrote the file.",
             isHidden: true),
         .value(
             "--container-root", label: "directory",
