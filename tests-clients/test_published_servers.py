@@ -19,6 +19,7 @@ from martlet_server import BINARY, ROOT, wait_for
 from published_servers import DEPLOYMENTS, FOLDER, MOUNTED_CONFIG, Deployment, properties_text
 
 VERDICTS = FOLDER / "verdicts.json"
+ACCEPTS_UNSIGNED_TOKENS = "platformatic-sasl"
 MODULES = {
     "PLAIN": "plain.PlainLoginModule", "SCRAM-SHA-256": "scram.ScramLoginModule",
     "SCRAM-SHA-512": "scram.ScramLoginModule", "OAUTHBEARER": "oauthbearer.OAuthBearerLoginModule"}
@@ -159,7 +160,15 @@ def martlet(deployment, node):
         print((node.root / "output").read_text()[-3000:])
 
 
-@pytest.mark.parametrize("name", DEPLOYMENTS)
+def test_unsigned_tokens_are_rejected_at_startup(clients, tmp_path):
+    """Without a validator, Kafka accepts any unsigned token. Martlet does not run such a listener."""
+    deployment = clients.deployment(ACCEPTS_UNSIGNED_TOKENS, tmp_path)
+    with martlet(deployment, deployment.nodes[0]) as process:
+        assert process.wait(60) == 1
+    assert "enables OAUTHBEARER but has no keys to verify tokens" in (deployment.nodes[0].root / "output").read_text()
+
+
+@pytest.mark.parametrize("name", [name for name in DEPLOYMENTS if name != ACCEPTS_UNSIGNED_TOKENS])
 def test_martlet_gives_kafkas_verdicts(clients, tmp_path, name):
     deployment = clients.deployment(name, tmp_path)
     with contextlib.ExitStack() as stack:
