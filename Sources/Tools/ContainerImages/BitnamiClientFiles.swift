@@ -16,7 +16,8 @@ extension BitnamiImage {
             configs["ssl.client.auth"] = nil
         }
         let name = try value("KAFKA_CLIENT_LISTENER_NAME")?.uppercased() ?? "CLIENT"
-        let strongest = ["SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"].first(where: mechanisms.contains)
+        let strongest = ["SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"].first(
+            where: mechanisms.contains)
         guard let listener = listeners.first(where: { $0.name == name }),
             listener.securityProtocol.hasPrefix("SASL"), let client = try clients().first,
             let mechanism = container["KAFKA_CLIENT_SASL_MECHANISM"] ?? strongest

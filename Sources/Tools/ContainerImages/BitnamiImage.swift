@@ -84,7 +84,8 @@ struct BitnamiImage {
 
     /// Whether `KAFKA_SKIP_KRAFT_STORAGE_INIT` leaves formatting to the user.
     var skipsFormatting: Bool {
-        ["1", "yes", "true"].contains(container["KAFKA_SKIP_KRAFT_STORAGE_INIT"]?.lowercased() ?? "")
+        ["1", "yes", "true"].contains(
+            container["KAFKA_SKIP_KRAFT_STORAGE_INIT"]?.lowercased() ?? "")
     }
 
     /// Returns the cluster ID from `KAFKA_CLUSTER_ID`, or else from `KAFKA_KRAFT_CLUSTER_ID`.
@@ -261,12 +262,15 @@ struct BitnamiImage {
 
     /// Returns the users of `KAFKA_CLIENT_USERS`.
     func clients() throws(Failure) -> [Credentials] {
-        func list(_ name: String, _ olderName: String, _ fallback: String) throws(Failure) -> [String] {
+        func list(_ name: String, _ olderName: String, _ fallback: String) throws(Failure)
+            -> [String]
+        {
             let text = try value(container[olderName] == nil ? name : olderName) ?? fallback
             return text.split { $0 == "," || $0 == ";" || $0.isWhitespace }.map(String.init)
         }
         let users = try list("KAFKA_CLIENT_USERS", "KAFKA_BROKER_USER", "user")
-        let passwords = try list("KAFKA_CLIENT_PASSWORDS", "KAFKA_BROKER_PASSWORD", Self.defaultPassword)
+        let passwords = try list(
+            "KAFKA_CLIENT_PASSWORDS", "KAFKA_BROKER_PASSWORD", Self.defaultPassword)
         guard users.count == passwords.count else {
             throw Failure(
                 "KAFKA_CLIENT_USERS has \(users.count) entries, and KAFKA_CLIENT_PASSWORDS has "

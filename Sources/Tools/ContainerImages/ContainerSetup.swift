@@ -139,7 +139,9 @@ package struct ContainerSetup {
             from: PosixFileSystem())
         // If a directory is already formatted, continue only to check its cluster ID against
         // `CLUSTER_ID`. The node checks the stored IDs themselves at startup.
-        guard (container["CLUSTER_ID"] != nil && !isConfigured) || stored.valid.isEmpty else { return }
+        guard (container["CLUSTER_ID"] != nil && !isConfigured) || stored.valid.isEmpty else {
+            return
+        }
         var random = SystemRandomNumberGenerator()
         let fallback =
             bitnami == nil ? ApacheImage.defaultClusterID : "\(KafkaUUID.random(using: &random))"

@@ -219,7 +219,10 @@ struct ContainerSetupTests {
         (["KAFKA_NODE_ID": "1", "KAFKA_CFG_NODE_ID": "2"], "KAFKA_CFG_NODE_ID and KAFKA_NODE_ID"),
         (["KAFKA_ZOOKEEPER_CONNECT": "zk:2181"], "zookeeper.connect"),
         (["KAFKA_CFG_NODE_ID": "1", "KAFKA_EXTRA_FLAGS": "--override a=b"], "KAFKA_EXTRA_FLAGS"),
-        (["KAFKA_SSL_KEY_CREDENTIALS": "missing", "KAFKA_ADVERTISED_LISTENERS": "SSL://a:1"], "KAFKA_SSL_KEY_CREDENTIALS"),
+        (
+            ["KAFKA_SSL_KEY_CREDENTIALS": "missing", "KAFKA_ADVERTISED_LISTENERS": "SSL://a:1"],
+            "KAFKA_SSL_KEY_CREDENTIALS"
+        ),
         (["KAFKA_CFG_LISTENERS": "SSL://:9092"], "kafka.truststore.jks"),
         (["KAFKA_BROKER_RACK": "\\u12"], "KAFKA_BROKER_RACK"),
     ])

@@ -81,7 +81,8 @@ enum EndToEndLatencyTool: Tool {
                     + "num-records producer-acks record-size [command-config].")
         }
         console.error("Positional arguments are deprecated. Use the named options instead.")
-        return try ParsedOptions(zip(positional, given.operands).flatMap { [$0, $1] }, specs: options)
+        return try ParsedOptions(
+            zip(positional, given.operands).flatMap { [$0, $1] }, specs: options)
     }
 
     private static func createIfMissing(

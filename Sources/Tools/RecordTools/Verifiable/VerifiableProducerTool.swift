@@ -127,7 +127,7 @@ private struct VerifiableLoad: Sendable {
         _ events: EventPrinter
     ) {
         let record: [(String, JSONValue)] = [
-            ("key", .stringOrNull(key)), ("value", .string(value))
+            ("key", .stringOrNull(key)), ("value", .string(value)),
         ]
         let destination: [(String, JSONValue)] = [("topic", .string(topic))]
         switch result {
