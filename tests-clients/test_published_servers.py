@@ -168,7 +168,9 @@ def test_unsigned_tokens_are_rejected_at_startup(clients, tmp_path):
     assert "enables OAUTHBEARER but has no keys to verify tokens" in (deployment.nodes[0].root / "output").read_text()
 
 
-@pytest.mark.parametrize("name", [name for name in DEPLOYMENTS if name != ACCEPTS_UNSIGNED_TOKENS])
+@pytest.mark.parametrize("name", [
+    pytest.param(name, marks=[pytest.mark.slow] if len(published.get("nodes", [])) > 2 else [])
+    for name, published in DEPLOYMENTS.items() if name != ACCEPTS_UNSIGNED_TOKENS])
 def test_martlet_gives_kafkas_verdicts(clients, tmp_path, name):
     deployment = clients.deployment(name, tmp_path)
     with contextlib.ExitStack() as stack:
