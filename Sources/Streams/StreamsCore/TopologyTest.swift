@@ -12,7 +12,7 @@ public final class TopologyTest {
     private let partitions: Int32
     private let faults: any FaultRule
     private let commitsAlways: Bool
-    private var tasks: [StreamTask] = []
+    package private(set) var tasks: [StreamTask] = []
     /// The storages by task; `nil` unless `usesStorage` is set.
     private var storages: [TaskID: any StateStorage]?
     private let globals: GlobalStates
@@ -75,6 +75,7 @@ public final class TopologyTest {
 
     /// Returns the records written to a topic since the last call.
     public func read<Key, Value>(_ topic: Topic<Key, Value>) throws -> [Output<Key, Value>] {
+        guard !tasks.contains(where: \.hasPendingCalls) else { throw AsyncCallsPending() }
         var outputs: [Output<Key, Value>] = []
         for number in 0..<partitions {
             let partition = TopicPartition(topic: topic.name, partition: number)
@@ -111,7 +112,7 @@ public final class TopologyTest {
     }
 
     /// Processes records until all tasks are idle.
-    private func run() throws {
+    package func run() throws {
         var isBusy = true
         while isBusy {
             isBusy = false
@@ -162,6 +163,7 @@ public final class TopologyTest {
     }
 
     private func commit(_ task: StreamTask) throws {
+        guard try task.flushBeforeCommit() else { return }
         let offsets = try task.prepareCommit()
         for output in task.takeOutputs() { try store(output) }
         committed.merge(offsets) { $1 }

@@ -84,7 +84,7 @@ extension TaskContext {
     ///   belongs to this task's partition.
     @usableFromInline func checkPartition(of key: [UInt8], sentBy processor: String) throws {
         guard let taskCount, Partitioning.murmur2.partition(of: key, count: taskCount) != partition,
-            key != currentQueue?.currentKey
+            key != currentRecord?.key
         else { return }
         throw RepartitionNeeded(processor: processor)
     }

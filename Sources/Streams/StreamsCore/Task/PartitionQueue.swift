@@ -20,6 +20,7 @@ final class PartitionQueue {
     private(set) var count = 0
     /// The largest event time processed.
     private(set) var time = Int64.min
+    private var isSending = false
     private var nextOffset: Offset?
     private var leaderEpoch = LeaderEpoch.none
     /// Where processing resumes after a restart; `nil` if nothing was committed or processed.
@@ -38,10 +39,8 @@ final class PartitionQueue {
     }
 
     func add(_ batch: ConsumerBatch) throws {
-        if firstBatch == batches.count {
-            batches.removeAll(keepingCapacity: true)
-            firstBatch = 0
-        }
+        batches.removeFirst(firstBatch)
+        firstBatch = 0
         batches.append(batch)
         count += batch.records.count
         if headTime == nil { try loadNext() }
@@ -52,6 +51,8 @@ final class PartitionQueue {
         guard let headTime else { return }
         time = max(time, headTime)
         context.streamTime = max(context.streamTime, headTime)
+        isSending = true
+        defer { isSending = false }
         do { try source.send() } catch {
             let record = batches[firstBatch].records[nextRecord - 1]
             try skipRecord(record, error is ResultTooLarge ? .unsendable : .failed, error)
@@ -62,9 +63,9 @@ final class PartitionQueue {
     /// Retries deserializing the next record if it is pending.
     func retry() throws { if obstacle != nil { try loadNext() } }
 
-    /// The key of the record that was loaded last, until it has been processed.
-    var currentKey: [UInt8]? {
-        headTime == nil ? nil : batches[firstBatch].records[nextRecord - 1].key
+    /// The record that is passing through the steps.
+    var currentRecord: ConsumerRecord? {
+        isSending ? batches[firstBatch].records[nextRecord - 1] : nil
     }
 
     /// Resumes at the committed offset and partition time. The position is known from then on, so
@@ -111,7 +112,8 @@ final class PartitionQueue {
         }
     }
 
-    private func skipRecord(
+    /// Applies the fault rule to a record of this partition.
+    func skipRecord(
         _ record: ConsumerRecord, _ cause: SkipCause, _ error: any Error
     ) throws {
         if error is TaskFailure || error is FormatPending { throw error }

@@ -11,7 +11,7 @@ public final class StreamTask {
     /// The same-numbered input partitions of all upstream subtopologies. If one of the task's own
     /// partitions has no committed offset, `restored` needs their offsets too.
     package let upstreamPartitions: [TopicPartition]
-    private let context: TaskContext
+    let context: TaskContext
     private let queues: [PartitionQueue]
     private let byPartition: [TopicPartition: PartitionQueue]
     private let byChangelog: [String: AnyStateStore]
@@ -47,6 +47,7 @@ public final class StreamTask {
                     TopicPartition(topic: topic, partition: partition), $0, faults, context)
             }
         }
+        context.queues = queues
         byPartition = Dictionary(uniqueKeysWithValues: queues.map { ($0.partition, $0) })
         byChangelog = Dictionary(
             uniqueKeysWithValues: context.states.values.map { ($0.changelog, $0) })
@@ -57,7 +58,10 @@ public final class StreamTask {
         }
     }
 
-    deinit { context.breakCycles() }
+    deinit {
+        for step in context.asyncSteps { step.cancel() }
+        context.breakCycles()
+    }
 
     /// The partitions that the task reads.
     public var partitions: [TopicPartition] { queues.map(\.partition) }
@@ -143,8 +147,11 @@ public final class StreamTask {
     /// - Throws: `StateStorageError`.
     public func checkStates() throws { try context.storage?.check() }
 
-    /// Closes the storage.
-    public func close() { context.storage?.close() }
+    /// Cancels the calls of async steps and closes the storage.
+    public func close() {
+        for step in context.asyncSteps { step.cancel() }
+        context.storage?.close()
+    }
 
     /// Sets the approximate memory budget in bytes for the stores of a task with a storage.
     public func limit(memory: Int) { context.storage?.memory = memory }
@@ -201,14 +208,16 @@ public final class StreamTask {
         upTo limit: Int, isComplete: (TopicPartition) -> Bool = { _ in true }
     ) throws -> Int {
         for queue in queues { try queue.retry() }
+        try context.emitAsyncResults()
         var count = 0
-        while count < limit, let queue = next(isComplete) {
+        while count < limit, context.acceptsInput, let queue = next(isComplete) {
             context.currentQueue = queue
             repeat {
                 try queue.process()
                 count += 1
                 if !context.timers.isEmpty { try fireTimers(.streamTime, context.streamTime) }
             } while queues.count == 1 && queue.headTime != nil && count < limit
+                && context.acceptsInput
         }
         try checkStates()
         return count

@@ -38,6 +38,14 @@ public enum SkipCause: String, Sendable, CaseIterable {
     var taskCount: Int?
     /// The queue whose record is being processed.
     var currentQueue: PartitionQueue?
+    /// The steps whose results arrive later, in topological order.
+    var asyncSteps: [any AsyncStep] = []
+    /// Set while the task waits for its async steps before a commit.
+    var isDraining = false
+    /// The input record whose result an async step is emitting.
+    var resumedRecord: ConsumerRecord?
+    /// The task's input queues.
+    var queues: [PartitionQueue] = []
 
     var limits = ResultLimits()
 
@@ -59,6 +67,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
         (outlets, sources, states) = ([:], [:], [:])
         (beforeCommit, whenRestored, timers, clocks) = ([], [], [], [])
         currentQueue = nil
+        (asyncSteps, queues) = ([], [])
     }
 
     // MARK: Output routing

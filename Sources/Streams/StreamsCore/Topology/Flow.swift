@@ -11,6 +11,9 @@ public final class Flow {
     /// Steps whose records were sent through a repartition topic, by the topic's name.
     @usableFromInline var repartitions: [String: (step: Int, reader: Any)] = [:]
 
+    /// The sources that subscribe by pattern.
+    var patterns: [PatternSource] = []
+
     @usableFromInline init(_ name: String) { self.name = name }
 
     // MARK: Sources
@@ -128,6 +131,6 @@ public final class Flow {
         if name.isEmpty { report("the topology needs a name, which is used as its application.id") }
         if steps.isEmpty { report("the topology has no source: start with flow.stream(…)") }
         guard problems.isEmpty else { throw TopologyError(problems: problems) }
-        return Topology(name, steps, states, globals)
+        return Topology(name, steps, states, globals, patterns)
     }
 }

@@ -20,6 +20,8 @@ public struct Topology: Sendable {
     @usableFromInline let states: [String: StateTopic]
     /// The factories for an instance's global tables.
     let globals: [String: @Sendable () -> GlobalState]
+    /// The sources that subscribe by pattern, until `subscribed(to:)` resolves them.
+    let patterns: [PatternSource]
     /// The subtopologies. Each has one task per partition.
     public let parts: [TopologyPart]
 
@@ -32,8 +34,9 @@ public struct Topology: Sendable {
 
     init(
         _ name: String, _ steps: [TopologyStep], _ states: [String: StateTopic],
-        _ globals: [String: @Sendable () -> GlobalState]
+        _ globals: [String: @Sendable () -> GlobalState], _ patterns: [PatternSource]
     ) {
+        self.patterns = patterns
         self.globals = globals
         self.name = name
         self.steps = steps
