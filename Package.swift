@@ -84,7 +84,7 @@ let swiftTargets: [Target] = [
             "NIOPosix", "ProcessSignals", "RegistryClient", "SchemaLanguages", "SimpleHTTP",
             "StreamsCore",
         ]),
-    shell("Streams/MartletTopology", ["ClientCore", "KafkaWire", "StreamsCore"]),
+    shell("Streams/MartletTopology", ["ClientCore", "KafkaRecords", "KafkaWire", "StreamsCore"]),
     core(
         "Streams/StreamsCore",
         ["ClientCore", "HeapModule", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"],
@@ -341,7 +341,9 @@ let testTargets: [Target] = [
             "MartletTesting", "MetricsTestKit", "RegistryService", "StreamsCore", "TestSupport",
         ], data: ["Golden"]),
     tests("Streams/MartletTopology", ["MartletTopology"]),
-    tests("Streams/StreamsCore", ["ClientCore", "KafkaWire", "StreamsCore"]),
+    tests(
+        "Streams/StreamsCore",
+        ["ClientCore", "KafkaRecords", "KafkaWire", "StreamsCore", "TestSupport"], data: ["Golden"]),
     tests(
         "Connect/ConnectCore", ["ConnectCore", "KafkaConfig", "KafkaText", "TestSupport"],
         data: ["Golden"]),

@@ -18,6 +18,8 @@ public struct Format<Value>: Sendable {
     @usableFromInline let hasSameBytes: (@Sendable (Value, Value) -> Bool)?
     /// Changes when the format starts to write other bytes for the same value. 0 if unknown.
     @usableFromInline let encodingVersion: Int64
+    /// The number of final bytes of a windowed key that encode its window; 0 for other formats.
+    @usableFromInline let windowSuffixSize: Int
 
     @inlinable public init(
         write: @escaping @Sendable (Value, inout [UInt8]) throws -> Void,
@@ -39,12 +41,14 @@ public struct Format<Value>: Sendable {
     @inlinable init(
         make: (@Sendable (Value) throws -> [UInt8])?,
         hasSameBytes: (@Sendable (Value, Value) -> Bool)? = nil, encodingVersion: Int64 = 0,
+        windowSuffixSize: Int = 0,
         write: @escaping @Sendable (Value, inout [UInt8]) throws -> Void,
         read: @escaping @Sendable (Span<UInt8>) throws -> Value
     ) {
         self.make = make
         self.hasSameBytes = hasSameBytes
         self.encodingVersion = encodingVersion
+        self.windowSuffixSize = windowSuffixSize
         self.write = write
         self.read = read
     }

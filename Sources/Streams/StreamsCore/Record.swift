@@ -1,3 +1,4 @@
+public import KafkaRecords
 import KafkaWire
 
 /// A record as the steps of a topology see it.
@@ -7,108 +8,66 @@ public struct Record<Key: Sendable, Value: Sendable>: Sendable {
     public var value: Value
     /// Event time in milliseconds since the epoch.
     public var timestamp: Int64
+    @usableFromInline var origin: RecordOrigin
 
     @inlinable public init(key: Key?, value: Value, timestamp: Int64) {
+        self.init(key: key, value: value, timestamp: timestamp, origin: RecordOrigin())
+    }
+
+    @inlinable init(key: Key?, value: Value, timestamp: Int64, origin: RecordOrigin) {
         self.key = key
         self.value = value
         self.timestamp = timestamp
+        self.origin = origin
+    }
+
+    /// The headers, in order. A key may occur more than once.
+    @inlinable public var headers: [RecordHeader] {
+        get { origin.headers }
+        set { origin.headers = newValue }
+    }
+
+    /// The topic that the task read the record from, which is a repartition topic after a
+    /// repartition. `nil` for a record that a timer emitted.
+    @inlinable public var topic: String? { origin.source?.partition.topic }
+    /// The record's partition of `topic`.
+    @inlinable public var partition: Int32? { origin.source?.partition.partition }
+    /// The record's offset in `partition`.
+    @inlinable public var offset: Int64? { origin.source == nil ? nil : origin.offset }
+}
+
+extension Record: Equatable where Key: Equatable, Value: Equatable {
+    /// Compares the keys, values, timestamps and headers, but not the records' positions.
+    @inlinable public static func == (a: Record, b: Record) -> Bool {
+        a.key == b.key && a.value == b.value && a.timestamp == b.timestamp && a.headers == b.headers
     }
 }
 
-extension Record: Equatable where Key: Equatable, Value: Equatable {}
+/// A record without its value, which may be a tombstone.
+///
+/// The compiler passes this type instead of `Record` to a closure of `filter`, `split`, `rekey` or
+/// `to` that does not read `value`. Such a closure is therefore also called for tombstones.
+public struct RecordEnvelope<Key: Sendable>: Sendable {
+    /// `nil` for a record without a key.
+    public let key: Key?
+    /// Event time in milliseconds since the epoch.
+    public let timestamp: Int64
+    @usableFromInline let origin: RecordOrigin
 
-/// A span of event time, in milliseconds since the epoch.
-public struct Window: Hashable, Comparable, Sendable, CustomStringConvertible {
-    public var start: Int64
-    /// Exclusive for tumbling and hopping windows; inclusive for sliding and session windows.
-    public var end: Int64
-
-    @inlinable public init(start: Int64, end: Int64) {
-        self.start = start
-        self.end = end
+    @inlinable init<Value>(_ record: Record<Key, Value>) {
+        key = record.key
+        timestamp = record.timestamp
+        origin = record.origin
     }
 
-    @inlinable public static func < (a: Window, b: Window) -> Bool {
-        (a.start, a.end) < (b.start, b.end)
-    }
-    @inlinable public var description: String { "\(start)–\(end)" }
-}
+    /// The headers, in order. A key may occur more than once.
+    @inlinable public var headers: [RecordHeader] { origin.headers }
 
-/// A key within a window.
-public struct Windowed<Key: Sendable>: Sendable {
-    public var key: Key
-    public var window: Window
-
-    @inlinable public init(_ key: Key, _ window: Window) {
-        self.key = key
-        self.window = window
-    }
-}
-
-extension Windowed: Equatable where Key: Equatable {}
-extension Windowed: Hashable where Key: Hashable {}
-
-extension Format {
-    /// Keys of tumbling, hopping and sliding windows, as `TimeWindowedSerializer` writes them.
-    ///
-    /// - Parameter size: the window size, which is not part of the serialized key.
-    @inlinable public static func windowed<Key>(_ key: Format<Key>, size: Duration) -> Format
-    where Value == Windowed<Key> {
-        Format(
-            make: nil, hasSameBytes: key.windowedHasSameBytes, encodingVersion: key.encodingVersion,
-            write: { value, bytes in
-                try key.write(value.key, &bytes)
-                try Format<Int64>.bigEndian.write(value.window.start, &bytes)
-            },
-            read: { bytes in
-                guard bytes.count >= 8 else {
-                    throw FormatError(
-                        "a windowed key is too short to contain the window's start time")
-                }
-                let start: Int64 = bytes.integer(at: bytes.count - 8)
-                return Windowed(
-                    try key.read(bytes.extracting(0..<bytes.count - 8)),
-                    Window(start: start, end: start + size.milliseconds))
-            })
-    }
-
-    /// Keys of sessions, as `SessionWindowedSerializer` writes them.
-    @inlinable public static func session<Key>(_ key: Format<Key>) -> Format
-    where Value == Windowed<Key> {
-        Format(
-            make: nil, hasSameBytes: key.windowedHasSameBytes, encodingVersion: key.encodingVersion,
-            write: { value, bytes in
-                try key.write(value.key, &bytes)
-                try Format<Int64>.bigEndian.write(value.window.end, &bytes)
-                try Format<Int64>.bigEndian.write(value.window.start, &bytes)
-            },
-            read: { bytes in
-                guard bytes.count >= 16 else {
-                    throw FormatError(
-                        "a session key is too short to contain the session's start and end times")
-                }
-                return Windowed(
-                    try key.read(bytes.extracting(0..<bytes.count - 16)),
-                    Window(
-                        start: bytes.integer(at: bytes.count - 8),
-                        end: bytes.integer(at: bytes.count - 16)))
-            })
-    }
-}
-
-extension Format where Value: Sendable {
-    /// Returns whether two windowed keys serialize to the same bytes; `nil` if the key format
-    /// cannot determine that without serializing.
-    @inlinable var windowedHasSameBytes: (@Sendable (Windowed<Value>, Windowed<Value>) -> Bool)? {
-        guard let hasSameBytes else { return nil }
-        return { $0.window == $1.window && hasSameBytes($0.key, $1.key) }
-    }
-}
-
-extension Duration {
-    /// Whole milliseconds, at most `Int64.max`.
-    @inlinable var milliseconds: Int64 {
-        let (seconds, attoseconds) = components
-        return seconds.saturatingProduct(1000).saturatingSum(attoseconds / 1_000_000_000_000_000)
-    }
+    /// The topic that the task read the record from, which is a repartition topic after a
+    /// repartition. `nil` for a record that a timer emitted.
+    @inlinable public var topic: String? { origin.source?.partition.topic }
+    /// The record's partition of `topic`.
+    @inlinable public var partition: Int32? { origin.source?.partition.partition }
+    /// The record's offset in `partition`.
+    @inlinable public var offset: Int64? { origin.source == nil ? nil : origin.offset }
 }

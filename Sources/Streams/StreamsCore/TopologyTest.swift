@@ -1,4 +1,5 @@
 import ClientCore
+public import KafkaRecords
 import KafkaWire
 
 /// Runs a topology without a broker, using the production tasks, in-memory topics and a clock that
@@ -45,7 +46,9 @@ public final class TopologyTest {
     }
 
     private func makeTasks() -> [StreamTask] {
-        topology.parts.flatMap { part in
+        let counts = Dictionary(
+            uniqueKeysWithValues: topology.partitionedSinks.map { ($0, Int(partitions)) })
+        return topology.parts.flatMap { part in
             (0..<partitions).map { partition in
                 let id = TaskID(part: part.number, partition: partition)
                 if storages != nil, storages?[id] == nil { storages?[id] = MemoryStorage() }
@@ -53,6 +56,8 @@ public final class TopologyTest {
                     topology, part, partition: partition, globals: globals, storage: storages?[id],
                     memory: 0, faults: faults)
                 task.setTaskCount(Int(partitions))
+                task.setPartitionCounts(counts)
+                task.context.startClock(at: now)
                 return task
             }
         }
@@ -62,18 +67,24 @@ public final class TopologyTest {
 
     /// Writes a record to a topic and processes it.
     ///
-    /// - Parameter time: its timestamp in ms since the epoch; defaults to `now`.
+    /// - Parameters:
+    ///   - time: its timestamp in ms since the epoch; defaults to `now`.
+    ///   - partition: defaults to the partition of the serialized key, or to 0 without a key.
+    /// - Precondition: `partition` exists.
     public func send<Key, Value>(
-        _ value: Value?, key: Key? = nil, at time: Int64? = nil, to topic: Topic<Key, Value>
+        _ value: Value?, key: Key? = nil, at time: Int64? = nil, headers: [RecordHeader] = [],
+        to topic: Topic<Key, Value>, partition: Int32? = nil
     ) throws {
+        precondition(
+            (0..<partitions).contains(partition ?? 0), "the topic has \(partitions) partitions")
         try store(
             ProducerRecord(
-                topic: topic.name, key: try key.map(topic.key.bytes),
-                value: try value.map(topic.value.bytes), timestamp: time ?? now))
+                topic: topic.name, partition: partition, key: try key.map(topic.key.bytes),
+                value: try value.map(topic.value.bytes), headers: headers, timestamp: time ?? now))
         try run()
     }
 
-    /// Returns the records written to a topic since the last call.
+    /// Returns the records written to a topic since the last call, partition by partition.
     public func read<Key, Value>(_ topic: Topic<Key, Value>) throws -> [Output<Key, Value>] {
         guard !tasks.contains(where: \.hasPendingCalls) else { throw AsyncCallsPending() }
         var outputs: [Output<Key, Value>] = []
@@ -85,7 +96,8 @@ public final class TopologyTest {
                     Output(
                         key: try record.key.map(topic.key.value),
                         value: try record.value.map(topic.value.value),
-                        timestamp: record.timestamp ?? -1))
+                        timestamp: record.timestamp ?? -1, headers: record.headers,
+                        partition: number))
             }
             seen[partition] = records.count
         }
@@ -98,9 +110,13 @@ public final class TopologyTest {
         /// `nil` for a deletion.
         public let value: Value?
         public let timestamp: Int64
+        public let headers: [RecordHeader]
+        public let partition: Int32
     }
 
     private func store(_ record: ProducerRecord) throws {
+        var record = record
+        record.resolvePartition(count: Int(partitions))
         let number =
             record.partition ?? Partitioning.murmur2.partition(
                 of: record.key, count: Int(partitions)) ?? 0
@@ -142,7 +158,7 @@ public final class TopologyTest {
 
     /// Advances the wall clock.
     public func advance(by duration: Duration) throws {
-        now += duration.milliseconds
+        now = now.saturatingSum(duration.milliseconds)
         for task in tasks { try task.advance(to: now) }
         try commitsAlways ? commit() : run()
     }
@@ -151,7 +167,7 @@ public final class TopologyTest {
     public func advanceStreamTime(by duration: Duration) throws {
         for task in tasks {
             guard let time = task.streamTime else { continue }
-            try task.advanceStreamTime(to: time + duration.milliseconds)
+            try task.advanceStreamTime(to: time.saturatingSum(duration.milliseconds))
         }
         try commitsAlways ? commit() : run()
     }
@@ -192,5 +208,53 @@ public final class TopologyTest {
     /// The number of skipped records, by cause.
     public var skipped: [SkipCause: Int] {
         tasks.reduce(into: [:]) { $0.merge($1.skipped) { $0 + $1 } }
+    }
+}
+
+/// Reads the stores of all partitions, including uncommitted changes. The methods throw
+/// `StateStorageError` if the topology has no such store, or it has other types or is of another
+/// kind.
+extension TopologyTest {
+    private func tasks(keeping store: String) throws -> [StreamTask] {
+        let owners = tasks.filter { $0.states[store] != nil }
+        guard !owners.isEmpty else {
+            throw StateStorageError(
+                "the topology has no state store \(store); its stores are "
+                    + "\(topology.states.keys.sorted())")
+        }
+        return owners
+    }
+
+    /// Returns a key's value in a key-value store, or its latest value in a versioned store.
+    public func value<Key, Value>(of key: Key, in store: Store<Key, Value>) throws -> Value? {
+        try tasks(keeping: store.name).compactMap { try $0.view(of: store)?[key] }.first
+    }
+
+    /// Returns a key's value in a versioned store as of a time in ms since the epoch.
+    public func value<Key, Value>(
+        of key: Key, in store: Store<Key, Value>, asOf time: Int64
+    ) throws -> Value? {
+        try tasks(keeping: store.name).compactMap { try $0.value(of: key, in: store, asOf: time) }
+            .first
+    }
+
+    /// Returns a key's values in a windowed store, oldest first.
+    public func windows<Key, Value>(
+        of key: Key, in store: Store<Key, Value>
+    ) throws -> [(window: Window, value: Value)] {
+        try tasks(keeping: store.name).flatMap { try $0.windows(of: key, in: store) ?? [] }
+    }
+
+    /// Returns all entries of a key-value or versioned store, in the order of the serialized keys.
+    public func entries<Key, Value>(
+        in store: Store<Key, Value>
+    ) throws -> [(key: Key, value: Value)] {
+        var entries: [Scheduled<(key: Key, value: Value)>] = []
+        for task in try tasks(keeping: store.name) {
+            try task.view(of: store)?.forEach { key, value in
+                entries.append(Scheduled((key, value), at: 0, order: try store.key.bytes(key)))
+            }
+        }
+        return entries.sorted().map(\.item)
     }
 }

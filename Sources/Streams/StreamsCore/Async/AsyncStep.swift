@@ -42,7 +42,8 @@ final class OrderedCalls<Key: Sendable, Value: Sendable, Output, NewValue>: Asyn
     private struct Waiting {
         let message: Message<Key, Value>
         /// The input record that led to the message; `nil` if a timer or a commit emitted it.
-        let origin: ConsumerRecord?
+        let record: ConsumerRecord?
+        let origin: RecordOrigin
     }
 
     private let runner: any CallRunner<Record<Key, Value>, Output>
@@ -73,12 +74,14 @@ final class OrderedCalls<Key: Sendable, Value: Sendable, Output, NewValue>: Asyn
     var isFull: Bool { isBusy && (waiting.count - first >= Self.maxWaiting || runner.isFull) }
 
     func receive(_ message: Message<Key, Value>) throws {
-        if let record = message.record {
+        if let record = next.context.record(message) {
             runner.start(record, key: try orderingKey?.bytes(of: message.key))
         } else if !isBusy {
             return try emit(message, nil, next)
         }
-        waiting.append(Waiting(message: message, origin: next.context.currentRecord))
+        waiting.append(
+            Waiting(
+                message: message, record: next.context.currentRecord, origin: next.context.origin))
     }
 
     func emitNext() throws -> Bool {
@@ -94,7 +97,9 @@ final class OrderedCalls<Key: Sendable, Value: Sendable, Output, NewValue>: Asyn
             waiting.removeFirst(first)
             first = 0
         }
-        try next.context.resume(oldest.origin) { try emit(oldest.message, try result?.get(), next) }
+        try next.context.resume(oldest.record, oldest.origin) {
+            try emit(oldest.message, try result?.get(), next)
+        }
         return true
     }
 

@@ -59,15 +59,12 @@ extension TaskContext {
 
     /// Continues the processing of an earlier input record, and applies the fault rule to it if
     /// `body` throws.
-    func resume(_ origin: ConsumerRecord?, _ body: () throws -> Void) throws {
-        resumedRecord = origin
+    func resume(
+        _ record: ConsumerRecord?, _ origin: RecordOrigin, _ body: () throws -> Void
+    ) throws {
+        resumedRecord = record
         defer { resumedRecord = nil }
-        do { try body() } catch {
-            guard let origin,
-                let queue = queues.first(where: { $0.partition.topic == origin.topic })
-            else { throw error }
-            try queue.skipRecord(origin, error is ResultTooLarge ? .unsendable : .failed, error)
-        }
+        try with(origin, body)
     }
 }
 

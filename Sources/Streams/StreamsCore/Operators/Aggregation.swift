@@ -5,6 +5,8 @@
     @usableFromInline let add: @Sendable (Key, Value?, consuming Result?) throws -> Result?
     /// Merges two sessions; `nil` if sessions are not supported.
     @usableFromInline var merge: (@Sendable (Result, Result) throws -> Result)?
+    /// Returns the result for no values; `nil` if the first value determines it.
+    @usableFromInline var initial: (@Sendable () -> Result)?
     /// Whether tombstones are passed to `add`, instead of skipped, in tumbling, hopping and session
     /// windows.
     @usableFromInline var takesDeletions = false
@@ -32,12 +34,25 @@ extension Aggregation {
         _ add: @escaping @Sendable (inout Result, Value) throws -> Void,
         merge: (@Sendable (Result, Result) throws -> Result)? = nil
     ) -> Aggregation {
-        Aggregation(
-            add: { _, value, result in
+        folding(initial, merge: merge) { _, result, value in
+            if let value { try add(&result, value) }
+        }
+    }
+
+    /// Returns an aggregation whose function also receives the key.
+    @inlinable static func folding(
+        _ initial: @escaping @Sendable () -> Result,
+        merge: (@Sendable (Result, Result) throws -> Result)? = nil,
+        _ add: @escaping @Sendable (Key, inout Result, Value?) throws -> Void
+    ) -> Aggregation {
+        var aggregation = Aggregation(
+            add: { key, value, result in
                 var result = result ?? initial()
-                if let value { try add(&result, value) }
+                try add(key, &result, value)
                 return result
             }, merge: merge)
+        aggregation.initial = initial
+        return aggregation
     }
 
     /// Returns an aggregation whose initial result is the first value.

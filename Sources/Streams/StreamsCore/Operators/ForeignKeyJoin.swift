@@ -200,7 +200,7 @@ extension Flow {
         partition: (@Sendable (Message<Key, Value>) -> Int32?)? = nil
     ) -> Stream<Key, Value> {
         let topic = Topic("\(self.name)-\(name)-topic", key: stream.key, value: format)
-        stream.send(to: topic.name, topic.key, format, partition: partition) { _ in topic.name }
+        stream.send(to: topic.name, topic.key, format, partition.map { .fixed($0) } ?? .byKey)
         return source(
             topic,
             own: InternalTopicSpec(

@@ -34,7 +34,8 @@ extension Stream {
         by row: @escaping @Sendable (Record<Key, Value>) throws -> OtherKey?,
         _ combine: @escaping @Sendable (Value, Other) throws -> Joined
     ) -> Stream<Key, Joined> {
-        join("join", table, format, row) { value, other in try other.map { try combine(value, $0) }
+        join("join", table, format, row) { _, value, other in
+            try other.map { try combine(value, $0) }
         }
     }
 
@@ -44,22 +45,22 @@ extension Stream {
         by row: @escaping @Sendable (Record<Key, Value>) throws -> OtherKey?,
         _ combine: @escaping @Sendable (Value, Other?) throws -> Joined
     ) -> Stream<Key, Joined> {
-        join("leftJoin", table, format, row) { try combine($0, $1) }
+        join("leftJoin", table, format, row) { try combine($1, $2) }
     }
 
     @inlinable func join<OtherKey, Other, Joined>(
         _ what: String, _ table: GlobalTable<OtherKey, Other>, _ format: Format<Joined>?,
         _ row: @escaping @Sendable (Record<Key, Value>) throws -> OtherKey?,
-        _ combine: @escaping @Sendable (Value, Other?) throws -> Joined?
+        _ combine: @escaping @Sendable (Key?, Value, Other?) throws -> Joined?
     ) -> Stream<Key, Joined> {
         let (input, name) = (step, table.name)
         let number = flow.add(.step(what, name: name), inputs: [input]) { context, number in
             let next: Outlet<Key, Joined> = context.makeOutlet(of: number)
             let rows: KeyValueStore<OtherKey, Other> = context.globals.table(name)
             context.outlet(of: input, Key.self, Value.self).add { message in
-                guard let record = message.record else { return next.skip(.noValue) }
+                guard let record = context.record(message) else { return next.skip(.noValue) }
                 let other = try row(record).flatMap { rows.row($0)?.value }
-                guard let joined = try combine(record.value, other) else { return }
+                guard let joined = try combine(record.key, record.value, other) else { return }
                 try next.send(message.key, joined, message.timestamp)
             }
         }

@@ -1,58 +1,5 @@
+public import KafkaRecords
 import KafkaWire
-
-/// A custom key-value state store for `process`.
-///
-///     let seen = Store("seen", key: .utf8, value: .int64)
-public struct Store<Key: Hashable & Sendable, Value: Sendable>: StateDeclaration {
-    public let name: String
-    @usableFromInline let key: Format<Key>
-    @usableFromInline let value: Format<Value>
-
-    @inlinable public init(_ name: String, key: Format<Key>, value: Format<Value>) {
-        self.name = name
-        self.key = key
-        self.value = value
-    }
-
-    @inlinable func state(in context: TaskContext) -> KeyValueStore<Key, Value> {
-        context.state(name) { KeyValueStore(key, value) }
-    }
-}
-
-/// A state store that can be passed to `process`.
-public protocol StateDeclaration: Sendable {
-    /// The name of the store.
-    var name: String { get }
-}
-
-/// One task's instance of a `Store`.
-public final class LiveStore<Key: Hashable & Sendable, Value: Sendable> {
-    @usableFromInline let state: KeyValueStore<Key, Value>
-    @usableFromInline unowned let context: TaskContext
-
-    @inlinable init(_ state: KeyValueStore<Key, Value>, _ context: TaskContext) {
-        self.state = state
-        self.context = context
-    }
-
-    /// Accesses the value of a key. Assigning `nil` deletes the key.
-    @inlinable public subscript(key: Key) -> Value? {
-        get { state.row(key)?.value }
-        set { state.set(state.place(key), newValue, max(0, context.streamTime)) }
-    }
-
-    /// The number of keys. For a store on disk, this reads every entry.
-    @inlinable public var count: Int {
-        var count = 0
-        state.forEach { _ in count += 1 }
-        return count
-    }
-
-    /// Calls `body` with every key and value, in unspecified order.
-    @inlinable public func forEach(_ body: (Key, Value) throws -> Void) rethrows {
-        try state.forEach { row in if let value = row.value { try body(row.key, value) } }
-    }
-}
 
 /// The context of a custom step, used to emit records, access stores and schedule timers.
 public final class StepContext<Key: Sendable, Value: Sendable> {
@@ -74,11 +21,24 @@ public final class StepContext<Key: Sendable, Value: Sendable> {
         context.streamTime == .min ? nil : context.streamTime
     }
 
-    /// Forwards a record downstream.
+    /// The wall-clock time in ms since the epoch at which the task began its current batch.
+    @inlinable public var timeOfDay: Int64 { context.timeOfDay }
+
+    /// Forwards a record downstream. It has the headers of the record being processed, or none in a
+    /// timer.
     ///
-    /// - Parameter time: its event time in ms since the epoch.
+    /// - Parameter time: its event time in ms since the epoch, which must not be negative.
     @inlinable public func send(_ value: Value?, key: Key?, at time: Int64) throws {
+        guard time >= 0 else { throw NegativeTimestamp(time) }
         try next.send(key, value, time)
+    }
+
+    /// Forwards a record with the given headers downstream.
+    @inlinable public func send(
+        _ value: Value?, key: Key?, at time: Int64, headers: [RecordHeader]
+    ) throws {
+        guard time >= 0 else { throw NegativeTimestamp(time) }
+        try context.with(headers: headers) { try next.send(key, value, time) }
     }
 
     /// Returns one of the step's stores.
@@ -87,16 +47,37 @@ public final class StepContext<Key: Sendable, Value: Sendable> {
     @inlinable public subscript<StoreKey, Kept>(store: Store<StoreKey, Kept>) -> LiveStore<
         StoreKey, Kept
     > {
-        precondition(
-            stores.contains(store.name), "the store \(store.name) was not passed to process")
-        return LiveStore(store.state(in: context), context)
+        require(store.name)
+        return LiveStore(store.state(in: context), timeToLive: store.timeToLive, context)
+    }
+
+    @usableFromInline func require(_ store: String) {
+        precondition(stores.contains(store), "the store \(store) was not passed to process")
     }
 
     /// Calls `body` at intervals, between records, with the time in ms since the epoch.
+    ///
+    /// A stream-time timer fires after the task's first record, and then whenever stream time
+    /// reaches a multiple of the interval. A wall-clock timer first fires after one interval.
+    /// Missed intervals are skipped.
+    ///
+    /// - Returns: the timer, for cancelling it.
+    @discardableResult
     @inlinable public func every(
         _ interval: Duration, of clock: TimerClock, _ body: @escaping (Int64) throws -> Void
-    ) {
-        context.add(StepTimer(clock, interval: max(1, interval.milliseconds), body))
+    ) -> StepTimer {
+        let timer = StepTimer(clock, interval: max(1, interval.milliseconds), body)
+        context.add(timer)
+        return timer
+    }
+}
+
+/// A custom step sent a record with a negative timestamp.
+@usableFromInline struct NegativeTimestamp: Error, CustomStringConvertible {
+    @usableFromInline let description: String
+
+    @usableFromInline init(_ time: Int64) {
+        description = "cannot send a record with the timestamp \(time): it must be at least 0"
     }
 }
 
@@ -104,7 +85,7 @@ extension Stream {
     /// Adds a custom processing step.
     ///
     ///     let last = Store("last", key: .utf8, value: .int64)
-    ///     readings.process("changes", stores: last) { step in
+    ///     readings.process("changes", stores: last) { (step: StepContext<String, Int64>) in
     ///         let last = step[last]
     ///         return { record in
     ///             guard let key = record.key, last[key] != record.value else { return }
@@ -114,7 +95,8 @@ extension Stream {
     ///     }
     ///
     /// The step may send any key, so its records are repartitioned before a later stateful
-    /// operator. If it keeps the keys, avoid that with `markAsPartitioned()`.
+    /// operator. If it keeps the keys, avoid that with `markAsPartitioned()`. Tombstones are
+    /// skipped; `includingTombstones.process` receives them.
     ///
     /// - Parameters:
     ///   - stores: the step's state stores. If there are any, equal keys are routed to one task.
@@ -126,9 +108,31 @@ extension Stream {
             @escaping @Sendable (StepContext<NewKey, NewValue>) -> (Record<Key, Value>) throws ->
             Void
     ) -> Stream<NewKey, NewValue> {
+        customStep(name, stores, key, value) { step in
+            let (body, context) = (begin(step), step.context)
+            return { message in
+                guard let record = context.record(message) else { return context.skip(.noValue) }
+                try body(record)
+            }
+        }
+    }
+
+    /// Adds a custom step whose function receives every message.
+    @inlinable func customStep<NewKey, NewValue>(
+        _ name: String, _ stores: [any StateDeclaration], _ key: Format<NewKey>?,
+        _ value: Format<NewValue>?,
+        _ begin:
+            @escaping @Sendable (StepContext<NewKey, NewValue>) -> (Message<Key, Value>) throws ->
+            Void
+    ) -> Stream<NewKey, NewValue> {
         let names = stores.map(\.name)
         let stream = names.isEmpty ? self : together
-        for store in stores { flow.declareShared(store.name, store.topicConfigs) }
+        let declared = stores.compactMap { $0 as? any DeclaredStore }
+        for store in stores {
+            let declared = store as? any DeclaredStore
+            flow.declareShared(store.name, declared?.configs ?? StateTopic.tableConfigs)
+            if let problem = declared?.problem { flow.report("store \(store.name): \(problem)") }
+        }
         guard let format = key ?? (self.key as? Format<NewKey>) else {
             preconditionFailure("\(name) changes the key type: pass the new key's format as key:")
         }
@@ -136,11 +140,10 @@ extension Stream {
         let number = flow.add(.step("process", name: name), inputs: [input], states: names) {
             context, number in
             let next: Outlet<NewKey, NewValue> = context.makeOutlet(of: number)
-            let body = begin(StepContext(next, context, names))
-            context.outlet(of: input, Key.self, Value.self).add { message in
-                guard let record = message.record else { return next.skip(.noValue) }
-                try body(record)
-            }
+            let receive = begin(StepContext(next, context, names))
+            // A store that the step first uses for a record must already exist to be restored.
+            for store in declared { store.open(in: context) }
+            context.outlet(of: input, Key.self, Value.self).add(receive)
         }
         return Stream<NewKey, NewValue>(
             flow: flow, step: number, key: format,

@@ -66,6 +66,19 @@ public struct RegroupedTable<Key: Hashable & Sendable, Value: Sendable> {
         add: @escaping @Sendable (inout Result, Value) throws -> Void,
         subtract: @escaping @Sendable (inout Result, Value) throws -> Void
     ) -> Table<Key, Result> {
+        aggregate(
+            name, as: format, initial: initial(),
+            add: { (_: Key, result: inout Result, value: Value) in try add(&result, value) },
+            subtract: { _, result, value in try subtract(&result, value) })
+    }
+
+    /// Aggregates the rows of each group with functions that also receive the group's key.
+    @inlinable public func aggregate<Result>(
+        _ name: String, as format: Format<Result>,
+        initial: @escaping @Sendable @autoclosure () -> Result,
+        add: @escaping @Sendable (Key, inout Result, Value) throws -> Void,
+        subtract: @escaping @Sendable (Key, inout Result, Value) throws -> Void
+    ) -> Table<Key, Result> {
         let stream = changes.together
         let (flow, input, keys) = (stream.flow, stream.step, stream.key)
         flow.declare(name, StateTopic.tableConfigs)
@@ -78,8 +91,8 @@ public struct RegroupedTable<Key: Hashable & Sendable, Value: Sendable> {
                 let row = state.place(key)
                 let old = row.value
                 var result = old ?? initial()
-                if old != nil, let gone = change.old { try subtract(&result, gone) }
-                if let new = change.new { try add(&result, new) }
+                if old != nil, let gone = change.old { try subtract(key, &result, gone) }
+                if let new = change.new { try add(key, &result, new) }
                 let time =
                     old == nil ? message.timestamp : max(row.timestamp, message.timestamp)
                 state.set(row, result, time)

@@ -8,6 +8,14 @@ extension Stream {
         flow.repartition(self, name, partitions: partitions)
     }
 
+    /// Sends the records through a repartition topic, to the partitions that `partitioner` returns.
+    /// Later stateful operators need it to return the same partition for equal keys.
+    @inlinable public func repartition(
+        _ name: String, partitions: Int32? = nil, partitioner: @escaping Partitioner
+    ) -> Stream {
+        flow.repartition(self, name, partitions: partitions, partitioner: partitioner)
+    }
+
     /// Declares that equal keys are already in one partition, so that later stateful operators need
     /// no repartition topic. Use it after a `process` step that does not change keys.
     ///

@@ -3,7 +3,8 @@ import KafkaRecords
 
 /// A sequence of records, each an independent event.
 ///
-/// A record without a value (a tombstone) passes unchanged through steps that inspect values.
+/// A function that takes a value is not called for a record without one (a tombstone). Each
+/// operator documents what happens to tombstones; `includingTombstones` passes them to functions.
 /// Functions may throw; the application's `faults` setting then decides what happens to the record.
 public struct Stream<Key: Sendable, Value: Sendable> {
     @usableFromInline let flow: Flow
@@ -57,17 +58,25 @@ public struct Stream<Key: Sendable, Value: Sendable> {
 
     // MARK: Per-record operations
 
-    /// Keeps the records for which `isWanted` returns true.
-    @inlinable public func filter(
+    /// Keeps the records for which `isWanted` returns true, and all tombstones.
+    @_disfavoredOverload @inlinable public func filter(
         _ isWanted: @escaping @Sendable (Record<Key, Value>) throws -> Bool
     ) -> Stream {
         values("filter", as: value) { message, next in
-            if let record = message.record, try !isWanted(record) { return }
+            if let record = next.context.record(message), try !isWanted(record) { return }
             try next.send(message)
         }
     }
 
-    /// Transforms each value.
+    /// Keeps the records and tombstones for which `isWanted` returns true without reading the
+    /// value.
+    @inlinable public func filter(
+        _ isWanted: @escaping @Sendable (RecordEnvelope<Key>) throws -> Bool
+    ) -> Stream {
+        includingTombstones.filter { try isWanted(RecordEnvelope($0)) }
+    }
+
+    /// Transforms each value. Tombstones pass unchanged.
     ///
     /// - Parameter format: the format of the new values. Stores and repartition topics need it if
     ///   the type changes.
@@ -80,7 +89,28 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         }
     }
 
-    /// Transforms each value into zero or more values.
+    /// Computes each new value from the whole record, including its key, headers and position.
+    /// Tombstones pass unchanged.
+    @inlinable public func mapRecords<NewValue>(
+        as format: Format<NewValue>? = nil,
+        _ transform: @escaping @Sendable (Record<Key, Value>) throws -> NewValue
+    ) -> Stream<Key, NewValue> {
+        values("mapValues", as: format) { message, next in
+            let new = try next.context.record(message).map(transform)
+            try next.send(message.key, new, message.timestamp)
+        }
+    }
+
+    /// Transforms each value, and drops the records for which `transform` returns `nil`. Tombstones
+    /// pass unchanged.
+    @inlinable public func compactMapValues<NewValue>(
+        as format: Format<NewValue>? = nil,
+        _ transform: @escaping @Sendable (Value) throws -> NewValue?
+    ) -> Stream<Key, NewValue> {
+        compactMapValues(as: format) { (_: Key?, value: Value) in try transform(value) }
+    }
+
+    /// Transforms each value into zero or more values. Tombstones are skipped.
     @inlinable public func flatMapValues<NewValue>(
         as format: Format<NewValue>? = nil,
         _ transform: @escaping @Sendable (Value) throws -> [NewValue]
@@ -91,14 +121,32 @@ public struct Stream<Key: Sendable, Value: Sendable> {
         }
     }
 
-    /// Calls `body` with each record and forwards the record unchanged.
+    /// Changes the headers of each record and tombstone.
+    @inlinable public func updateHeaders(
+        _ update: @escaping @Sendable (inout [RecordHeader], Record<Key, Value?>) throws -> Void
+    ) -> Stream {
+        values("updateHeaders", as: value) { message, next in
+            let record = next.context.nullableRecord(message)
+            var headers = record.headers
+            try update(&headers, record)
+            try next.context.with(headers: headers) { try next.send(message) }
+        }
+    }
+
+    /// Calls `body` with each record that has a value, and forwards all records unchanged.
     @inlinable public func peek(_ body: @escaping @Sendable (Record<Key, Value>) throws -> Void)
         -> Stream
     {
         values("peek", as: value) { message, next in
-            if let record = message.record { try body(record) }
+            if let record = next.context.record(message) { try body(record) }
             try next.send(message)
         }
+    }
+
+    /// Calls `body` with each record that has a value. This is a terminal step.
+    @inlinable public func forEach(_ body: @escaping @Sendable (Record<Key, Value>) throws -> Void)
+    {
+        _ = peek(body)
     }
 
     /// Sets the value format after a step has changed the value type.
@@ -110,38 +158,66 @@ public struct Stream<Key: Sendable, Value: Sendable> {
 
     // MARK: Rekeying
 
-    /// Assigns a new key to each record.
-    ///
-    /// - Parameter name: the name of the repartition topic, if a later step needs one.
-    @inlinable public func rekey<NewKey>(
-        _ name: String, as format: Format<NewKey>,
-        _ newKey: @escaping @Sendable (Record<Key, Value>) throws -> NewKey?
-    ) -> Stream<NewKey, Value> {
-        var stream = then("rekey", name: name, key: format, value: value) { message, next in
-            guard let record = message.record else { return next.skip(.noValue) }
-            try next.send(try newKey(record), message.value, message.timestamp)
-        }
+    /// Adds a step that may change keys.
+    @inlinable func rekeying<NewKey, NewValue>(
+        _ what: String, _ name: String, key: Format<NewKey>, value format: Format<NewValue>?,
+        _ body:
+            @escaping @Sendable (Message<Key, Value>, Outlet<NewKey, NewValue>) throws -> Void
+    ) -> Stream<NewKey, NewValue> {
+        var stream = then(
+            what, name: name, key: key, value: format ?? (value as? Format<NewValue>), body)
         stream.repartition = name
         return stream
     }
 
-    /// Transforms each record into zero or more records with new keys.
+    /// Assigns a new key to each record. Tombstones are skipped.
+    ///
+    /// - Parameter name: the name of the repartition topic, if a later step needs one.
+    @_disfavoredOverload @inlinable public func rekey<NewKey>(
+        _ name: String, as format: Format<NewKey>,
+        _ newKey: @escaping @Sendable (Record<Key, Value>) throws -> NewKey?
+    ) -> Stream<NewKey, Value> {
+        rekeying("rekey", name, key: format, value: value) { message, next in
+            guard let record = next.context.record(message) else { return next.skip(.noValue) }
+            try next.send(try newKey(record), message.value, message.timestamp)
+        }
+    }
+
+    /// Assigns a new key to each record and tombstone, without reading the value.
+    @inlinable public func rekey<NewKey>(
+        _ name: String, as format: Format<NewKey>,
+        _ newKey: @escaping @Sendable (RecordEnvelope<Key>) throws -> NewKey?
+    ) -> Stream<NewKey, Value> {
+        includingTombstones.rekey(name, as: format) { try newKey(RecordEnvelope($0)) }
+    }
+
+    /// Transforms each record into one with a new key and value. Tombstones are skipped.
+    ///
+    /// - Parameter name: as for `rekey`.
+    @inlinable public func map<NewKey, NewValue>(
+        _ name: String, key: Format<NewKey>, value: Format<NewValue>? = nil,
+        _ transform: @escaping @Sendable (Record<Key, Value>) throws -> (NewKey?, NewValue)
+    ) -> Stream<NewKey, NewValue> {
+        rekeying("map", name, key: key, value: value) { message, next in
+            guard let record = next.context.record(message) else { return next.skip(.noValue) }
+            let (key, value) = try transform(record)
+            try next.send(key, value, message.timestamp)
+        }
+    }
+
+    /// Transforms each record into zero or more records with new keys. Tombstones are skipped.
     ///
     /// - Parameter name: as for `rekey`.
     @inlinable public func flatMap<NewKey, NewValue>(
         _ name: String, key: Format<NewKey>, value: Format<NewValue>? = nil,
         _ transform: @escaping @Sendable (Record<Key, Value>) throws -> [(NewKey, NewValue)]
     ) -> Stream<NewKey, NewValue> {
-        var stream = then(
-            "flatMap", name: name, key: key, value: value ?? (self.value as? Format<NewValue>)
-        ) { message, next in
-            guard let record = message.record else { return next.skip(.noValue) }
+        rekeying("flatMap", name, key: key, value: value) { message, next in
+            guard let record = next.context.record(message) else { return next.skip(.noValue) }
             for (key, value) in try transform(record) {
                 try next.send(key, value, message.timestamp)
             }
         }
-        stream.repartition = name
-        return stream
     }
 
     // MARK: Multiple streams
@@ -160,50 +236,53 @@ public struct Stream<Key: Sendable, Value: Sendable> {
             repartition: repartition ?? other.repartition, processor: processor ?? other.processor)
     }
 
-    /// Splits the stream into the records for which `isFirst` returns true and the rest.
-    @inlinable public func split(
+    /// Splits the stream into the records for which `isFirst` returns true and the rest. Tombstones
+    /// go to both.
+    @_disfavoredOverload @inlinable public func split(
         _ isFirst: @escaping @Sendable (Record<Key, Value>) throws -> Bool
     ) -> (Stream, Stream) {
-        (filter(isFirst), filter { try !isFirst($0) })
+        branches { message, context in try context.record(message).map(isFirst) }
     }
 
-    // MARK: Sinks
-
-    /// Writes the records to a topic.
-    @inlinable public func to(_ topic: Topic<Key, Value>) {
-        send(to: topic.name, topic.key, topic.value) { _ in topic.name }
+    /// Splits the records and tombstones into those for which `isFirst` returns true without
+    /// reading the value, and the rest.
+    @inlinable public func split(
+        _ isFirst: @escaping @Sendable (RecordEnvelope<Key>) throws -> Bool
+    ) -> (Stream, Stream) {
+        includingTombstones.split { try isFirst(RecordEnvelope($0)) }
     }
 
-    /// Writes each record to the topic that `topic` returns. That topic must exist.
-    @inlinable public func to(
-        value: Format<Value>? = nil, _ topic: @escaping @Sendable (Record<Key, Value>) -> String
-    ) {
-        guard let value = value ?? self.value else {
-            return flow.report(
-                "cannot write values that have no format to a topic: pass one as value:")
-        }
-        send(to: nil, key, value) { message in message.record.map(topic) }
-    }
-
-    @inlinable func send(
-        to name: String?, _ key: Format<Key>, _ value: Format<Value>,
-        partition: (@Sendable (Message<Key, Value>) -> Int32?)? = nil,
-        _ topic: @escaping @Sendable (Message<Key, Value>) -> String?
-    ) {
+    /// Adds two branches. `isFirst` is called once for each message, and returns `nil` for both.
+    @inlinable func branches(
+        _ isFirst: @escaping @Sendable (Message<Key, Value>, TaskContext) throws -> Bool?
+    ) -> (Stream, Stream) {
         let input = step
-        flow.add(.sink(topic: name), inputs: [step]) { context, _ in
+        let first = sideBranch("filter")
+        let number = flow.add(.step("filter", name: nil), inputs: [input]) {
+            [first = first.step] context, number in
+            let one = context.outlet(of: first, Key.self, Value.self)
+            let two: Outlet<Key, Value> = context.makeOutlet(of: number)
             context.outlet(of: input, Key.self, Value.self).add { message in
-                guard let topic = name ?? topic(message) else { return }
-                try context.send(
-                    resultTo: topic, partition?(message), key: try key.bytes(of: message.key),
-                    value: try value.bytes(of: message.value), message.timestamp)
+                let choice = try isFirst(message, context)
+                if choice != false { try one.send(message) }
+                if choice != true { try two.send(message) }
             }
         }
+        return (first, emitted(by: number))
     }
 
-    /// Calls `body` with each record. This is a terminal step.
-    @inlinable public func forEach(_ body: @escaping @Sendable (Record<Key, Value>) throws -> Void)
-    {
-        _ = peek(body)
+    /// Adds a branch that receives no records by itself: a later step sends to its outlet.
+    @inlinable func sideBranch(_ what: String) -> Stream {
+        emitted(
+            by: flow.add(.step(what, name: nil), inputs: [step]) { context, number in
+                let _: Outlet<Key, Value> = context.makeOutlet(of: number)
+            })
+    }
+
+    /// Returns the stream of a step that emits some of this stream's records.
+    @inlinable func emitted(by step: Int) -> Stream {
+        Stream(
+            flow: flow, step: step, key: key, value: value, repartition: repartition,
+            processor: processor)
     }
 }

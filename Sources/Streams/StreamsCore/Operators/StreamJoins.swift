@@ -22,7 +22,9 @@ public struct JoinWindow: Sendable {
             grace: grace.milliseconds)
     }
 
-    /// Joins records of the other stream that are at most `before` older or `after` newer.
+    /// Joins records of the other stream that are at most `before` older or `after` newer. A
+    /// negative bound shifts the window: `before: .seconds(-5), after: .seconds(20)` joins records
+    /// that are 5 to 20 s newer. The sum of the bounds must not be negative.
     @inlinable public static func between(
         before: Duration, after: Duration, grace: Duration = .zero
     ) -> JoinWindow {
@@ -32,7 +34,10 @@ public struct JoinWindow: Sendable {
 
     /// The window from the other stream's perspective.
     @inlinable var reversed: JoinWindow { JoinWindow(before: after, after: before, grace: grace) }
-    @inlinable var retention: Int64 { before.saturatingSum(after).saturatingSum(grace) }
+    /// How long records are retained, in ms of event time.
+    @inlinable var retention: Int64 {
+        max(0, before).saturatingSum(max(0, after)).saturatingSum(grace)
+    }
 }
 
 extension Stream where Key: Hashable {
@@ -44,7 +49,7 @@ extension Stream where Key: Hashable {
         as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value, Other) throws -> Joined
     ) -> Stream<Key, Joined> {
-        join(name, other, window, format, left: false, right: false) { left, right in
+        join(name, other, window, format, left: false, right: false) { _, left, right in
             guard let left, let right else {
                 preconditionFailure("an inner join produced a result with one side missing")
             }
@@ -59,7 +64,7 @@ extension Stream where Key: Hashable {
         as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value, Other?) throws -> Joined
     ) -> Stream<Key, Joined> {
-        join(name, other, window, format, left: true, right: false) { left, right in
+        join(name, other, window, format, left: true, right: false) { _, left, right in
             guard let left else {
                 preconditionFailure("a left join produced a result without a left-side record")
             }
@@ -73,13 +78,13 @@ extension Stream where Key: Hashable {
         as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value?, Other?) throws -> Joined
     ) -> Stream<Key, Joined> {
-        join(name, other, window, format, left: true, right: true, combine)
+        join(name, other, window, format, left: true, right: true) { try combine($1, $2) }
     }
 
     @inlinable func join<Other, Joined>(
         _ name: String, _ other: Stream<Key, Other>, _ window: JoinWindow,
         _ format: Format<Joined>?, left: Bool, right: Bool,
-        _ combine: @escaping @Sendable (Value?, Other?) throws -> Joined
+        _ combine: @escaping @Sendable (Key?, Value?, Other?) throws -> Joined
     ) -> Stream<Key, Joined> {
         let (one, two) = (together, other.together)
         let names = ["\(name)-this-join-store", "\(name)-other-join-store"]
@@ -87,8 +92,10 @@ extension Stream where Key: Hashable {
             flow.report("\(name) stores values that have no format: call values(as:) before it")
             return Stream<Key, Joined>(flow: flow, step: step, key: key, value: format)
         }
-        if window.before < 0 || window.after < 0 || window.grace < 0 {
-            flow.report("\(name) has a negative join window or grace period")
+        if window.before.saturatingSum(window.after) < 0 || window.grace < 0 {
+            flow.report(
+                "\(name) has a negative join window or grace period: the sum of before and after, "
+                    + "and the grace period, must be at least 0")
         }
         for state in names {
             flow.declare(state, StateTopic.windowConfigs(retention: window.retention))
@@ -106,23 +113,14 @@ extension Stream where Key: Hashable {
                 }
             }
             let (ones, twos) = (state(names[0], oneFormat), state(names[1], twoFormat))
-            let time = JoinTime()
-            let here = JoinSide(window, ones, twos, time, next, sendsAlone: left) {
-                try combine($0, $1)
+            let time = JoinTime(name, context)
+            let here = JoinSide(window, ones, twos, time, next, side: 1, sendsAlone: left) {
+                try combine($0, $1, $2)
             }
-            let there = JoinSide(window.reversed, twos, ones, time, next, sendsAlone: right) {
-                try combine($1, $0)
-            }
-            let mark = "\(name)-join"
-            context.atCommit { [unowned context] in
-                if time.streamTime > .min { context.marks[mark] = time.streamTime }
-            }
-            context.whenTimeMoves { now in
-                time.streamTime = max(time.streamTime, now)
-                try time.sendAlone()
-            }
-            context.afterRestore { [unowned context] in
-                time.streamTime = context.restoredMark(mark) ?? .min
+            let there = JoinSide(window.reversed, twos, ones, time, next, side: 0, sendsAlone: right)
+            { try combine($0, $2, $1) }
+            context.afterRestore {
+                time.resume()
                 try here.resume()
                 try there.resume()
             }

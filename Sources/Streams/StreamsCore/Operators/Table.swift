@@ -33,17 +33,17 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
     @usableFromInline let value: Format<Value>?
     /// The stores that `lookup` needs.
     @usableFromInline let states: [String]
-    /// Whether the table is versioned: it supports lookups as of a past time, and flags
-    /// out-of-order updates.
-    @usableFromInline let isVersioned: Bool
+    /// How long a versioned table retains old values, in ms; `nil` for other tables. A versioned
+    /// table supports lookups as of a past time, and flags out-of-order updates.
+    @usableFromInline let history: Int64?
     @usableFromInline let lookup: @Sendable (TaskContext) -> TableLookup<Key, Value>
 
     @inlinable init(
         flow: Flow, step: Int, key: Format<Key>, value: Format<Value>?, states: [String],
-        isVersioned: Bool = false,
+        history: Int64? = nil,
         lookup: @escaping @Sendable (TaskContext) -> TableLookup<Key, Value>
     ) {
-        self.isVersioned = isVersioned
+        self.history = history
         self.flow = flow
         self.step = step
         self.key = key
@@ -61,7 +61,7 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
     }
 
     @inlinable func then<NewValue>(
-        _ what: String, _ format: Format<NewValue>?,
+        _ what: String, _ format: Format<NewValue>?, dropsEmptyChanges: Bool = false,
         _ transform: @escaping @Sendable (Key, Value) throws -> NewValue?
     ) -> Table<Key, NewValue> {
         let (input, parent) = (step, lookup)
@@ -72,13 +72,14 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
                 guard let key = message.key, let change = message.value else { return }
                 let new = try change.new.flatMap { try transform(key, $0) }
                 let old = try change.old.flatMap { try transform(key, $0) }
+                if dropsEmptyChanges, new == nil, old == nil { return }
                 try next.send(
                     key, Change(new: new, old: old, isLatest: change.isLatest), message.timestamp)
             }
         }
         return Table<Key, NewValue>(
             flow: flow, step: number, key: key, value: format, states: states,
-            isVersioned: isVersioned
+            history: history
         ) { context in
             let parent = parent(context)
             return { key, time in
@@ -91,11 +92,12 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
         }
     }
 
-    /// Keeps the rows for which `isWanted` returns true, and emits deletions for the others.
+    /// Keeps the rows for which `isWanted` returns true, and deletes the others. An unversioned
+    /// table emits a deletion only for a row that had passed the filter.
     @inlinable public func filter(
         _ isWanted: @escaping @Sendable (Key, Value) throws -> Bool
     ) -> Table {
-        then("filter", value) { try isWanted($0, $1) ? $1 : nil }
+        then("filter", value, dropsEmptyChanges: history == nil) { try isWanted($0, $1) ? $1 : nil }
     }
 
     /// Transforms each value.
@@ -121,6 +123,13 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
     /// Writes the changes to a topic.
     @inlinable public func to(_ topic: Topic<Key, Value>) { changes().to(topic) }
 
+    /// Writes each change to the partition of a topic that `partitioner` returns.
+    @inlinable public func to(
+        _ topic: Topic<Key, Value>, partitioner: @escaping Stream<Key, Value>.Partitioner
+    ) {
+        changes().to(topic, partitioner: partitioner)
+    }
+
     /// Emits the latest value of each changed key at every commit.
     @inlinable func latestOnCommit() -> Table {
         let (input, keys) = (step, key)
@@ -139,7 +148,8 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
     @usableFromInline let next: Outlet<Key, Change<Value>>
     @usableFromInline let isSame: KeyEquality<Key>
     @usableFromInline var places: [StateKey<Key>: Int] = [:]
-    @usableFromInline var waiting: [Message<Key, Change<Value>>] = []
+    @usableFromInline var waiting: [(message: Message<Key, Change<Value>>, origin: RecordOrigin)] =
+        []
 
     @inlinable init(_ isSame: @escaping KeyEquality<Key>, _ next: Outlet<Key, Change<Value>>) {
         self.isSame = isSame
@@ -150,11 +160,12 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
         guard let messageKey = message.key else { return }
         let key = StateKey(messageKey, isSame)
         if let place = places[key] {
-            waiting[place].value?.new = message.value?.new
-            waiting[place].timestamp = message.timestamp
+            waiting[place].message.value?.new = message.value?.new
+            waiting[place].message.timestamp = message.timestamp
+            waiting[place].origin = next.context.origin
         } else {
             places[key] = waiting.count
-            waiting.append(message)
+            waiting.append((message, next.context.origin))
         }
     }
 
@@ -162,7 +173,7 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
         let messages = waiting
         places.removeAll(keepingCapacity: true)
         waiting.removeAll(keepingCapacity: true)
-        for message in messages { try next.send(message) }
+        for (message, origin) in messages { try next.context.with(origin) { try next.send(message) } }
     }
 }
 
@@ -229,7 +240,7 @@ extension Stream where Key: Hashable {
             }
         }
         return Table(
-            flow: flow, step: step, key: keys, value: format, states: [name], isVersioned: true
+            flow: flow, step: step, key: keys, value: format, states: [name], history: history
         ) { context in
             context.state(name) { VersionedKeyValueStore(keys, format, history: history) }.lookup
         }

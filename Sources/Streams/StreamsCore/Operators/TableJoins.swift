@@ -7,7 +7,7 @@ extension Stream where Key: Hashable {
         _ table: Table<Key, Other>, as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value, Other) throws -> Joined
     ) -> Stream<Key, Joined> {
-        join("join", table, format) { value, other in try other.map { try combine(value, $0) } }
+        join("join", table, format) { _, value, other in try other.map { try combine(value, $0) } }
     }
 
     /// Joins each record with its key's current row in a table, or with `nil` if there is none.
@@ -15,12 +15,12 @@ extension Stream where Key: Hashable {
         _ table: Table<Key, Other>, as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value, Other?) throws -> Joined
     ) -> Stream<Key, Joined> {
-        join("leftJoin", table, format) { try combine($0, $1) }
+        join("leftJoin", table, format) { try combine($1, $2) }
     }
 
     @inlinable func join<Other, Joined>(
         _ what: String, _ table: Table<Key, Other>, _ format: Format<Joined>?,
-        _ combine: @escaping @Sendable (Value, Other?) throws -> Joined?
+        _ combine: @escaping @Sendable (Key?, Value, Other?) throws -> Joined?
     ) -> Stream<Key, Joined> {
         let stream = together
         let (input, lookup) = (stream.step, table.lookup)
@@ -36,7 +36,7 @@ extension Stream where Key: Hashable {
                 guard message.key != nil || isLeft else { return next.skip(.noKey) }
                 var other: Other?
                 if let key = message.key { other = try row(key, message.timestamp)?.value }
-                guard let joined = try combine(value, other) else { return }
+                guard let joined = try combine(message.key, value, other) else { return }
                 try next.send(message.key, joined, message.timestamp)
             }
         }
@@ -51,7 +51,7 @@ extension Table {
         _ other: Table<Key, Other>, as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value, Other) throws -> Joined
     ) -> Table<Key, Joined> {
-        join("join", other, format) { left, right in
+        join("join", other, format) { _, left, right in
             guard let left, let right else { return nil }
             return try combine(left, right)
         }
@@ -62,7 +62,7 @@ extension Table {
         _ other: Table<Key, Other>, as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value, Other?) throws -> Joined
     ) -> Table<Key, Joined> {
-        join("leftJoin", other, format) { left, right in try left.map { try combine($0, right) } }
+        join("leftJoin", other, format) { _, left, right in try left.map { try combine($0, right) } }
     }
 
     /// Joins the rows whose key is in either table, passing `nil` for a missing side.
@@ -70,14 +70,14 @@ extension Table {
         _ other: Table<Key, Other>, as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value?, Other?) throws -> Joined
     ) -> Table<Key, Joined> {
-        join("outerJoin", other, format) { left, right in
+        join("outerJoin", other, format) { _, left, right in
             left == nil && right == nil ? nil : try combine(left, right)
         }
     }
 
     @inlinable func join<Other, Joined>(
         _ what: String, _ other: Table<Key, Other>, _ format: Format<Joined>?,
-        _ combine: @escaping @Sendable (Value?, Other?) throws -> Joined?
+        _ combine: @escaping @Sendable (Key, Value?, Other?) throws -> Joined?
     ) -> Table<Key, Joined> {
         let (left, right) = (step, other.step)
         let (leftRows, rightRows) = (lookup, other.lookup)
@@ -94,8 +94,8 @@ extension Table {
                 }
                 let row = try rightRow(key, nil)
                 try next.send(
-                    key, old: try combine(change.old, row?.value),
-                    new: try combine(change.new, row?.value), message.timestamp, row?.timestamp)
+                    key, old: try combine(key, change.old, row?.value),
+                    new: try combine(key, change.new, row?.value), message.timestamp, row?.timestamp)
             }
             context.outlet(of: right, Key.self, Change<Other>.self).add { message in
                 guard let key = message.key, let change = message.value, change.isLatest else {
@@ -103,8 +103,8 @@ extension Table {
                 }
                 let row = try leftRow(key, nil)
                 try next.send(
-                    key, old: try combine(row?.value, change.old),
-                    new: try combine(row?.value, change.new), message.timestamp, row?.timestamp)
+                    key, old: try combine(key, row?.value, change.old),
+                    new: try combine(key, row?.value, change.new), message.timestamp, row?.timestamp)
             }
         }
         return Table<Key, Joined>(
@@ -114,7 +114,7 @@ extension Table {
             // The result is not versioned, even if both tables are (KIP-914).
             return { key, _ in
                 let (left, right) = (try leftRow(key, nil), try rightRow(key, nil))
-                guard let value = try combine(left?.value, right?.value) else { return nil }
+                guard let value = try combine(key, left?.value, right?.value) else { return nil }
                 return TableRow(
                     value: value,
                     timestamp: max(left?.timestamp ?? .min, right?.timestamp ?? .min))
@@ -124,11 +124,14 @@ extension Table {
 }
 
 extension Outlet {
-    /// Emits a change of a joined row, unless both the old and the new value are `nil`.
+    /// Emits a change of a joined row, unless the old value, the new value and the other table's
+    /// row are all missing.
+    ///
+    /// - Parameter other: the timestamp of the other table's row.
     @inlinable func send<Joined>(
         _ key: Key, old: Joined?, new: Joined?, _ timestamp: Int64, _ other: Int64?
     ) throws where Value == Change<Joined> {
-        guard old != nil || new != nil else { return }
+        guard old != nil || new != nil || other != nil else { return }
         try send(key, Change(new: new, old: old), max(timestamp, other ?? timestamp))
     }
 }

@@ -23,21 +23,14 @@ public struct VersionedStore<Key: Hashable & Sendable, Value: Sendable>: StateDe
     }
 }
 
-extension VersionedStore: DeclaredConfigs {
+extension VersionedStore: DeclaredStore {
     @usableFromInline var configs: [String: String] {
         StateTopic.versionedConfigs(history: history)
     }
-}
-
-/// A store declaration with custom changelog configs.
-@usableFromInline protocol DeclaredConfigs {
-    var configs: [String: String] { get }
-}
-
-extension StateDeclaration {
-    @usableFromInline var topicConfigs: [String: String] {
-        (self as? any DeclaredConfigs)?.configs ?? StateTopic.tableConfigs
+    @usableFromInline var problem: String? {
+        history < 0 ? "the history is \(history) ms, but must not be negative" : nil
     }
+    @usableFromInline func open(in context: TaskContext) { _ = state(in: context) }
 }
 
 /// One task's instance of a `VersionedStore`. Times are in ms since the epoch.
@@ -72,8 +65,7 @@ extension StepContext {
     public subscript<StoreKey, Kept>(
         store: VersionedStore<StoreKey, Kept>
     ) -> LiveVersionedStore<StoreKey, Kept> {
-        precondition(
-            stores.contains(store.name), "the store \(store.name) was not passed to process")
+        require(store.name)
         return LiveVersionedStore(store.state(in: context))
     }
 }

@@ -1,25 +1,42 @@
+import KafkaWire
+
 /// Records grouped by their key and their event time.
 public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
     @usableFromInline let stream: Stream<Key, Value>
     @usableFromInline let windows: Windows
+    /// Builds the steps that handle late records.
+    @usableFromInline var late: ((Stream<Key, Value>) -> Void)?
 
     @inlinable init(stream: Stream<Key, Value>, windows: Windows) {
         self.stream = stream
         self.windows = windows
     }
 
-    /// Counts the records of each key in each window.
+    /// Sets a side output for the records that arrive after all their windows have closed.
+    ///
+    ///     clicks.windows(.tumbling(.seconds(60))).late { $0.to(lateClicks) }.count("minutes")
+    ///
+    /// - Parameter build: called with the stream of late records when an aggregation follows.
+    @inlinable public func late(_ build: @escaping (Stream<Key, Value>) -> Void) -> WindowedStream {
+        var windowed = self
+        windowed.late = build
+        return windowed
+    }
+
+    /// Counts the records of each key in each window. Except in sliding windows, tombstones count.
     ///
     /// - Parameter name: the name of the state store.
     @inlinable public func count(
         _ name: String, emit: Emission = .everyUpdate
     ) -> Table<Windowed<Key>, Int64> {
-        guard stream.lacksRepartitionFormat else { return aggregate(name, .int64, emit, .count) }
+        guard stream.lacksRepartitionFormat, late == nil else {
+            return aggregate(name, .int64, emit, .count)
+        }
         return WindowedStream<Key, [UInt8]>(stream: stream.withoutValues, windows: windows)
             .count(name, emit: emit)
     }
 
-    /// Combines the values of each key in each window into one.
+    /// Combines the values of each key in each window into one. Tombstones are skipped.
     @inlinable public func reduce(
         _ name: String, emit: Emission = .everyUpdate,
         _ combine: @escaping @Sendable (Value, Value) throws -> Value
@@ -27,9 +44,10 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
         aggregate(name, stream.value, emit, .reducing(combine))
     }
 
-    /// Folds the values of each key in each window into a result.
+    /// Folds the values of each key in each window into a result. Tombstones are skipped.
     ///
-    /// - Parameter merge: combines the results of two sessions that a record has connected.
+    /// - Parameter merge: combines the results of two sessions that a record has connected. It is
+    ///   first called with the initial value.
     @inlinable public func aggregate<Result>(
         _ name: String, as format: Format<Result>, emit: Emission = .everyUpdate,
         initial: @escaping @Sendable @autoclosure () -> Result,
@@ -37,6 +55,19 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
         merge: (@Sendable (Result, Result) throws -> Result)? = nil
     ) -> Table<Windowed<Key>, Result> {
         aggregate(name, format, emit, .adding(initial, add, merge: merge))
+    }
+
+    /// Folds the values and tombstones of each key in each window into a result. As in Kafka
+    /// Streams, sliding windows skip tombstones.
+    @inlinable public func aggregateIncludingTombstones<Result>(
+        _ name: String, as format: Format<Result>, emit: Emission = .everyUpdate,
+        initial: @escaping @Sendable @autoclosure () -> Result,
+        _ add: @escaping @Sendable (Key, inout Result, Value?) throws -> Void,
+        merge: (@Sendable (Result, Result) throws -> Result)? = nil
+    ) -> Table<Windowed<Key>, Result> {
+        var aggregation = Aggregation<Key, Value, Result>.folding(initial, merge: merge, add)
+        aggregation.takesDeletions = true
+        return aggregate(name, format, emit, aggregation)
     }
 
     @inlinable var keys: Format<Windowed<Key>> {
@@ -63,9 +94,12 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
         let (input, key, windows) = (stream.step, stream.key, windows)
         let suffix: WindowKeySuffix =
             if case .sessions = windows.kind { .session } else { .window }
+        let lateRecords = late.map { _ in stream.sideBranch("late records") }
+        let lateStep = lateRecords?.step
         let state: @Sendable (TaskContext) -> TimeOrderedStore<Key, Result> = { context in
             context.state(name) {
-                TimeOrderedStore(key, format, suffix, retention: windows.retention) {
+                // A sliding window that starts just after a record may need the window before it.
+                TimeOrderedStore(key, format, suffix, retention: windows.retention.saturatingSum(1)) {
                     windows.window(of: $0.time, $0.rank)
                 }
             }
@@ -79,18 +113,20 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
                 onClose: emit == .onClose,
                 context)
             let outlet = context.outlet(of: input, Key.self, Value.self)
+            let late = lateStep.map { context.outlet(of: $0, Key.self, Value.self) }
             switch windows.kind {
             case .hopping(let size, let advance):
                 let step = HoppingAggregate(aggregation, results, size: size, advance: advance)
-                outlet.add { try step.receive($0) }
+                outlet.add { try step.receive($0, late: late) }
             case .sliding(let difference):
                 let step = SlidingAggregate(aggregation, results, difference: difference)
-                outlet.add { try step.receive($0) }
+                outlet.add { try step.receive($0, late: late) }
             case .sessions(let gap):
                 let step = SessionAggregate(aggregation, results, gap: gap)
-                outlet.add { try step.receive($0) }
+                outlet.add { try step.receive($0, late: late) }
             }
         }
+        if let lateRecords { late?(lateRecords) }
         let table = Table(flow: flow, step: step, key: keys, value: format, states: [name]) {
             let state = state($0)
             return { key, _ in state.row(key.key, windows.moment(of: key.window)) }

@@ -41,7 +41,8 @@ public struct Windows: Sendable {
         Windows(kind: .sliding(difference: difference.milliseconds), grace: grace.milliseconds)
     }
 
-    /// Session windows: a key's records that are separated by at most `gap`.
+    /// Session windows: a key's records that are separated by at most `gap`. With a gap of 0, only
+    /// records with equal timestamps share a session.
     @inlinable public static func sessions(gap: Duration, grace: Duration = .zero) -> Windows {
         Windows(kind: .sessions(gap: gap.milliseconds), grace: grace.milliseconds)
     }
@@ -52,12 +53,12 @@ public struct Windows: Sendable {
             switch kind {
             case .hopping(let size, let advance): size > 0 && advance > 0 && advance <= size
             case .sliding(let difference): difference > 0
-            case .sessions(let gap): gap > 0
+            case .sessions(let gap): gap >= 0
             }
         guard isSound, grace >= 0 else {
             return
                 "a window's size must be at least 1 ms, its advance must not exceed its size, "
-                + "and its grace period must not be negative"
+                + "and its gap and grace period must not be negative"
         }
         return nil
     }
@@ -66,7 +67,7 @@ public struct Windows: Sendable {
     @inlinable var retention: Int64 {
         switch kind {
         case .hopping(let size, _): size.saturatingSum(grace)
-        case .sliding(let difference): (2 * difference).saturatingSum(grace)
+        case .sliding(let difference): difference.saturatingProduct(2).saturatingSum(grace)
         case .sessions(let gap): gap.saturatingSum(grace)
         }
     }

@@ -11,6 +11,12 @@ extension [UInt8] {
     @inlinable mutating func append(bigEndian value: some FixedWidthInteger) {
         unsafe Swift.withUnsafeBytes(of: value.bigEndian) { unsafe append(contentsOf: $0) }
     }
+
+    /// Appends an int32 length, which is -1 for `nil`, and the bytes.
+    @usableFromInline mutating func append(field: [UInt8]?) {
+        append(bigEndian: Int32(clamping: field?.count ?? -1))
+        self += field ?? []
+    }
 }
 
 extension ArraySlice<UInt8> {
@@ -22,6 +28,23 @@ extension ArraySlice<UInt8> {
         }
         defer { self = dropFirst(4 + size) }
         return Array(dropFirst(4).prefix(size))
+    }
+
+    /// Removes and returns a field that `append(field:)` wrote.
+    mutating func removeNullableField() throws(FormatError) -> [UInt8]? {
+        guard starts(with: [0xFF, 0xFF, 0xFF, 0xFF]) else { return try removeLengthPrefixedField() }
+        self = dropFirst(4)
+        return nil
+    }
+
+    /// Removes and returns a big-endian integer from the front.
+    mutating func removeInteger<Value: FixedWidthInteger>() throws(FormatError) -> Value {
+        let size = Value.bitWidth / 8
+        guard size <= count else {
+            throw FormatError("an integer of \(size) bytes is truncated: \(count) bytes remain")
+        }
+        defer { self = dropFirst(size) }
+        return prefix(size).reduce(0) { $0 << 8 | Value(truncatingIfNeeded: $1) }
     }
 }
 

@@ -28,6 +28,8 @@
     @usableFromInline var changed: [Row] = []
     /// The number of deletions since the rows of deleted keys were last evicted from memory.
     @usableFromInline var deletions = 0
+    /// The keys in order; `nil` until the store is scanned.
+    @usableFromInline var index: KeyIndex<Key>?
     @usableFromInline var filter = KeyFilter(isEmpty: true)
     @usableFromInline var keyspace: StoreKeyspace? {
         didSet {
@@ -114,6 +116,7 @@
             if keyspace != nil { rows.track(key.count, value?.count ?? 0) }
             if row.value == nil { deletions += 1 }
         }
+        if index != nil { try indexFlushedRows() }
         changed.shorten(to: 0) { $0 }
         // Evict deleted rows now only in an in-memory store. Otherwise they must hide the old value
         // until the deletion is on disk.
@@ -130,6 +133,7 @@
     }
 
     @inlinable func restore(key: [UInt8], value: [UInt8]?, timestamp: Int64) throws {
+        index = nil
         let row = place(try keys.value(key))
         row.value = try value.map(values.value)
         row.timestamp = timestamp

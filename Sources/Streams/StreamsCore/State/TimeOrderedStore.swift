@@ -124,12 +124,13 @@ import KafkaWire
     }
 
     /// Adds a value after any others with the same time.
-    @inlinable func append(_ series: Series, time: Int64, _ value: Value) {
+    @inlinable func append(_ series: Series, time: Int64, _ value: Value, timestamp: Int64) {
         let index = series.index(from: TimeAndRank(time: time, rank: .max))
         let last = index > 0 ? series.entries[index - 1].at : TimeAndRank(time: .min)
         let rank = last.time == time ? last.rank + 1 : 0
         let moment = TimeAndRank(time: time, rank: rank)
-        insert(Entry(at: moment, value: value, timestamp: time, isChanged: true), series, index)
+        insert(
+            Entry(at: moment, value: value, timestamp: timestamp, isChanged: true), series, index)
     }
 
     @inlinable func recordChange(_ series: Series, _ index: Int) {
@@ -154,7 +155,7 @@ import KafkaWire
     /// all keys, it also waits until as many entries or keys were added as the last run kept keys.
     @inlinable func expire(_ streamTime: Int64) {
         if lastSweep > .min {
-            guard streamTime - lastSweep > retention / 2,
+            guard streamTime.saturatingDifference(lastSweep) > retention / 2,
                 max(added, series.count - survivors) >= survivors
             else { return }
         }

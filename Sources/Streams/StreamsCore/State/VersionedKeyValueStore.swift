@@ -162,7 +162,7 @@ import KafkaWire
             if keyspace != nil { track(key, value, versions) }
         }
         changed.removeAll(keepingCapacity: true)
-        guard keyspace == nil, lastSweep == .min || streamTime - lastSweep > history / 4 else {
+        guard keyspace == nil, lastSweep == .min || streamTime.saturatingDifference(lastSweep) > history / 4 else {
             return
         }
         lastSweep = streamTime

@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// The persistent part of a `VersionedKeyValueStore`. A version's key is a zero, the int32 key
 /// length, the key, and the int64 valid-from time. Its value is prefixed by a one; a deletion is
 /// empty.
@@ -101,7 +103,7 @@ extension VersionedKeyValueStore {
 
     @inlinable func sweep(_ keyspace: StoreKeyspace) {
         guard streamTime > .min, firstKept > .min else { return }
-        let first = [1] + (~(firstKept - 1)).bigEndianBytes
+        let first = [1] + (~firstKept.saturatingDifference(1)).bigEndianBytes
         keyspace.forEach([1], from: first) { entry in
             let start = start(of: Array(entry.key[9...]))
             var versions: [StoreKeyspace.Entry] = []

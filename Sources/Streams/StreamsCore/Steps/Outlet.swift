@@ -11,13 +11,6 @@
     }
 }
 
-extension Message where Key: Sendable, Value: Sendable {
-    /// The record; `nil` for a deletion.
-    @inlinable var record: Record<Key, Value>? {
-        value.map { Record(key: key, value: $0, timestamp: timestamp) }
-    }
-}
-
 /// The output of a processing step within one task, which passes each record to the downstream
 /// steps.
 @usableFromInline final class Outlet<Key, Value> {
@@ -33,10 +26,15 @@ extension Message where Key: Sendable, Value: Sendable {
         if receiver == nil { receiver = receive } else { others.append(receive) }
     }
 
+    /// Passes a message to each receiver. The fault rule handles an error where it occurs, so that
+    /// skipping a record in one step does not affect other branches or other results.
     @inlinable func send(_ message: Message<Key, Value>) throws {
         guard let receiver else { return }
-        try receiver(message)
-        if !others.isEmpty { for receive in others { try receive(message) } }
+        do { try receiver(message) } catch { try context.handle(error) }
+        guard !others.isEmpty else { return }
+        for receive in others {
+            do { try receive(message) } catch { try context.handle(error) }
+        }
     }
 
     @inlinable func send(_ key: Key?, _ value: Value?, _ timestamp: Int64) throws {

@@ -1,4 +1,5 @@
 import ClientCore
+import KafkaWire
 
 /// The entry point of one partition's records into a task.
 @usableFromInline final class SourceInput {
@@ -18,16 +19,28 @@ import ClientCore
         _ topic: Topic<Key, Value>, _ next: Outlet<Key, Value>
     ) -> SourceInput {
         var message = Message<Key, Value>(key: nil, value: nil, timestamp: 0)
+        var origin = RecordOrigin()
         let (readKey, readValue, time) = (topic.key.read, topic.value.read, topic.time)
+        let context = next.context
+        origin.source = RecordOrigin.Source(topic: topic.name, partition: context.partition)
         return SourceInput(
             load: { record in
                 message.key = try record.withKey(readKey)
                 message.value = try record.withValue(readValue)
                 message.timestamp = record.timestamp
-                if let time, let record = message.record {
-                    message.timestamp = try time(record)
+                origin.offset = record.offset.rawValue
+                origin.headers = record.headers
+                if let time, let value = message.value {
+                    message.timestamp = try time(
+                        Record(
+                            key: message.key, value: value, timestamp: message.timestamp,
+                            origin: origin))
                 }
                 return message.timestamp
-            }, send: { try next.send(message) })
+            },
+            send: {
+                context.origin = origin
+                try next.send(message)
+            })
     }
 }

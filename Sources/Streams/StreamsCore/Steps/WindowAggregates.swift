@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// Aggregates over windows that start at multiples of `advance`.
 @usableFromInline final class HoppingAggregate<Key: Hashable & Sendable, Value, Result> {
     @usableFromInline let aggregation: Aggregation<Key, Value, Result>
@@ -15,7 +17,8 @@
         self.advance = advance
     }
 
-    @inlinable func receive(_ message: Message<Key, Value>) throws {
+    /// Aggregates a record, and passes it to `late` if all its windows have closed.
+    @inlinable func receive(_ message: Message<Key, Value>, late: Outlet<Key, Value>?) throws {
         guard let key = message.key else { return results.skip(.noKey) }
         guard message.value != nil || aggregation.takesDeletions else {
             return results.skip(.noValue)
@@ -24,14 +27,17 @@
         results.advance(to: timestamp)
         let series = results.state.place(key)
         var start = max(0, timestamp - size + advance) / advance * advance
-        while start <= timestamp {
-            let window = Window(start: start, end: start + size)
-            start += advance
+        var isLate = true
+        // A window that starts at the largest time would be empty.
+        while start <= timestamp, start < .max {
+            let window = Window(start: start, end: start.saturatingSum(size))
+            start = start.saturatingSum(advance)
             // Skip only this window if it has closed: the record may be on time for the next one.
             guard !results.isClosed(window.end) else {
                 results.skip(.late)
                 continue
             }
+            isLate = false
             let moment = TimeAndRank(time: window.start)
             let index = series.index(from: moment)
             let isKnown = index < series.entries.count && series.entries[index].at == moment
@@ -41,6 +47,7 @@
                 try results.set(series, window, moment, isKnown ? index : nil, result, last)
             }
         }
+        if isLate { try late?.send(message) }
         try results.finish()
     }
 }
@@ -60,7 +67,8 @@
         self.gap = gap
     }
 
-    @inlinable func receive(_ message: Message<Key, Value>) throws {
+    /// Aggregates a record, and passes it to `late` if all its windows have closed.
+    @inlinable func receive(_ message: Message<Key, Value>, late: Outlet<Key, Value>?) throws {
         guard let key = message.key else { return results.skip(.noKey) }
         guard message.value != nil || aggregation.takesDeletions else {
             return results.skip(.noValue)
@@ -68,14 +76,15 @@
         let timestamp = message.timestamp
         results.advance(to: timestamp)
         let series = results.state.place(key)
-        // Sessions are in the order of their ends, and none of a key overlap.
-        // A session whose final result was emitted must not become part of another result.
-        let earliestEnd = max(timestamp - gap, results.onClose ? results.closeTime : .min)
+        // Sessions are in the order of their ends, and the open ones of a key do not overlap. A
+        // closed session is final, whether or not it is still in the store.
+        let earliestEnd = max(timestamp - gap, results.closeTime)
+        let latestStart = timestamp.saturatingSum(gap)
         let first = series.index(from: .init(time: earliestEnd, rank: .min))
         var last = first
         var session = Window(start: timestamp, end: timestamp)
         var result: Result?
-        while last < series.entries.count, series.entries[last].at.rank <= timestamp + gap {
+        while last < series.entries.count, series.entries[last].at.rank <= latestStart {
             let entry = series.entries[last]
             session.start = min(session.start, entry.at.rank)
             session.end = max(session.end, entry.at.time)
@@ -84,7 +93,8 @@
         }
         if results.isClosed(session.end) {
             results.skip(.late)
-        } else {
+            try late?.send(message)
+        } else if let result = try aggregation.add(key, message.value, result) {
             // A session that keeps its bounds is already scheduled for its final result.
             let staysScheduled =
                 results.onClose && last == first + 1
@@ -95,15 +105,14 @@
                     try results.remove(series, first, Window(start: at.rank, end: at.time))
                 }
             }
-            if let result = try aggregation.add(key, message.value, result) {
-                try results.set(series, session, result, session.end)
-            }
+            try results.set(series, session, result, session.end)
         }
         try results.finish()
     }
 
+    /// Merges a session into the result. As in Kafka Streams, merging starts with the initial value.
     @inlinable func join(_ result: Result?, _ other: Result) throws -> Result {
-        guard let result, let merge = aggregation.merge else { return other }
+        guard let result = result ?? aggregation.initial?(), let merge = aggregation.merge else { return other }
         return try merge(result, other)
     }
 }
@@ -128,58 +137,69 @@
         self.difference = difference
     }
 
-    @inlinable func receive(_ message: Message<Key, Value>) throws {
+    /// Aggregates a record, and passes it to `late` if all its windows have closed.
+    @inlinable func receive(_ message: Message<Key, Value>, late: Outlet<Key, Value>?) throws {
         guard let key = message.key else { return results.skip(.noKey) }
         guard let value = message.value else { return results.skip(.noValue) }
         results.advance(to: message.timestamp)
-        if results.isClosed(message.timestamp + difference) {
+        if results.isClosed(message.timestamp.saturatingSum(difference)) {
             results.skip(.late)
+            try late?.send(message)
         } else {
             try add(value, at: message.timestamp, to: results.state.place(key))
         }
         try results.finish()
     }
 
+    /// Updates and creates the windows of a record, in the same order as Kafka Streams.
     @inlinable func add(_ value: Value, at timestamp: Int64, to series: Series) throws {
-        let leftStart = max(0, timestamp - difference)
+        let (leftStart, rightStart) = (max(0, timestamp - difference), timestamp.saturatingSum(1))
         /// The timestamp of the previous record.
         var previous: Int64?
         /// The aggregates of the other records in the windows that end at and start after this
         /// record.
         var (left, right): (Entry?, Entry?)
-        var starts: Set<Int64> = []
-        let first = series.index(from: .init(time: max(0, timestamp - 2 * difference)))
-        let end = series.index(from: .init(time: timestamp + 1, rank: .max))
-        for entry in Array(series.entries[first..<end]) {
-            let start = entry.at.time
-            starts.insert(start)
-            if start + difference < timestamp {
+        let first = series.index(from: .init(time: max(0, leftStart - difference)))
+        let end = series.index(from: .init(time: rightStart, rank: .max))
+        let entries = Array(series.entries[first..<end])
+        var containing: [Entry] = []
+        for entry in entries where entry.at.time <= timestamp {
+            guard entry.at.time >= leftStart else {
                 (left, previous) = (entry, entry.timestamp)
                 continue
             }
-            if start == timestamp + 1 { continue }
-            if start > leftStart || entry.timestamp > timestamp { right = entry }
-            if start == leftStart, entry.timestamp < timestamp { previous = entry.timestamp }
-            try update(series, start, entry, value, timestamp)
+            if entry.at.time > leftStart || entry.timestamp > timestamp { right = entry }
+            if entry.at.time == leftStart, entry.timestamp < timestamp { previous = entry.timestamp }
+            containing.append(entry)
         }
+        func exists(_ start: Int64) -> Bool { entries.contains { $0.at.time == start } }
+        func createRightWindow() throws {
+            guard let right, right.timestamp > timestamp, !exists(rightStart) else { return }
+            try set(series, rightStart, right.value, right.timestamp)
+        }
+        let isEarly = timestamp < difference
+        let firstWindow = isEarly && exists(0) ? containing.removeFirst() : nil
+        for entry in isEarly ? containing : containing.reversed() {
+            try update(series, entry.at.time, entry, value, timestamp)
+        }
+        if isEarly { try createRightWindow() }
         // Create the window that starts just after the previous record, if it contains this record
         // and does not exist yet.
-        if let previous, previous + 1 + difference >= timestamp, !starts.contains(previous + 1) {
+        if let previous, previous + 1 >= leftStart, !exists(previous + 1) {
             try update(series, previous + 1, nil, value, timestamp)
         }
-        if !starts.contains(leftStart) {
-            let isShared = previous.map { $0 >= timestamp - difference } ?? false
+        if isEarly { return try update(series, 0, firstWindow, value, timestamp) }
+        if !exists(leftStart) {
+            let isShared = previous.map { $0 >= leftStart } ?? false
             try update(series, leftStart, isShared ? left : nil, value, timestamp)
         }
-        if let right, right.timestamp > timestamp, !starts.contains(timestamp + 1) {
-            try set(series, timestamp + 1, right.value, right.timestamp)
-        }
+        try createRightWindow()
     }
 
     @inlinable func update(
         _ series: Series, _ start: Int64, _ entry: Entry?, _ value: Value, _ timestamp: Int64
     ) throws {
-        guard !results.isClosed(start + difference) else { return results.skip(.late) }
+        guard !results.isClosed(start.saturatingSum(difference)) else { return results.skip(.late) }
         guard let result = try aggregation.add(series.key, value, entry?.value) else { return }
         try set(series, start, result, max(timestamp, entry?.timestamp ?? timestamp))
     }
@@ -187,7 +207,6 @@
     @inlinable func set(
         _ series: Series, _ start: Int64, _ result: Result, _ timestamp: Int64
     ) throws {
-        try results.set(
-            series, Window(start: start, end: start + difference), result, timestamp)
+        try results.set(series, results.windows.window(of: start, 0), result, timestamp)
     }
 }

@@ -9,17 +9,14 @@ import KafkaWire
     @usableFromInline struct Open: Comparable {
         @usableFromInline let window: Window
         @usableFromInline let key: Key
-        /// The creation order, which breaks ties between windows with the same bounds.
-        @usableFromInline let number: Int
 
-        @inlinable init(window: Window, key: Key, number: Int) {
+        @inlinable init(window: Window, key: Key) {
             self.window = window
             self.key = key
-            self.number = number
         }
-        @inlinable static func == (a: Open, b: Open) -> Bool { a.number == b.number }
+        @inlinable static func == (a: Open, b: Open) -> Bool { a.window == b.window }
         @inlinable static func < (a: Open, b: Open) -> Bool {
-            (a.window.end, a.window.start, a.number) < (b.window.end, b.window.start, b.number)
+            (a.window.end, a.window.start) < (b.window.end, b.window.start)
         }
     }
 
@@ -30,7 +27,6 @@ import KafkaWire
     @usableFromInline let onClose: Bool
     @usableFromInline unowned let context: TaskContext
     @usableFromInline var open = Heap<Open>()
-    @usableFromInline var opened = 0
     /// The largest timestamp that this step has seen.
     @usableFromInline var streamTime = Int64.min
 
@@ -101,8 +97,7 @@ import KafkaWire
             state.set(series, moment, value, timestamp)
         }
         guard onClose else {
-            return try next.send(
-                Windowed(series.key, window), Change(new: value, old: old), timestamp)
+            return try update(Windowed(series.key, window), Change(new: value, old: old), timestamp)
         }
         if index == nil { expect(window, series.key) }
     }
@@ -112,29 +107,41 @@ import KafkaWire
         let old = series.entries[index].value
         state.remove(series, index)
         guard !onClose else { return }
-        try next.send(Windowed(series.key, window), Change(new: nil, old: old), window.end)
+        try update(Windowed(series.key, window), Change(new: nil, old: old), window.end)
+    }
+
+    /// Emits an update. As in Kafka Streams, the updates of sessions have no headers.
+    @inlinable func update(_ key: Windowed<Key>, _ change: Change<Result>, _ time: Int64) throws {
+        guard case .sessions = windows.kind else { return try next.send(key, change, time) }
+        try context.with(headers: []) { try next.send(key, change, time) }
     }
 
     /// Schedules a window's result to be emitted when it closes.
     @inlinable func expect(_ window: Window, _ key: Key) {
-        open.insert(Open(window: window, key: key, number: opened))
-        opened += 1
+        open.insert(Open(window: window, key: key))
     }
 
     /// Emits the scheduled results of closed windows and drops expired entries.
     @inlinable func finish() throws {
-        while let first = open.min, isClosed(first.window.end) {
-            open.removeMin()
-            let moment = windows.moment(of: first.window)
-            // The session may have been merged into another.
-            guard let series = state.existing(first.key), let index = series.index(of: moment)
-            else { continue }
-            let entry = series.entries[index]
-            try next.send(
-                Windowed(first.key, first.window), Change(new: entry.value, old: nil),
-                entry.timestamp)
-        }
+        while let first = open.min, isClosed(first.window.end) { try close(first.window) }
         state.expire(streamTime)
+    }
+
+    /// Emits the results of all keys for the next window, in the order of the serialized keys.
+    @inlinable func close(_ window: Window) throws {
+        var keys: [Scheduled<Key>] = []
+        while open.min?.window == window {
+            let key = open.removeMin().key
+            // A key that cannot be serialized fails when its result is stored or sent.
+            keys.append(Scheduled(key, at: 0, order: (try? state.keys.bytes(key)) ?? []))
+        }
+        let moment = windows.moment(of: window)
+        for key in keys.sorted() {
+            // The session may have been merged into another.
+            guard let row = state.row(key.item, moment) else { continue }
+            try next.send(
+                Windowed(key.item, window), Change(new: row.value, old: nil), row.timestamp)
+        }
     }
 }
 
@@ -154,8 +161,8 @@ extension Windows {
 
     @inlinable func window(of time: Int64, _ rank: Int64) -> Window {
         switch kind {
-        case .hopping(let size, _): Window(start: time, end: time + size)
-        case .sliding(let difference): Window(start: time, end: time + difference)
+        case .hopping(let size, _): Window(start: time, end: time.saturatingSum(size))
+        case .sliding(let difference): Window(start: time, end: time.saturatingSum(difference))
         case .sessions: Window(start: rank, end: time)
         }
     }

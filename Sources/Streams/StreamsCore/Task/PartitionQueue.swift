@@ -5,7 +5,6 @@ import KafkaWire
 final class PartitionQueue {
     let partition: TopicPartition
     private let source: SourceInput
-    private let faults: any FaultRule
     private let context: TaskContext
     private var batches: [ConsumerBatch] = []
     private var firstBatch = 0
@@ -28,13 +27,9 @@ final class PartitionQueue {
         nextOffset.map { CommittedOffset($0, leaderEpoch: leaderEpoch) }
     }
 
-    init(
-        _ partition: TopicPartition, _ source: SourceInput, _ faults: any FaultRule,
-        _ context: TaskContext
-    ) {
+    init(_ partition: TopicPartition, _ source: SourceInput, _ context: TaskContext) {
         self.partition = partition
         self.source = source
-        self.faults = faults
         self.context = context
     }
 
@@ -53,10 +48,7 @@ final class PartitionQueue {
         context.streamTime = max(context.streamTime, headTime)
         isSending = true
         defer { isSending = false }
-        do { try source.send() } catch {
-            let record = batches[firstBatch].records[nextRecord - 1]
-            try skipRecord(record, error is ResultTooLarge ? .unsendable : .failed, error)
-        }
+        try source.send()
         try loadNext()
     }
 
@@ -112,19 +104,10 @@ final class PartitionQueue {
         }
     }
 
-    /// Applies the fault rule to a record of this partition.
-    func skipRecord(
+    /// Applies the fault rule to a record that cannot be loaded.
+    private func skipRecord(
         _ record: ConsumerRecord, _ cause: SkipCause, _ error: any Error
     ) throws {
-        if error is TaskFailure || error is FormatPending { throw error }
-        let fault = RecordFault(
-            partition: partition, offset: record.offset, cause: cause, reason: "\(error)")
-        switch faults.decide(fault) {
-        case .stop: throw TaskFailure(fault: fault)
-        case .skip: context.skip(cause)
-        case .send(let topic):
-            context.skip(cause)
-            context.send(fault.letter(record, to: topic))
-        }
+        try context.handle(error, cause, in: partition, at: record.offset, record)
     }
 }

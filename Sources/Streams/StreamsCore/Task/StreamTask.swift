@@ -39,12 +39,12 @@ public final class StreamTask {
             topology: topology.name, partition: partition,
             globals: globals ?? GlobalStates(topology),
             storage: storage.map { TaskStorage($0, memory: memory) })
+        context.faults = faults
         for step in part.steps { topology.steps[step].install(context) }
         let context = context
         queues = part.inputs.compactMap { topic in
             context.sources[topic].map {
-                PartitionQueue(
-                    TopicPartition(topic: topic, partition: partition), $0, faults, context)
+                PartitionQueue(TopicPartition(topic: topic, partition: partition), $0, context)
             }
         }
         context.queues = queues
@@ -194,6 +194,9 @@ public final class StreamTask {
     /// this partition where they cannot be repartitioned.
     package func setTaskCount(_ count: Int?) { context.taskCount = count }
 
+    /// Sets the partition counts of the topics in `Topology.partitionedSinks`.
+    package func setPartitionCounts(_ counts: [String: Int]) { context.partitionCounts = counts }
+
     /// The reason why a queued record cannot be deserialized yet, if any. Each `process` call
     /// retries.
     public var obstacle: FormatPending? { queues.lazy.compactMap(\.obstacle).first }
@@ -215,7 +218,7 @@ public final class StreamTask {
             repeat {
                 try queue.process()
                 count += 1
-                if !context.timers.isEmpty { try fireTimers(.streamTime, context.streamTime) }
+                if !context.timers.isEmpty { try context.fireTimers(.streamTime, context.streamTime) }
             } while queues.count == 1 && queue.headTime != nil && count < limit
                 && context.acceptsInput
         }
@@ -242,27 +245,17 @@ public final class StreamTask {
         // Nothing can be pending before the first record.
         guard context.streamTime > .min, time > context.streamTime else { return }
         context.streamTime = time
-        for body in context.clocks { try body(time) }
-        try fireTimers(.streamTime, time)
+        for body in context.clocks { try context.with(RecordOrigin()) { try body(time) } }
+        try context.fireTimers(.streamTime, time)
     }
 
     /// The largest event time so far; `nil` before the first record.
     public var streamTime: Int64? { context.streamTime == .min ? nil : context.streamTime }
 
     /// Fires the wall-clock timers that are due at `timeOfDay`, in ms since the epoch.
-    public func advance(to timeOfDay: Int64) throws { try fireTimers(.timeOfDay, timeOfDay) }
-
-    private func fireTimers(_ clock: TimerClock, _ now: Int64) throws {
-        for timer in context.timers where timer.clock == clock {
-            guard let due = timer.next else {
-                timer.next = now.saturatingSum(timer.interval)
-                continue
-            }
-            guard due <= now else { continue }
-            // Missed intervals are skipped.
-            timer.next = max(due.saturatingSum(timer.interval), now.saturatingSum(1))
-            try timer.body(now)
-        }
+    public func advance(to timeOfDay: Int64) throws {
+        context.timeOfDay = timeOfDay
+        try context.fireTimers(.timeOfDay, timeOfDay)
     }
 
     // MARK: Output

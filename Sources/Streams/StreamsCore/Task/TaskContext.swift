@@ -1,4 +1,5 @@
 import ClientCore
+import KafkaRecords
 
 /// The reason why a record was skipped, for one result or entirely.
 public enum SkipCause: String, Sendable, CaseIterable {
@@ -17,6 +18,10 @@ public enum SkipCause: String, Sendable, CaseIterable {
     @usableFromInline let partition: Int32
     /// The largest event time processed; `.min` before the first record.
     @usableFromInline var streamTime = Int64.min
+    /// The wall-clock time in ms since the epoch, as last passed to the task.
+    @usableFromInline var timeOfDay: Int64 = 0
+    /// The origin of the record that is passing through the steps.
+    @usableFromInline var origin = RecordOrigin()
     @usableFromInline var outputs: [ProducerRecord] = []
     @usableFromInline var skipped: [SkipCause: Int] = [:]
     /// The sources by topic name.
@@ -48,6 +53,9 @@ public enum SkipCause: String, Sendable, CaseIterable {
     var queues: [PartitionQueue] = []
 
     var limits = ResultLimits()
+    var faults: any FaultRule = FaultDecision.stop
+    /// The partition counts of the topics for which a sink chooses partitions.
+    var partitionCounts: [String: Int] = [:]
 
     @usableFromInline let globals: GlobalStates
     /// The persistent storage; `nil` if all stores are entirely in memory.
@@ -98,7 +106,8 @@ public enum SkipCause: String, Sendable, CaseIterable {
         value: consuming [UInt8]?, _ timestamp: Int64
     ) throws {
         let result = ProducerRecord(
-            topic: topic, partition: partition, key: key, value: value, timestamp: timestamp)
+            topic: topic, partition: partition, key: key, value: value, headers: origin.headers,
+            timestamp: timestamp)
         try limits.check(result)
         outputs.append(result)
     }
@@ -108,6 +117,37 @@ public enum SkipCause: String, Sendable, CaseIterable {
         outputs = []
         outputs.reserveCapacity(taken.count)
         return taken
+    }
+
+    // MARK: The current record
+
+    /// Returns a message as user functions see it; `nil` for a tombstone.
+    @inlinable func record<Key, Value>(_ message: Message<Key, Value>) -> Record<Key, Value>? {
+        guard let value = message.value else { return nil }
+        return Record(key: message.key, value: value, timestamp: message.timestamp, origin: origin)
+    }
+
+    /// Returns a message as user functions that include tombstones see it.
+    @inlinable func nullableRecord<Key, Value>(
+        _ message: Message<Key, Value>
+    ) -> Record<Key, Value?> {
+        Record(key: message.key, value: message.value, timestamp: message.timestamp, origin: origin)
+    }
+
+    /// Runs `body` on behalf of a record with another origin, and applies the fault rule if it
+    /// throws.
+    @inlinable func with(_ other: RecordOrigin, _ body: () throws -> Void) throws {
+        let previous = origin
+        origin = other
+        defer { origin = previous }
+        do { try body() } catch { try handle(error) }
+    }
+
+    /// Runs `body` with other headers for the records that it sends.
+    @inlinable func with(headers: [RecordHeader], _ body: () throws -> Void) throws {
+        var other = origin
+        other.headers = headers
+        try with(other, body)
     }
 
     // MARK: State and time
@@ -150,34 +190,5 @@ public enum SkipCause: String, Sendable, CaseIterable {
         whenRestored.append(body)
     }
 
-    @usableFromInline func add(_ timer: StepTimer) { timers.append(timer) }
-
     @usableFromInline func skip(_ cause: SkipCause) { skipped[cause, default: 0] += 1 }
-}
-
-/// A timer (punctuator) that calls a processing step at intervals of stream time or wall-clock
-/// time.
-@usableFromInline final class StepTimer {
-    @usableFromInline let clock: TimerClock
-    /// The interval in milliseconds.
-    @usableFromInline let interval: Int64
-    @usableFromInline let body: (Int64) throws -> Void
-    /// The next due time; `nil` until the clock first advances.
-    @usableFromInline var next: Int64?
-
-    @usableFromInline init(
-        _ clock: TimerClock, interval: Int64, _ body: @escaping (Int64) throws -> Void
-    ) {
-        self.clock = clock
-        self.interval = interval
-        self.body = body
-    }
-}
-
-/// The clock that drives a timer.
-public enum TimerClock: Sendable {
-    /// Event time, which records advance, as does `idleTime` if it is set.
-    case streamTime
-    /// Wall-clock time.
-    case timeOfDay
 }

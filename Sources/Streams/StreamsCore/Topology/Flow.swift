@@ -100,7 +100,8 @@ public final class Flow {
     /// Routes a stream through a repartition topic, so that equal keys are in one partition.
     /// Repeated calls for the same step share the topic.
     @inlinable func repartition<Key, Value>(
-        _ stream: Stream<Key, Value>, _ name: String, partitions: Int32? = nil
+        _ stream: Stream<Key, Value>, _ name: String, partitions: Int32? = nil,
+        partitioner: Stream<Key, Value>.Partitioner? = nil
     ) -> Stream<Key, Value> {
         if let known = repartitions[name] {
             if known.step == stream.step, let reader = known.reader as? Stream<Key, Value> {
@@ -117,7 +118,8 @@ public final class Flow {
         }
         let topic = Topic(
             InternalTopic.repartition(name, in: self.name), key: stream.key, value: format)
-        stream.to(topic)
+        // Windowed keys are partitioned by all their bytes here, since stored state depends on it.
+        stream.send(to: topic.name, topic.key, format, partitioner.map { .custom($0) } ?? .byKey)
         let own = InternalTopicSpec(
             name: topic.name, partitions: partitions, configs: InternalTopicSpec.passing)
         let reader = source(topic, own: own)

@@ -60,6 +60,14 @@ public struct Topology: Sendable {
     package var sinks: Set<String> {
         Set(steps.compactMap { if case .sink(let topic) = $0.kind { topic } else { nil } })
     }
+
+    /// The topics whose partition counts a task needs, for windowed keys and custom partitioners.
+    package var partitionedSinks: [String] {
+        let topics = steps.filter(\.choosesPartitions).compactMap { step in
+            if case .sink(let topic) = step.kind { topic } else { nil }
+        }
+        return Set(topics).sorted()
+    }
 }
 
 /// The problems of an invalid topology, each with a remedy.
@@ -90,6 +98,8 @@ public struct TopologyError: Error, Equatable, CustomStringConvertible {
     @usableFromInline let ownTopic: InternalTopicSpec?
     /// Instantiates the step in a task and connects it to its inputs.
     @usableFromInline let install: @Sendable (TaskContext) -> Void
+    /// Whether the step is a sink that chooses partitions itself.
+    @usableFromInline var choosesPartitions = false
 }
 
 /// The changelog topic of a store.
