@@ -40,7 +40,9 @@ import Testing
         #expect(try test.read(texts).map(\.timestamp) == [10, 35, 40])
     }
 
-    @Test(arguments: [false, true]) func keyTimersMoveCancelAndSurviveRestarts(usesStorage: Bool) throws {
+    @Test(arguments: [false, true]) func keyTimersMoveCancelAndSurviveRestarts(usesStorage: Bool)
+        throws
+    {
         let store = TimerStore("timers", key: .utf8, clock: .streamTime)
         let test = try driver(store, usesStorage: usesStorage) { step in
             let timers = step.timers(store) { key, time, timers in
@@ -49,7 +51,9 @@ import Testing
             }
             return { record in
                 guard let key = record.key else { return }
-                guard let time = record.value.flatMap({ Int64($0) }) else { return timers.cancel(key) }
+                guard let time = record.value.flatMap({ Int64($0) }) else {
+                    return timers.cancel(key)
+                }
                 try timers.set(key, at: time)
             }
         }
@@ -68,10 +72,14 @@ import Testing
     @Test func wallClockKeyTimerFiresWithoutRecords() throws {
         let store = TimerStore("timers", key: .utf8, clock: .timeOfDay)
         let test = try driver(store) { step in
-            let timers = step.timers(store) { key, time, _ in try step.send("due", key: key, at: time) }
+            let timers = step.timers(store) { key, time, _ in
+                try step.send("due", key: key, at: time)
+            }
             // Each earlier time leaves an outdated entry, more of them than the heap keeps.
             return { _ in
-                for delay in (100..<1300).reversed() { try timers.set("a", at: step.timeOfDay + Int64(delay)) }
+                for delay in (100..<1300).reversed() {
+                    try timers.set("a", at: step.timeOfDay + Int64(delay))
+                }
             }
         }
         try test.advance(by: .milliseconds(50))
@@ -82,7 +90,8 @@ import Testing
         #expect(try test.seen(texts) == ["a=due@150"])
     }
 
-    @Test(arguments: [false, true]) func entriesExpireAfterTheirLastWrite(usesStorage: Bool) throws {
+    @Test(arguments: [false, true]) func entriesExpireAfterTheirLastWrite(usesStorage: Bool) throws
+    {
         let store = Store("seen", key: .utf8, value: .utf8, timeToLive: .milliseconds(100))
         let test = try driver(store, usesStorage: usesStorage) { step in
             { record in
@@ -112,7 +121,8 @@ import Testing
                 let found =
                     try step[store].entries(from: first, through: "8", limit: 300)
                     + step[store].entries(withPrefix: first)
-                try step.send(found.map { $0.key + $0.value }.joined(separator: " "), key: nil, at: 0)
+                try step.send(
+                    found.map { $0.key + $0.value }.joined(separator: " "), key: nil, at: 0)
             }
         }
         var (random, model) = (Seeded(1), [String: String]())

@@ -19,9 +19,14 @@ import Testing
             case .settled: stream.table("t").settled("s", after: .milliseconds(10)).changes()
             case .commit: stream.reduce("s", emit: .onCommit) { $1 }.changes()
             case .unmatched:
-                stream.leftJoin("s", flow.stream(other), .within(.milliseconds(10))) { value, _ in value }
+                stream.leftJoin("s", flow.stream(other), .within(.milliseconds(10))) { value, _ in
+                    value
+                }
             case .grace:
-                stream.leftJoin("s", flow.table(other, store: "t", history: .seconds(1)), grace: .milliseconds(10)) {
+                stream.leftJoin(
+                    "s", flow.table(other, store: "t", history: .seconds(1)),
+                    grace: .milliseconds(10)
+                ) {
                     value, _ in value
                 }
             }
@@ -117,7 +122,9 @@ import Testing
                 _ = stream.windows(windows).count("c\(number)", emit: .onClose)
             }
             _ = stream.outerJoin("j", stream, .within(span, grace: span)) { $0 ?? $1 ?? "" }
-            _ = stream.leftJoin("s", stream, .between(before: .zero - span, after: span)) { $1 ?? $0 }
+            _ = stream.leftJoin("s", stream, .between(before: .zero - span, after: span)) {
+                $1 ?? $0
+            }
             _ = stream.join("g", stream.table("v", history: span), grace: span) { $0 + $1 }
             _ = stream.table("t").settled("held", after: span)
             let store = Store("ttl", key: .utf8, value: .utf8, timeToLive: span)

@@ -87,17 +87,20 @@ import Testing
         #expect(try test.seen(texts) == ["k=l+r@5"])
         try test.send(nil, key: "k", at: 6, to: input)
         #expect(try test.seen(texts) == ["k=-@6"])
+        // Only Java's cache suppresses a repeated deletion.
         try test.send(nil, key: "k", at: 7, to: input)
-        #expect(try test.seen(texts) == [])
+        #expect(try test.seen(texts) == ["k=-@7"])
     }
 
-    @Test func tableFilterEmitsTombstones() throws {
+    @Test func tableFilterDeletesOnlyRowsThatHadPassed() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
                 flow.table(input, store: "table").filter { $1 != "bad" }.to(texts)
             })
-        try test.send("bad", key: "k", at: 1, to: input)
-        #expect(try test.seen(texts) == ["k=-@1"])
+        for (time, value) in ["bad", "good", "bad"].enumerated() {
+            try test.send(value, key: "k", at: Int64(time), to: input)
+        }
+        #expect(try test.seen(texts) == ["k=good@1", "k=-@2"])
     }
 
     /// The first letter is the group.

@@ -9,7 +9,9 @@ import Testing
     ])
     func sideOutputReceivesRecordsThatNoWindowAccepts(windows: Windows) throws {
         let test = TopologyTest(
-            try Topology("app") { _ = $0.stream(input).windows(windows).late { $0.to(texts) }.count("n") })
+            try Topology("app") {
+                _ = $0.stream(input).windows(windows).late { $0.to(texts) }.count("n")
+            })
         for time: Int64 in [107, 101, 80] { try test.send("v", key: "a", at: time, to: input) }
         #expect(try test.seen(texts) == ["a=v@80"])
     }
@@ -22,12 +24,17 @@ import Testing
         for (key, time) in [("a", 100), ("z", 108), ("z", 111), ("a", 105)] {
             try test.send("v", key: key, at: Int64(time), to: input)
         }
-        #expect(try test.seen(sessions).filter { $0.hasPrefix("a") } == ["a[100,100]=1@100", "a[105,105]=1@105"])
+        #expect(
+            try test.seen(sessions).filter { $0.hasPrefix("a") } == [
+                "a[100,100]=1@100", "a[105,105]=1@105",
+            ])
     }
 
     @Test func sessionWithoutGapHoldsEqualTimestamps() throws {
         let test = TopologyTest(
-            try Topology("app") { $0.stream(input).windows(.sessions(gap: .zero)).count("n").to(sessions) })
+            try Topology("app") {
+                $0.stream(input).windows(.sessions(gap: .zero)).count("n").to(sessions)
+            })
         for time: Int64 in [5, 5, 6] { try test.send("v", key: "a", at: time, to: input) }
         #expect(try test.seen(sessions) == ["a[5,5]=1@5", "a[5,5]=2@5", "a[6,6]=1@6"])
     }
@@ -35,7 +42,8 @@ import Testing
     @Test func shiftedJoinWindowMatchesOnlyLaterRecords() throws {
         func topology(before: Int) throws -> Topology {
             try Topology("app") { flow in
-                let window = JoinWindow.between(before: .milliseconds(before), after: .milliseconds(20))
+                let window = JoinWindow.between(
+                    before: .milliseconds(before), after: .milliseconds(20))
                 flow.stream(input).join("j", flow.stream(other), window) { $0 + $1 }.to(texts)
             }
         }
@@ -53,8 +61,10 @@ import Testing
     @Test func unmatchedRecordSurvivesARestartAfterATombstoneClosedItsWindow() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
-                flow.stream(input).leftJoin("j", flow.stream(other), .within(.milliseconds(10))) { $1 ?? $0 }
-                    .to(texts)
+                flow.stream(input).leftJoin("j", flow.stream(other), .within(.milliseconds(10))) {
+                    $1 ?? $0
+                }
+                .to(texts)
             })
         try test.send("alone", key: "a", at: 0, to: input)
         try test.send(nil, key: "z", at: 50, to: other)
@@ -66,7 +76,8 @@ import Testing
     @Test func joinSeesOnlyTheValuesThatSettledHasEmitted() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
-                let rates = flow.table(other, store: "rates").settled("held", after: .milliseconds(10))
+                let rates = flow.table(other, store: "rates").settled(
+                    "held", after: .milliseconds(10))
                 flow.stream(input).join(rates) { $1 }.to(texts)
             })
         for (key, value, time) in [("k", "one", 0), ("z", "held", 10), ("k", "two", 11)] {

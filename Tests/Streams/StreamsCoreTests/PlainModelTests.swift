@@ -134,8 +134,13 @@ import Testing
         var expected = left.flatMap { a in
             right.filter { meet(a, $0) }.map { "\(a.value)+\($0.value)" }
         }
-        expected += left.filter { a in !right.contains { meet(a, $0) } }.map { "\($0.value)+-" }
-        expected += right.filter { b in !left.contains { meet($0, b) } }.map { "-+\($0.value)" }
+        for (index, record) in given.enumerated() {
+            // As in Kafka Streams, a record that arrives after its window's end does not wait.
+            let isPast = given[..<index].contains { $0.time > record.time + difference }
+            let partners = given.indices.filter { $0 % 2 != index % 2 && meet(record, given[$0]) }
+            guard partners.allSatisfy({ isPast && $0 > index }) else { continue }
+            expected.append(index % 2 == 0 ? "\(record.value)+-" : "-+\(record.value)")
+        }
         #expect(try test.read(texts).compactMap(\.value).sorted() == expected.sorted())
     }
 

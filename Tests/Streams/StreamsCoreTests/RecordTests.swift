@@ -49,8 +49,10 @@ import Testing
 
     @Test func closureWithTwoParametersStillDestructuresAPair() throws {
         let test = try driver { stream in
-            stream.mapValues { ($0, $0.count) }.mapValues(as: .utf8) { text, count in "\(text) \(count)" }
-                .table("rows").mapValues { ($0, "!") }.mapValues(as: .utf8) { "\($0)\($1)" }.to(texts)
+            stream.mapValues { ($0, $0.count) }.mapValues(as: .utf8) { text, count in
+                "\(text) \(count)"
+            }
+            .table("rows").mapValues { ($0, "!") }.mapValues(as: .utf8) { "\($0)\($1)" }.to(texts)
         }
         try test.send("ab", key: "k", to: input)
         #expect(try test.seen(texts) == ["k=ab 2!@0"])
@@ -73,7 +75,9 @@ import Testing
     }
 
     @Test func resultOnCommitHasTheHeadersOfItsLastRecord() throws {
-        let topology = try Topology("app") { $0.stream(input).count("n", emit: .onCommit).to(counts) }
+        let topology = try Topology("app") {
+            $0.stream(input).count("n", emit: .onCommit).to(counts)
+        }
         let test = TopologyTest(topology, commitsAlways: false)
         try test.send("v", key: "a", to: input)
         try test.send("v", key: "a", headers: [trace], to: input)
@@ -106,14 +110,21 @@ import Testing
 
     @Test func partitionerChoosesAnExistingPartition() throws {
         let test = try driver(partitions: 3) { stream in
-            stream.to(texts) { record, count in record.value.flatMap { Int32($0) }.map { count - $0 } }
+            stream.to(texts) { record, count in
+                record.value.flatMap { Int32($0) }.map { count - $0 }
+            }
         }
         for value in ["3", "by key", "1"] { try test.send(value, key: "w0", to: input) }
-        #expect(try test.read(texts).map { "\($0.partition) \($0.value ?? "")" } == ["0 3", "1 by key", "2 1"])
+        #expect(
+            try test.read(texts).map { "\($0.partition) \($0.value ?? "")" } == [
+                "0 3", "1 by key", "2 1",
+            ])
         for value in ["0", "4"] {
             let failure = #expect(throws: TaskFailure.self) {
-                try driver(partitions: 3) { $0.to(texts) { record, _ in 3 - (Int32(record.value ?? "") ?? 0) } }
-                    .send(value, key: "a", to: input)
+                try driver(partitions: 3) {
+                    $0.to(texts) { record, _ in 3 - (Int32(record.value ?? "") ?? 0) }
+                }
+                .send(value, key: "a", to: input)
             }
             #expect(failure?.fault.reason.contains("from 0 to 2") == true)
         }

@@ -122,13 +122,13 @@ import Testing
         for (value, time) in [("a", 0), ("a", 50), ("b", 99), ("b", 100)] {
             try test.send(value, key: "k", at: Int64(time), to: input)
         }
-        #expect(try test.seen(texts) == ["k=a@0", "k=b@99", "time=1 keys@100"])
+        #expect(try test.seen(texts) == ["k=a@0", "time=1 keys@0", "k=b@99", "time=1 keys@100"])
         try test.advance(by: .milliseconds(1))
         try test.advance(by: .seconds(2))
         #expect(try test.seen(texts) == ["time=tick@2001"])
         try test.restart()
         try test.send("b", key: "k", at: 120, to: input)
-        #expect(try test.seen(texts) == [], "the store is restored")
+        #expect(try test.seen(texts) == ["time=1 keys@120"], "the store is restored")
     }
 
     @Test func advancesTimeWithoutRecords() throws {

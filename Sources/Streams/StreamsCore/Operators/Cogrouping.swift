@@ -128,6 +128,7 @@ extension Flow {
         return Stream<Key, Update>(flow: self, step: step, key: key, value: nil).windows(windows)
             .aggregate(
                 name, format, emit,
-                .folding(initial, merge: merge) { key, result, update in try update?(key, &result) })
+                .folding(initial, merge: merge) { key, result, update in try update?(key, &result) }
+            )
     }
 }

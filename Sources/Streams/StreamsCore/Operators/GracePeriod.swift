@@ -43,7 +43,8 @@ extension Stream where Key: Hashable {
         let number = flow.add(.step("buffer", name: name), inputs: [input], states: [store]) {
             context, number in
             let state = context.state(store) {
-                KeyValueStore<BufferKey<Key>, BufferedValue<Value>>(.buffer(keys), .buffered(values))
+                KeyValueStore<BufferKey<Key>, BufferedValue<Value>>(
+                    .buffer(keys), .buffered(values))
             }
             let buffer = GraceBuffer(state, grace: grace, context.makeOutlet(of: number))
             context.outlet(of: input, Key.self, Value.self).add { try buffer.receive($0) }

@@ -68,7 +68,8 @@ extension Stream where Key: Hashable {
     ) -> Table<Key, Result> {
         aggregate(
             name, as: format, emit: emit,
-            .folding(initial) { key, result, value in if let value { try add(key, &result, value) } })
+            .folding(initial) { key, result, value in if let value { try add(key, &result, value) }
+            })
     }
 
     /// Joins a table with a function that also receives the key.

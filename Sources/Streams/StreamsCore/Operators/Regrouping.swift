@@ -90,6 +90,10 @@ public struct RegroupedTable<Key: Hashable & Sendable, Value: Sendable> {
                 guard let key = message.key, let change = message.value else { return }
                 let row = state.place(key)
                 let old = row.value
+                guard old != nil || change.new != nil else {
+                    // The group has nothing to subtract from, and stays absent.
+                    return try next.send(key, Change(new: nil, old: nil), message.timestamp)
+                }
                 var result = old ?? initial()
                 if old != nil, let gone = change.old { try subtract(key, &result, gone) }
                 if let new = change.new { try add(key, &result, new) }

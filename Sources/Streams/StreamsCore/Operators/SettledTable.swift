@@ -145,6 +145,7 @@ extension Format {
     /// Reschedules the buffered changes after a restart.
     @inlinable func resume(at time: Int64?) throws {
         streamTime = time ?? .min
-        try state.forEach { row in if let held = row.value { try wait(row.key, since: held.since) } }
+        try state.forEach { row in if let held = row.value { try wait(row.key, since: held.since) }
+        }
     }
 }

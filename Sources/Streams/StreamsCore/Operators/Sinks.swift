@@ -86,7 +86,8 @@ extension Stream {
                     }
                 }
                 try context.send(
-                    resultTo: topic, partition, key: key, value: try values.bytes(of: message.value),
+                    resultTo: topic, partition, key: key,
+                    value: try values.bytes(of: message.value),
                     message.timestamp)
             }
         }

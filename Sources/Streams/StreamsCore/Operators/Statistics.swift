@@ -73,7 +73,8 @@ extension Format where Value == Mean {
                 guard bytes.count == 16 else {
                     throw FormatError("expected a mean of 16 bytes, got \(bytes.count) bytes")
                 }
-                return Mean(sum: Double(bitPattern: bytes.integer(at: 0)), count: bytes.integer(at: 8))
+                return Mean(
+                    sum: Double(bitPattern: bytes.integer(at: 0)), count: bytes.integer(at: 8))
             })
     }
 }
@@ -107,7 +108,9 @@ extension Stream where Key: Hashable {
         _ name: String, emit: Emission = .everyUpdate,
         of number: @escaping @Sendable (Value) throws -> Number
     ) -> Table<Key, Number> {
-        aggregate(name, as: Number.streamFormat, emit: emit, .combining(number) { try Number.checkedSum($0, $1) })
+        aggregate(
+            name, as: Number.streamFormat, emit: emit,
+            .combining(number) { try Number.checkedSum($0, $1) })
     }
 
     /// Keeps the smallest number among the records of each key.
@@ -115,7 +118,8 @@ extension Stream where Key: Hashable {
         _ name: String, emit: Emission = .everyUpdate,
         of number: @escaping @Sendable (Value) throws -> Number
     ) -> Table<Key, Number> {
-        aggregate(name, as: Number.streamFormat, emit: emit, .combining(number) { Swift.min($0, $1) })
+        aggregate(
+            name, as: Number.streamFormat, emit: emit, .combining(number) { Swift.min($0, $1) })
     }
 
     /// Keeps the largest number among the records of each key.
@@ -123,7 +127,8 @@ extension Stream where Key: Hashable {
         _ name: String, emit: Emission = .everyUpdate,
         of number: @escaping @Sendable (Value) throws -> Number
     ) -> Table<Key, Number> {
-        aggregate(name, as: Number.streamFormat, emit: emit, .combining(number) { Swift.max($0, $1) })
+        aggregate(
+            name, as: Number.streamFormat, emit: emit, .combining(number) { Swift.max($0, $1) })
     }
 
     /// Averages a number over the records of each key. The store holds a `Mean`.
@@ -142,7 +147,8 @@ extension WindowedStream {
         _ name: String, emit: Emission = .everyUpdate,
         of number: @escaping @Sendable (Value) throws -> Number
     ) -> Table<Windowed<Key>, Number> {
-        aggregate(name, Number.streamFormat, emit, .combining(number) { try Number.checkedSum($0, $1) })
+        aggregate(
+            name, Number.streamFormat, emit, .combining(number) { try Number.checkedSum($0, $1) })
     }
 
     /// Keeps the smallest number among the records of each key and window.

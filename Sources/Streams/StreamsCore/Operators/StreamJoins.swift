@@ -117,8 +117,9 @@ extension Stream where Key: Hashable {
             let here = JoinSide(window, ones, twos, time, next, side: 1, sendsAlone: left) {
                 try combine($0, $1, $2)
             }
-            let there = JoinSide(window.reversed, twos, ones, time, next, side: 0, sendsAlone: right)
-            { try combine($0, $2, $1) }
+            let there = JoinSide(
+                window.reversed, twos, ones, time, next, side: 0, sendsAlone: right
+            ) { try combine($0, $2, $1) }
             context.afterRestore {
                 time.resume()
                 try here.resume()

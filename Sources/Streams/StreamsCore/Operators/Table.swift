@@ -173,7 +173,9 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
         let messages = waiting
         places.removeAll(keepingCapacity: true)
         waiting.removeAll(keepingCapacity: true)
-        for (message, origin) in messages { try next.context.with(origin) { try next.send(message) } }
+        for (message, origin) in messages {
+            try next.context.with(origin) { try next.send(message) }
+        }
     }
 }
 

@@ -62,7 +62,8 @@ extension Table {
         _ other: Table<Key, Other>, as format: Format<Joined>? = nil,
         _ combine: @escaping @Sendable (Value, Other?) throws -> Joined
     ) -> Table<Key, Joined> {
-        join("leftJoin", other, format) { _, left, right in try left.map { try combine($0, right) } }
+        join("leftJoin", other, format) { _, left, right in try left.map { try combine($0, right) }
+        }
     }
 
     /// Joins the rows whose key is in either table, passing `nil` for a missing side.
@@ -95,7 +96,8 @@ extension Table {
                 let row = try rightRow(key, nil)
                 try next.send(
                     key, old: try combine(key, change.old, row?.value),
-                    new: try combine(key, change.new, row?.value), message.timestamp, row?.timestamp)
+                    new: try combine(key, change.new, row?.value), message.timestamp, row?.timestamp
+                )
             }
             context.outlet(of: right, Key.self, Change<Other>.self).add { message in
                 guard let key = message.key, let change = message.value, change.isLatest else {
@@ -104,7 +106,8 @@ extension Table {
                 let row = try leftRow(key, nil)
                 try next.send(
                     key, old: try combine(key, row?.value, change.old),
-                    new: try combine(key, row?.value, change.new), message.timestamp, row?.timestamp)
+                    new: try combine(key, row?.value, change.new), message.timestamp, row?.timestamp
+                )
             }
         }
         return Table<Key, Joined>(

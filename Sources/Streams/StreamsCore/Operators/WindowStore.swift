@@ -110,7 +110,8 @@ extension StepContext {
     /// Returns one of the step's window stores.
     ///
     /// - Precondition: the store was passed to `process`.
-    @inlinable public subscript<StoreKey, Kept>(
+    @inlinable
+    public subscript<StoreKey, Kept>(
         store: WindowStore<StoreKey, Kept>
     ) -> LiveWindowStore<StoreKey, Kept> {
         require(store.name)

@@ -99,7 +99,8 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
         let state: @Sendable (TaskContext) -> TimeOrderedStore<Key, Result> = { context in
             context.state(name) {
                 // A sliding window that starts just after a record may need the window before it.
-                TimeOrderedStore(key, format, suffix, retention: windows.retention.saturatingSum(1)) {
+                TimeOrderedStore(key, format, suffix, retention: windows.retention.saturatingSum(1))
+                {
                     windows.window(of: $0.time, $0.rank)
                 }
             }

@@ -62,7 +62,8 @@ extension KeyValueStore {
     ///
     /// - Parameter time: rows with this timestamp or an earlier one are skipped.
     func scan(
-        from first: [UInt8], limit: Int, writtenAfter time: Int64, while isInRange: ([UInt8]) -> Bool
+        from first: [UInt8], limit: Int, writtenAfter time: Int64,
+        while isInRange: ([UInt8]) -> Bool
     ) throws -> [(key: Key, value: Value)] {
         try updateIndex()
         var entries: [(key: Key, value: Value)] = []

@@ -162,7 +162,9 @@ import KafkaWire
             if keyspace != nil { track(key, value, versions) }
         }
         changed.removeAll(keepingCapacity: true)
-        guard keyspace == nil, lastSweep == .min || streamTime.saturatingDifference(lastSweep) > history / 4 else {
+        guard keyspace == nil,
+            lastSweep == .min || streamTime.saturatingDifference(lastSweep) > history / 4
+        else {
             return
         }
         lastSweep = streamTime

@@ -156,7 +156,9 @@ import KafkaWire
     /// Emits the records that can no longer be matched.
     @usableFromInline func sendAlone() throws {
         var closed: [Waiting] = []
-        while let first = waiting.min, first.time < emittedUpTo { closed.append(waiting.removeMin()) }
+        while let first = waiting.min, first.time < emittedUpTo {
+            closed.append(waiting.removeMin())
+        }
         guard !closed.isEmpty else { return }
         closed.sort { a, b in
             a.order == b.order

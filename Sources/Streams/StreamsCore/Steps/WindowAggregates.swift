@@ -112,7 +112,9 @@ import KafkaWire
 
     /// Merges a session into the result. As in Kafka Streams, merging starts with the initial value.
     @inlinable func join(_ result: Result?, _ other: Result) throws -> Result {
-        guard let result = result ?? aggregation.initial?(), let merge = aggregation.merge else { return other }
+        guard let result = result ?? aggregation.initial?(), let merge = aggregation.merge else {
+            return other
+        }
         return try merge(result, other)
     }
 }
@@ -169,7 +171,9 @@ import KafkaWire
                 continue
             }
             if entry.at.time > leftStart || entry.timestamp > timestamp { right = entry }
-            if entry.at.time == leftStart, entry.timestamp < timestamp { previous = entry.timestamp }
+            if entry.at.time == leftStart, entry.timestamp < timestamp {
+                previous = entry.timestamp
+            }
             containing.append(entry)
         }
         func exists(_ start: Int64) -> Bool { entries.contains { $0.at.time == start } }

@@ -218,7 +218,9 @@ public final class StreamTask {
             repeat {
                 try queue.process()
                 count += 1
-                if !context.timers.isEmpty { try context.fireTimers(.streamTime, context.streamTime) }
+                if !context.timers.isEmpty {
+                    try context.fireTimers(.streamTime, context.streamTime)
+                }
             } while queues.count == 1 && queue.headTime != nil && count < limit
                 && context.acceptsInput
         }

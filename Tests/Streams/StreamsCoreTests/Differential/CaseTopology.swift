@@ -38,7 +38,8 @@ final class CaseTopology {
             } else if let table = try aggregation(flow) ?? tableOperator() {
                 tables["\(id)"] = table
             } else {
-                streams["\(id)"] = try stateless() ?? rekeyed() ?? custom() ?? join() ?? windowed(flow)
+                streams["\(id)"] =
+                    try stateless() ?? rekeyed() ?? custom() ?? join() ?? windowed(flow)
             }
             id += 1
         }
@@ -71,15 +72,20 @@ final class CaseTopology {
         }
         let all = input.includingTombstones
         switch words[0] {
+        case "keyed": return input.filter { $0.key != nil }
         case "complete": return all.filter { $0.key != nil && $0.value != nil }
         case "filter": return all.filter { digest($0.key, $0.value) % 4 != 0 }
         case "filterKey": return input.filter { $0.key != "a" }
         case "filterValue": return input.filter { digest($0.value) % 4 != 0 }
         case "mapValues": return input.mapValues { key, value in mix(key, value) }
-        case "mapTombstones": return all.mapValues(as: .utf8) { digest($0) % 5 == 0 ? nil : mix($0) }
-        case "compactMap": return input.compactMapValues(as: .utf8) { digest($0) % 3 == 0 ? nil : mix($0) }
+        case "mapTombstones":
+            return all.mapValues(as: .utf8) { digest($0) % 5 == 0 ? nil : mix($0) }
+        case "compactMap":
+            return input.compactMapValues(as: .utf8) { digest($0) % 3 == 0 ? nil : mix($0) }
         case "flatMapValues":
-            return input.flatMapValues { Array([mix($0, "1"), mix($0, "2")].prefix(digest($0) % 3)) }
+            return input.flatMapValues {
+                Array([mix($0, "1"), mix($0, "2")].prefix(digest($0) % 3))
+            }
         case "fail":
             return all.flatMapValues(as: .utf8) { [$0, mix($0)] }.mapValues { (value: String) in
                 if digest(value) % 4 == 0 { throw PlannedFailure() }
@@ -107,7 +113,8 @@ final class CaseTopology {
         switch words[0] {
         case "rekey": return all.rekey(name, as: .utf8) { derivedKey($0.key, $0.value) }
         case "rekeyKey": return input.rekey(name, as: .utf8) { derivedKey($0.key) }
-        case "map": return input.map(name, key: .utf8) { (derivedKey($0.value), mix($0.key, $0.value)) }
+        case "map":
+            return input.map(name, key: .utf8) { (derivedKey($0.value), mix($0.key, $0.value)) }
         case "flatMap":
             return all.flatMap(name, key: .utf8, value: .utf8) {
                 [(derivedKey($0.key, $0.value), $0.value), ($0.key, mix($0.value))]
@@ -128,7 +135,8 @@ final class CaseTopology {
             if kind.hasSuffix("Timer") {
                 step.every(interval, of: kind == "streamTimer" ? .streamTime : .timeOfDay) { now in
                     if now % 7 == 0 { throw PlannedFailure() }
-                    try step.send(mix(entries: step[store].entries()), key: derivedKey("\(now)"), at: now)
+                    try step.send(
+                        mix(entries: step[store].entries()), key: derivedKey("\(now)"), at: now)
                 }
             }
             return { record in
@@ -171,12 +179,18 @@ final class CaseTopology {
         switch (words[0], kind) {
         case ("lookup", "inner"): return left.join(try table(2), inner)
         case ("lookup", _): return left.leftJoin(try table(2), outer)
-        case ("graceJoin", "inner"): return left.join(name, try table(2), grace: try duration(4), inner)
-        case ("graceJoin", _): return left.leftJoin(name, try table(2), grace: try duration(4), outer)
+        case ("graceJoin", "inner"):
+            return left.join(name, try table(2), grace: try duration(4), inner)
+        case ("graceJoin", _):
+            return left.leftJoin(name, try table(2), grace: try duration(4), outer)
         case ("globalJoin", "inner"):
-            return left.join(try required(globals[words[2]]), by: { derivedKey($0.value) }) { mix($0, $1) }
+            return left.join(try required(globals[words[2]]), by: { derivedKey($0.value) }) {
+                mix($0, $1)
+            }
         case ("globalJoin", _):
-            return left.leftJoin(try required(globals[words[2]]), by: { derivedKey($0.value) }) { mix($0, $1) }
+            return left.leftJoin(try required(globals[words[2]]), by: { derivedKey($0.value) }) {
+                mix($0, $1)
+            }
         case ("streamJoin", _):
             let window = try JoinWindow.between(
                 before: duration(4), after: duration(5), grace: duration(6))
@@ -198,7 +212,9 @@ final class CaseTopology {
         case "count": return texts(input.count(compared(.int64)))
         case "reduce": return input.reduce(compared(.utf8)) { mix($0, $1) }
         case "aggregate":
-            return input.aggregate(compared(.utf8), as: .utf8, initial: "0") { $1 = mix($0, $1, $2) }
+            return input.aggregate(compared(.utf8), as: .utf8, initial: "0") {
+                $1 = mix($0, $1, $2)
+            }
         case "sum": return texts(input.sum(compared(.int64), of: weight))
         case "min": return texts(input.min(compared(.int64), of: weight))
         case "max": return texts(input.max(compared(.int64), of: weight))
@@ -253,29 +269,43 @@ final class CaseTopology {
             default: .sessions(gap: size, grace: grace)
             }
         let closeDelay = try number(5) + (isSession ? number(4) : 0)
-        if words[2] == "count" { compareWindows(.int64, closeDelay) } else { compareWindows(.utf8, closeDelay) }
+        if words[2] == "count" {
+            compareWindows(.int64, closeDelay)
+        } else {
+            compareWindows(.utf8, closeDelay)
+        }
         let results = try aggregate(in: windows, flow).changes()
-        let keys: Format<Windowed<String>> = isSession ? .session(.utf8) : .windowed(.utf8, size: size)
+        let keys: Format<Windowed<String>> =
+            isSession ? .session(.utf8) : .windowed(.utf8, size: size)
         outputs.append("w\(id)")
         results.to(Topic("w\(id)", key: keys, value: .utf8))
         return results.includingTombstones.map(name, key: .utf8, value: .utf8) { record in
-            guard let key = record.key, let value = record.value else { return (record.key?.key, nil) }
+            guard let key = record.key, let value = record.value else {
+                return (record.key?.key, nil)
+            }
             return (key.key, mix("\(key.window.start)", "\(key.window.end)", value))
         }
     }
 
-    private func aggregate(in windows: Windows, _ flow: Flow) throws -> Table<Windowed<String>, String> {
+    private func aggregate(in windows: Windows, _ flow: Flow) throws -> Table<
+        Windowed<String>, String
+    > {
         let input = try stream(1)
         let merge: @Sendable (String, String) -> String = { mix($0, $1) }
         let add: @Sendable (String, inout String, String?) -> Void = { $1 = mix($0, $1, $2) }
         guard words[0] == "windows" else {
             let other = try stream(2)
-            return flow.cogroup(name, key: .utf8, as: .utf8, windows: windows, initial: "0") { group in
+            return flow.cogroup(name, key: .utf8, as: .utf8, windows: windows, initial: "0") {
+                group in
                 group.add(input) { $1 = mix($0, $1, $2) }
                 group.add(other) { $0 = mix($1, $0) }
-            } merge: { mix($0, $1) }
+            } merge: {
+                mix($0, $1)
+            }
         }
-        let (windowed, emit) = (input.windows(windows), words[6] == "close" ? Emission.onClose : .everyUpdate)
+        let (windowed, emit) = (
+            input.windows(windows), words[6] == "close" ? Emission.onClose : .everyUpdate
+        )
         switch words[2] {
         case "count": return texts(windowed.count(name, emit: emit))
         case "reduce": return windowed.reduce(name, emit: emit, merge)
@@ -294,7 +324,12 @@ final class CaseTopology {
         states.append { test, newest in
             try ["a", "b", "c", "d", "e"].flatMap { key in
                 try test.windows(of: key, in: store).filter { $0.window.end + closeDelay > newest }
-                    .map { ["state", store.name, "\(key)@\($0.window.start)@\($0.window.end)", "\($0.value)"] }
+                    .map {
+                        [
+                            "state", store.name, "\(key)@\($0.window.start)@\($0.window.end)",
+                            "\($0.value)",
+                        ]
+                    }
             }
         }
     }

@@ -50,7 +50,7 @@ import Testing
             default: expected.append(words)
             }
         }
-        let state = try builder.states.flatMap { try $0(test, newest) }
+        let state = try builder.states.flatMap { try $0(test, max(newest, test.now)) }
         let found = try builder.outputs.flatMap { try output(of: $0, test) } + state
         let (java, swift) = (byKey(expected), byKey(found))
         return Set(java.keys).union(swift.keys).sorted().first { java[$0] != swift[$0] }.map {

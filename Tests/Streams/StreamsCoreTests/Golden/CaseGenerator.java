@@ -10,6 +10,8 @@ final class CaseGenerator {
     private final Random random;
     private final List<String> lines = new ArrayList<>();
     private final List<Integer> sources = new ArrayList<>();
+    /** The tables that are derived from suppressed updates. */
+    private final List<Integer> settled = new ArrayList<>();
     private final boolean isInOrder;
     /** Versioned tables need RocksDB, which is slow to open, so only some cases have them. */
     private final boolean allowsVersions;
@@ -80,13 +82,18 @@ final class CaseGenerator {
     }
 
     private Node rekeyed(Node in) {
-        if (chance(25)) return node(false, pick("repartition", "partitioner"), in.id);
+        if (chance(25)) return repartitioned(in);
         return node(true, pick("rekey", "rekeyKey", "map", "flatMap"), in.id);
+    }
+
+    private Node repartitioned(Node in) {
+        // Kafka Streams drops null keys here, unless a left join follows.
+        return node(false, pick("repartition", "repartition", "partitioner"), add("keyed", in.id));
     }
 
     private Node custom(Node in) {
         // Kafka Streams does not repartition before a processor with stores.
-        if (in.isRekeyed) in = node(false, "repartition", in.id);
+        if (in.isRekeyed) in = repartitioned(in);
         String operator = pick("dedupe", "scan", "windowStore", "streamTimer", "clockTimer");
         hasTimers |= operator.endsWith("Timer");
         return node(true, operator, in.id, pick(5, 10, 25));
@@ -136,15 +143,35 @@ final class CaseGenerator {
     private Node table(int depth) {
         if (depth <= 1 || chance(20)) return baseTable(depth);
         Node in = table(depth - 1);
-        return switch (random.nextInt(7)) {
+        int operator = random.nextInt(7);
+        if (operator == 6) {
+            return in.isVersioned ? in : settled(add("settled", exact(in).id, pick(0, 8, 20)));
+        }
+        if (operator == 3) {
+            Node other = table(depth - 2);
+            int join = add("tableJoin", in.id, other.id, "inner");
+            return settled.contains(in.id) || settled.contains(other.id)
+                ? settled(join) : new Node(join, false, false, false);
+        }
+        in = exact(in);
+        return switch (operator) {
             case 0, 1 -> new Node(add(pick("tableFilter", "tableMap"), in.id), false, false,
                 in.isVersioned);
-            case 2, 3 -> node(false, "tableJoin", in.id, chance(10) ? in.id : table(depth - 2).id,
-                pick("inner", "left", "outer"));
+            case 2 -> node(false, "tableJoin", in.id,
+                chance(15) ? in.id : exact(table(depth - 2)).id, pick("left", "outer"));
             case 4 -> node(false, "foreignJoin", in.id, table(depth - 2).id, pick("inner", "left"));
-            case 5 -> node(false, "regroup", in.id);
-            default -> in.isVersioned ? in : node(false, "settled", in.id, pick(0, 8, 20));
+            default -> node(false, "regroup", in.id);
         };
+    }
+
+    private Node settled(int id) {
+        settled.add(id);
+        return new Node(id, false, false, false);
+    }
+
+    /** Returns a table whose changes have correct previous values, which those of suppress lack. */
+    private Node exact(Node table) {
+        return settled.contains(table.id) ? node(false, "table", add("changes", table.id)) : table;
     }
 
     private Node baseTable(int depth) {

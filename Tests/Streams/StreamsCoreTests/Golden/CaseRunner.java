@@ -115,7 +115,7 @@ public final class CaseRunner {
         }
         List<String> state = new ArrayList<>();
         for (StreamTask task : tasks) {
-            describeState(task, newest, state);
+            describeState(task, Math.max(newest, now), state);
             task.suspend();
             task.closeDirty();
         }
@@ -298,7 +298,7 @@ public final class CaseRunner {
         }
     }
 
-    /** Lists the task's table rows, and its windows that are open at the newest input time. */
+    /** Lists the task's table rows, and its windows that are open at the newest input or clock time. */
     private void describeState(StreamTask task, long newest, List<String> state) {
         task.processorContext().setRecordContext(new ProcessorRecordContext(0, -1, -1, null, new RecordHeaders()));
         for (String name : topology.tables) {

@@ -57,8 +57,17 @@ final class CaseTopology {
         Object node = stateless();
         if (node == null) node = custom();
         if (node == null) node = table();
+        if (Set.of("count", "aggregate", "mean", "cogroup").contains(words[0])) {
+            // Without a cache, these report their initial value as the previous value of a new row.
+            node = withPreviousValues((KTable<String, String>) node);
+        }
         if (node == null) node = join();
         nodes.add(node == null ? windowed() : node);
+    }
+
+    /** Returns the same rows, with changes whose previous values come from a store of their own. */
+    private KTable<String, String> withPreviousValues(KTable<String, String> table) {
+        return table.mapValues(v -> v, Materialized.as(Stores.inMemoryKeyValueStore(name + "-copy")));
     }
 
     private int number(int index) { return Integer.parseInt(words[index]); }
@@ -76,6 +85,7 @@ final class CaseTopology {
             case "source" -> builder.stream("i" + nodes.size());
             case "global" -> builder.globalTable("i" + nodes.size(),
                 Materialized.<String, String>as(Stores.inMemoryKeyValueStore(name)));
+            case "keyed" -> s(1).filter((k, v) -> k != null);
             case "complete" -> s(1).filter((k, v) -> k != null && v != null);
             case "filter" -> s(1).filter((k, v) -> hash(k, v) % 4 != 0);
             case "filterKey" -> s(1).filter((k, v) -> !"a".equals(k));
@@ -248,8 +258,8 @@ final class CaseTopology {
     }
 
     private CogroupedKStream<String, String> cogrouped() {
-        return s(1).groupByKey().<String>cogroup((k, v, a) -> mix(k, a, v))
-            .cogroup(s(2).groupByKey(), (k, v, a) -> mix(v, a));
+        return s(1).groupByKey(Grouped.as(name + "a")).<String>cogroup((k, v, a) -> mix(k, a, v))
+            .cogroup(s(2).groupByKey(Grouped.as(name + "b")), (k, v, a) -> mix(v, a));
     }
 
     private Object join() {
@@ -359,9 +369,10 @@ final class CaseTopology {
     }
 
     private KTable<Windowed<String>, String> windowedCogroup(long size, long grace) {
-        var group = s(1).filter((k, v) -> v != null).groupByKey()
+        var group = s(1).filter((k, v) -> v != null).groupByKey(Grouped.as(name + "a"))
             .<String>cogroup((k, v, a) -> mix(k, a, v))
-            .cogroup(s(2).filter((k, v) -> v != null).groupByKey(), (k, v, a) -> mix(v, a));
+            .cogroup(s(2).filter((k, v) -> v != null).groupByKey(Grouped.as(name + "b")),
+                (k, v, a) -> mix(v, a));
         return switch (words[3]) {
             case "session" -> group
                 .windowedBy(SessionWindows.ofInactivityGapAndGrace(ofMillis(size), ofMillis(grace)))
