@@ -81,10 +81,12 @@ let swiftTargets: [Target] = [
         [
             "ClientCore", "CoreMetrics", "HTTPServer", "Hummingbird", "KafkaSASL", "KafkaTLS",
             "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletTopology", "NIOCore",
-            "NIOPosix", "ProcessSignals", "RegistryClient", "SchemaLanguages", "SimpleHTTP",
-            "StreamsCore",
+            "NIOPosix", "ProcessSignals", "RegistryClient", "SchemaLanguages", "ServiceLifecycle",
+            "SimpleHTTP", "StreamsCore",
         ]),
-    shell("Streams/MartletTopology", ["ClientCore", "KafkaRecords", "KafkaWire", "StreamsCore"]),
+    shell(
+        "Streams/MartletTopology",
+        ["ClientCore", "DequeModule", "KafkaRecords", "KafkaWire", "StreamsCore"]),
     core(
         "Streams/StreamsCore",
         ["ClientCore", "HeapModule", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"],
@@ -249,6 +251,7 @@ let programs: [Target] = [
     program("fraud-alerts", "Examples/FraudAlerts", ["MartletStreams"]),
     program("machine-load", "Examples/MachineLoad", ["MartletConnect"]),
     program("newcomer", "Examples/Newcomer", ["MartletClient"]),
+    program("order-quotes", "Examples/OrderQuotes", ["MartletStreams"]),
     program("order-totals", "Examples/OrderTotals", ["MartletStreams"]),
     program("record-pipe", "Examples/RecordPipe", ["MartletClient"]),
     program("sensor-averages", "Examples/SensorAverages", ["MartletStreams"]),
@@ -337,10 +340,11 @@ let testTargets: [Target] = [
     tests(
         "Streams/MartletStreams",
         [
-            "DiskStates", "HTTPServer", "KafkaWire", "Logging", "MartletClient", "MartletStreams",
-            "MartletTesting", "MetricsTestKit", "RegistryService", "StreamsCore", "TestSupport",
+            "DiskStates", "HTTPServer", "KafkaProtocol", "KafkaText", "KafkaWire", "Logging",
+            "MartletClient", "MartletStreams", "MartletTesting", "MetricsTestKit",
+            "RegistryService", "ServiceLifecycle", "StreamsCore", "TestSupport",
         ], data: ["Golden"]),
-    tests("Streams/MartletTopology", ["MartletTopology"]),
+    tests("Streams/MartletTopology", ["MartletTopology", "TestSupport"]),
     tests(
         "Streams/StreamsCore",
         ["ClientCore", "KafkaRecords", "KafkaWire", "StreamsCore", "TestSupport"], data: ["Golden"]),

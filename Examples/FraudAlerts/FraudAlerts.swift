@@ -11,7 +11,9 @@ struct Payment: Codable, Sendable {
 ///
 /// Reads `payments` (JSON) and the table `limits` (card → amount), and writes `alerts`.
 @main struct FraudAlerts {
-    static func main() async throws {
+    static func main() async { await StreamsApplication.main(application) }
+
+    static func application() throws -> StreamsApplication {
         let payments = Topic("payments", key: .utf8, value: .json(Payment.self))
         let limits = Topic("limits", key: .utf8, value: .double)
         let alerts = Topic("alerts", key: .utf8, value: .utf8)
@@ -25,10 +27,10 @@ struct Payment: Codable, Sendable {
                 .to(alerts)
         }
         let bootstrap = CommandLine.arguments.dropFirst().first ?? "localhost:9092"
-        try await StreamsApplication(topology, bootstrap: bootstrap) {
+        return try StreamsApplication(topology, bootstrap: bootstrap) {
             $0.guarantee = .exactlyOnce
             // A payment that is not valid JSON does not stop processing.
             $0.faults = FaultDecision.send(to: "payments-unreadable")
-        }.runAsProgram()
+        }
     }
 }

@@ -18,7 +18,9 @@ struct Total: Codable, Sendable {
 ///
 /// Reads the captured rows of `shop.public.orders` and writes `order-totals`.
 @main struct OrderTotals {
-    static func main() async throws {
+    static func main() async { await StreamsApplication.main(application) }
+
+    static func application() throws -> StreamsApplication {
         let orders = Topic("shop.public.orders", key: .utf8, value: .json(Order.self))
         let totals = Topic("order-totals", key: .utf8, value: .json(Total.self))
         let topology = try Topology("order-totals") { flow in
@@ -34,8 +36,8 @@ struct Total: Codable, Sendable {
                 .to(totals)
         }
         let bootstrap = CommandLine.arguments.dropFirst().first ?? "localhost:9092"
-        try await StreamsApplication(topology, bootstrap: bootstrap) {
+        return try StreamsApplication(topology, bootstrap: bootstrap) {
             $0.guarantee = .exactlyOnce
-        }.runAsProgram()
+        }
     }
 }

@@ -17,7 +17,9 @@ struct Average: Codable, Sendable {
 ///
 /// Reads `readings` (sensor → JSON) and writes `averages`.
 @main struct SensorAverages {
-    static func main() async throws {
+    static func main() async { await StreamsApplication.main(application) }
+
+    static func application() throws -> StreamsApplication {
         let readings = Topic("readings", key: .utf8, value: .json(Reading.self)) { $0.value.time }
         let averages = Topic(
             "averages", key: .windowed(.utf8, size: .seconds(60)), value: .double)
@@ -33,6 +35,6 @@ struct Average: Codable, Sendable {
                 .to(averages)
         }
         let bootstrap = CommandLine.arguments.dropFirst().first ?? "localhost:9092"
-        try await StreamsApplication(topology, bootstrap: bootstrap).runAsProgram()
+        return try StreamsApplication(topology, bootstrap: bootstrap)
     }
 }

@@ -7,7 +7,9 @@ import MartletStreams
 ///
 /// Reads `clicks` (visitor → page) and writes `visits`.
 @main struct ShopVisits {
-    static func main() async throws {
+    static func main() async { await StreamsApplication.main(application) }
+
+    static func application() throws -> StreamsApplication {
         let clicks = Topic("clicks", key: .utf8, value: .utf8)
         let visits = Topic("visits", key: .session(.utf8), value: .utf8)
         let topology = try Topology("shop-visits") { flow in
@@ -17,9 +19,9 @@ import MartletStreams
                 .to(visits)
         }
         let bootstrap = CommandLine.arguments.dropFirst().first ?? "localhost:9092"
-        try await StreamsApplication(topology, bootstrap: bootstrap) {
+        return try StreamsApplication(topology, bootstrap: bootstrap) {
             // Let the last visit of the day end even if no further click arrives.
             $0.idleTime = .seconds(60)
-        }.runAsProgram()
+        }
     }
 }

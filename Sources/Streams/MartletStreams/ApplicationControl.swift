@@ -8,6 +8,8 @@ final class ApplicationControl: Sendable {
         var nextWorker = 0
         var isPaused = false
         var isStopping = false
+        var generation = 0
+        var keepsGroupTopics = false
     }
 
     private let state = Mutex(State())
@@ -38,6 +40,28 @@ final class ApplicationControl: Sendable {
     var isPaused: Bool {
         get { state.withLock { $0.isPaused } }
         set { state.withLock { $0.isPaused = newValue } }
+    }
+
+    /// Whether patterns match only the topics that the group already reads.
+    var keepsGroupTopics: Bool {
+        get { state.withLock { $0.keepsGroupTopics } }
+        set { state.withLock { $0.keepsGroupTopics = newValue } }
+    }
+
+    /// The number of restarts. A worker ends when it changes.
+    var generation: Int { state.withLock { $0.generation } }
+
+    /// Makes all workers commit, leave the group and start again.
+    func restartWorkers() { state.withLock { $0.generation += 1 } }
+
+    var isStopping: Bool { state.withLock { $0.isStopping } }
+
+    /// Sleeps for `duration`, or until the application stops or the task is cancelled.
+    func sleep(for duration: Duration) async {
+        let start = ContinuousClock.now
+        while !isStopping, !Task.isCancelled, .now - start < duration {
+            try? await Task.sleep(for: min(.milliseconds(100), duration))
+        }
     }
 
     func stop() {

@@ -39,6 +39,7 @@ final class MemberLink: Sendable {
         var waiters: [UInt64: Waiter] = [:]
         var nextWaiter: UInt64 = 1
         var hasLeft = false
+        var isAbandoned = false
 
         mutating func add(_ waiter: Waiter) -> UInt64 {
             defer { nextWaiter += 1 }
@@ -96,6 +97,7 @@ final class MemberLink: Sendable {
     func commit(_ offsets: [TopicPartition: CommittedOffset]) async throws(ClientError) {
         let error: ClientError? = await withCheckedContinuation { continuation in
             let id = box.state.withLock { $0.add(.commit(continuation)) }
+            box.failWaitersIfAbandoned()
             loop.enter { member, now in
                 member.commit(offsets, waiter: id, now: now)
                 return ((), true)
@@ -109,6 +111,7 @@ final class MemberLink: Sendable {
     ) async throws(ClientError) -> [TopicPartition: CommittedOffset] {
         let result = await withCheckedContinuation { continuation in
             let id = box.state.withLock { $0.add(.offsets(continuation)) }
+            box.failWaitersIfAbandoned()
             loop.enter { member, now in
                 member.fetchOffsets(of: partitions, waiter: id, now: now)
                 return ((), true)
@@ -133,6 +136,14 @@ final class MemberLink: Sendable {
             loop.at(ClientLoop<StreamsMember>.now + .seconds(5)) { [box] in box.left() }
         }
         await loop.stop { member, now in member.shutDown(now: now) }
+    }
+
+    /// Fails all pending and later calls with `closed`. The coordinator removes the member when its
+    /// session expires.
+    func abandon() {
+        box.state.withLock { $0.isAbandoned = true }
+        box.left()
+        box.failWaitersIfAbandoned()
     }
 }
 
@@ -167,6 +178,17 @@ extension MemberLink.Box {
 
     private func take(_ id: UInt64) -> MemberLink.Waiter? {
         state.withLock { $0.waiters.removeValue(forKey: id) }
+    }
+
+    fileprivate func failWaitersIfAbandoned() {
+        for id in state.withLock({ $0.isAbandoned ? Array($0.waiters.keys) : [] }) {
+            switch take(id) {
+            case .commit(let waiter): waiter.resume(returning: .closed)
+            case .offsets(let waiter): waiter.resume(returning: .failure(.closed))
+            case .left(let waiter): waiter.resume()
+            case nil: break
+            }
+        }
     }
 
     fileprivate func left() {

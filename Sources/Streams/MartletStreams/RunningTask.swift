@@ -20,6 +20,7 @@ final class RunningTask: @unchecked Sendable {
     let partitions: [TopicPartition]
     /// The task's changelog partitions.
     let changelogs: [TopicPartition]
+    let hasAsyncSteps: Bool
     private let standing = Mutex(StandbyProgress())
     /// Guards every access to `task`. Global tables, which tasks share, change only while none of
     /// their worker's tasks is processing, and queries do not access them.
@@ -30,6 +31,7 @@ final class RunningTask: @unchecked Sendable {
         self.id = id
         self.task = task
         partitions = task.partitions
+        hasAsyncSteps = task.hasAsyncSteps
         changelogs = Array(task.changelogs.keys)
     }
 
@@ -49,12 +51,24 @@ final class RunningTask: @unchecked Sendable {
     /// Fires wall-clock timers and processes the queued records. Returns the number processed.
     func process(at now: Int64, isComplete: (TopicPartition) -> Bool) throws -> Int {
         let count = try use { core in
-            try core.advance(to: now)
+            if !core.isDraining { try core.advance(to: now) }
             return try core.process(upTo: .max, isComplete: isComplete)
         }
         standing.withLock { $0.processed += count }
         return count
     }
+
+    /// Whether the task cannot continue until it commits: its memory budget is exhausted, or its
+    /// calls have completed after an earlier commit continued without it.
+    var needsCommit: Bool {
+        use { core in
+            guard !core.isDraining else { return !core.hasPendingCalls }
+            return core.needsCommit || (hasAsyncSteps && core.outputCount > Self.maxHeldOutputs)
+        }
+    }
+
+    /// The limit on the outputs that a task with async steps keeps until the next transaction.
+    private static let maxHeldOutputs = 100_000
 
     func become(_ role: TaskStatus.Role) { standing.withLock { $0.role = role } }
 

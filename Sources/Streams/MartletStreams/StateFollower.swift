@@ -22,7 +22,7 @@ final class StateFollower {
         init(_ task: RunningTask) { self.task = task }
     }
 
-    private let reader: StateReader
+    let reader: StateReader
     private let member: MemberLink
     private var tasks: [TaskID: RunningTask] = [:]
     private var owners: [TopicPartition: RunningTask] = [:]

@@ -2,9 +2,9 @@ public import ClientCore
 public import CoreMetrics
 import Foundation
 public import Logging
-import MartletClient
-import ProcessSignals
+import ServiceLifecycle
 public import StreamsCore
+import Synchronization
 
 /// Runs a topology on Kafka 4.2 or later, sharing the work with all instances that use the same
 /// topology name.
@@ -14,7 +14,13 @@ public import StreamsCore
 /// The broker distributes the tasks among the instances. An instance that stops leaves the group,
 /// and the others take over its tasks immediately, restoring state from the changelogs.
 public final class StreamsApplication: Sendable {
-    let topology: Topology
+    /// The topology to run. Patterns and changelog names are resolved when the application starts.
+    var topology: Topology {
+        get { resolved.withLock { $0 } }
+        set { resolved.withLock { $0 = newValue } }
+    }
+    private let resolved: Mutex<Topology>
+    let startup: Startup
     let settings: StreamsSettings
     let log: Logger
     let metrics: StreamsMetrics
@@ -39,46 +45,47 @@ public final class StreamsApplication: Sendable {
                 key: "num.stream.threads", value: "\(settings.workers)",
                 reason: "must be at least 1")
         }
-        self.topology = topology
+        resolved = Mutex(topology)
         self.settings = settings
         self.metrics = StreamsMetrics(topology.name, metrics)
         log = logger
         control = ApplicationControl(workers: settings.workers)
+        startup = Startup(declared: topology, settings: settings, control: control, log: logger)
     }
 
-    /// Runs until `stop` is called or the task is cancelled, then commits the work in progress.
+    /// Runs until `stop` is called, the task is cancelled or its service group shuts down, then
+    /// commits the work in progress. While the cluster is unreachable, it warns and retries.
     ///
-    /// - Throws: `TaskFailure` for a record that cannot be processed; `ClientError` for a
-    ///   non-retriable error, such as an authentication failure.
+    /// - Throws: `TaskFailure` for a record that cannot be processed; `TopologyError` for state of
+    ///   Kafka Streams that cannot be taken over; `ClientError` for a non-retriable error, such as
+    ///   an authentication failure.
     public func run() async throws {
         let listener = try listen()
         defer { close(listener) }
-        let processID = UUID().uuidString
-        await setStandbys()
-        try await withTaskCancellationHandler {
-            try await withThrowingDiscardingTaskGroup { group in
-                for await number in control.starts {
-                    group.addTask {
-                        // An unstructured task lets the worker shut down cleanly even after
-                        // cancellation.
-                        do { try await Task { try await self.work(number, processID) }.value } catch
-                        {
-                            self.stop()
-                            throw error
-                        }
-                    }
-                }
-            }
-        } onCancel: {
-            stop()
+        try await withTaskCancellationOrGracefulShutdownHandler {
+            guard let prepared = try await startup.prepare() else { return }
+            topology = prepared
+            try await runWorkers()
+        } onCancelOrGracefulShutdown: {
+            self.stop()
         }
     }
 
-    /// Like `run`, for a standalone program: Ctrl-C and SIGTERM trigger a clean shutdown.
-    public func runAsProgram() async throws {
-        let watch = TerminationWatch { self.stop() }
-        defer { watch.cancel() }
-        try await run()
+    private func runWorkers() async throws {
+        let processID = UUID().uuidString
+        try await withThrowingDiscardingTaskGroup { group in
+            group.addTask { await self.followPatterns() }
+            for await number in control.starts {
+                group.addTask {
+                    // An unstructured task lets the worker shut down cleanly even after
+                    // cancellation.
+                    do { try await Task { try await self.work(number, processID) }.value } catch {
+                        self.stop()
+                        throw error
+                    }
+                }
+            }
+        }
     }
 
     /// Makes `run` commit, leave the group and return.
@@ -101,59 +108,4 @@ public final class StreamsApplication: Sendable {
     ///
     /// - Returns: `false` if it is the only worker, which is kept.
     @discardableResult public func removeWorker() -> Bool { control.removeWorker() }
-
-    /// Sets the group's standby count, since the coordinator's default is zero.
-    private func setStandbys() async {
-        guard let standbys = settings.standbys,
-            topology.parts.contains(where: { !$0.changelogs.isEmpty })
-        else { return }
-        let (group, key) = (ConfigResource.group(topology.name), "streams.num.standby.replicas")
-        do throws(ClientError) {
-            let admin = try Admin(AdminSettings(network: settings.network), logger: log)
-            defer { Task { await admin.close() } }
-            let known = try await admin.describeConfigs([group], names: [key])[group]?.get()
-            // Never override a value set by the operator.
-            guard let entry = known?.first, entry.source != .group, entry.value != "\(standbys)"
-            else { return }
-            _ = try await admin.alterConfigs([group: [key: .set("\(standbys)")]])[group]?.get()
-        } catch {
-            log.notice(
-                "cannot enable standby replicas through the group config \(key): \(error)")
-        }
-    }
-
-    /// Runs a worker, and replaces it after a transient failure.
-    private func work(_ number: Int, _ processID: String) async throws {
-        var mustStop: Bool { !control.wants(worker: number) }
-        while !mustStop {
-            let worker = try StreamsWorker(self, processID: processID, number: number)
-            do { return try await worker.run() } catch let error as ClientError {
-                guard error.isTransient else { throw error }
-                log.warning("restarting worker \(number) after an error: \(error)")
-                if !mustStop { try await Task.sleep(for: settings.network.reconnectBackoffMax) }
-            } catch let error as FormatPending {
-                // A format had to wait for a schema inside a processor or a store, where the record
-                // cannot be retried. Restart from the committed offsets.
-                log.notice("restarting worker \(number) after an error: \(error)")
-                if !mustStop { try await Task.sleep(for: settings.network.reconnectBackoffMax) }
-            }
-        }
-    }
-}
-
-extension ClientError {
-    /// Whether restarting the worker, with a new producer and group member, may clear the error.
-    fileprivate var isTransient: Bool {
-        switch self {
-        case .fenced, .transactionAborted, .logTruncated: return true
-        case .broker(let error, _):
-            switch error {
-            case .unknownMemberID, .staleMemberEpoch, .fencedMemberEpoch, .illegalGeneration,
-                .invalidProducerEpoch, .invalidTxnState, .producerFenced, .unknownProducerID:
-                return true
-            default: return isRetriable
-            }
-        default: return isRetriable
-        }
-    }
 }

@@ -47,6 +47,20 @@ public struct StreamsSettings: Sendable {
     public var faults: any FaultRule = FaultDecision.stop
     /// `auto.offset.reset`, for topics that the application has never read.
     public var offsetReset = OffsetReset.earliest
+    /// How long a task that is revoked or stopped waits for the calls of its async steps. After
+    /// that they are cancelled, and the records since the last commit are processed again.
+    public var callDrainTimeout = Duration.seconds(5)
+    /// How long a stopping application waits for one operation of the cluster, such as the final
+    /// commit. It does not wait for a cluster or topic that it has reported as unavailable.
+    public var shutdownTimeout = Duration.seconds(10)
+    /// The interval at which the topics that match a pattern are listed again.
+    public var patternRefreshInterval = Duration.seconds(30)
+    /// For a take-over from Kafka Streams: the name that a store had there, by its name here. The
+    /// store keeps using that changelog, so keep the entry.
+    public var javaStores: [String: String] = [:]
+    /// For a take-over from Kafka Streams: the stores that start empty on purpose. Any other store
+    /// without a changelog stops the application.
+    public var newStores: Set<String> = []
     /// Customizes the producer's settings, such as compression.
     public var producer: @Sendable (inout ProducerSettings) -> Void = { _ in }
     /// Customizes the consumer's settings, such as buffer sizes.

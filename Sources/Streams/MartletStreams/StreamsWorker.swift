@@ -15,6 +15,8 @@ final class StreamsWorker {
     let metrics: StreamsMetrics
     private let control: ApplicationControl
     private let number: Int
+    private let generation: Int
+    let watch = WorkerWatch()
     let member: MemberLink
     let consumer: Consumer
     let follower: StateFollower
@@ -25,6 +27,13 @@ final class StreamsWorker {
     var tasks: [TaskID: RunningTask] = [:]
     var owners: [TopicPartition: RunningTask] = [:]
     var paused: Set<TopicPartition> = []
+    /// The partition count of each input topic. A task reads only the partitions that exist.
+    var partitionCounts: [String: Int] = [:]
+    /// The partition count of each output topic whose partitions the tasks choose.
+    var sinkCounts: [String: Int] = [:]
+    var nextCounting = ContinuousClock.now
+    /// The wait for async steps, while a commit is due.
+    var drain: Drain?
     /// The group's committed offsets, as last known to this worker.
     var committed: [TopicPartition: CommittedOffset] = [:]
     /// The wall-clock time and stream time at which each task last processed a record.
@@ -42,7 +51,7 @@ final class StreamsWorker {
     /// Whether records were sent since the last commit.
     private var hasSent = false
     private var isBackingOff = false
-    private var globalReader: StateReader?
+    private let globalReader: StateReader?
     private var nextCommit = ContinuousClock.now
     private var nextReport = ContinuousClock.now
     private var nextPurge = ContinuousClock.now + purgeInterval
@@ -54,13 +63,18 @@ final class StreamsWorker {
     /// The number of records that a partition may queue while waiting for another before it is
     /// paused.
     private static let queueLimit = 1000
+    /// The number of fetched records after which a round of the main loop processes them.
+    private static let roundSize = 4000
 
     init(_ application: StreamsApplication, processID: String, number: Int) throws(ClientError) {
+        // Read the generation first: a topology is replaced before the generation changes.
+        generation = application.control.generation
         (topology, settings, log) = (application.topology, application.settings, application.log)
         (metrics, control) = (application.metrics, application.control)
         (registry, peers) = (application.registry, application.peers)
         self.number = number
         globals = GlobalStates(topology)
+        globalReader = globals.topics.isEmpty ? nil : try StateReader(settings, log)
         member = try MemberLink(
             topology, settings.network, processID: processID, endpoint: peers.own, log)
         follower = try StateFollower(settings, member, metrics, log)
@@ -73,6 +87,7 @@ final class StreamsWorker {
         consumer = try Consumer(reading, logger: log)
         var writing = ProducerSettings(network: settings.network)
         writing.linger = .milliseconds(100)
+        writing.batchSize = 128 << 10
         settings.producer(&writing)
         if settings.guarantee == .exactlyOnce {
             writing.transactionalID = "\(topology.name)-\(processID)-\(number)"
@@ -89,13 +104,19 @@ final class StreamsWorker {
     ///
     /// - Throws: `TaskFailure` for a record that cannot be processed; `ClientError`.
     func run() async throws {
+        let watching = startWatching()
+        defer { watching.cancel() }
         do {
-            while control.wants(worker: number) {
+            try await loadGlobals()
+            while isWanted {
                 try await readGlobals()
                 try await follow(member.takeChanges())
                 try await begin()
                 if control.isPaused { try await rest() } else { try await work() }
-                if nextCommit <= .now || tasks.values.contains(where: { $0.use(\.needsCommit) }) {
+                if drain != nil || nextCommit <= .now
+                    || tasks.values.contains(where: \.needsCommit),
+                    try isReadyToCommit()
+                {
                     try await commit(isPeriodic: true)
                 }
                 if nextReport <= .now { report() }
@@ -103,7 +124,7 @@ final class StreamsWorker {
                 // tasks of this thread.
                 await Task.yield()
             }
-            try await commit()
+            try await commitBeforeRelease(of: Set(tasks.keys))
             try await settle(tasks.values)
         } catch {
             // Abort without committing. The records are reprocessed, here or on another instance.
@@ -113,18 +134,36 @@ final class StreamsWorker {
         await end(isAborting: false)
     }
 
-    /// How long to wait for records.
+    private var isWanted: Bool { control.wants(worker: number) && control.generation == generation }
+
+    private func startWatching() -> Task<Void, Never> {
+        let readers = [follower.reader] + (globalReader.map { [$0] } ?? [])
+        return Task { [watch, admin, settings, control, log, member, producer, consumer] in
+            await watch.run(admin, settings, control, log) {
+                member.abandon()
+                await producer.abandon()
+                await admin.close()
+                await consumer.close()
+                for reader in readers { await reader.close() }
+            }
+        }
+    }
+
+    /// How long to wait for records. A completed call of an async step ends the wait.
     private var retryInterval: Duration {
         guard follower.beginning.isEmpty else { return .zero }
+        guard drain == nil else { return .milliseconds(25) }
         return max(.zero, min(.milliseconds(25), ContinuousClock.now.duration(to: nextCommit)))
     }
 
     private func end(isAborting: Bool) async {
-        if isAborting, transaction != nil { try? await producer.abortTransaction() }
-        transaction = nil
+        // If the abort fails, the coordinator aborts the transaction when it times out.
+        if isAborting { try? await abort() }
         await closeAll()
         report()
-        await member.leave()
+        await watch.waiting(for: .request("remove this member from the group")) {
+            await member.leave()
+        }
         await consumer.close()
         await follower.close()
         await globalReader?.close()
@@ -145,19 +184,24 @@ final class StreamsWorker {
         if isBackingOff { for task in tasks.values { task.become(.running) } }
         isBackingOff = false
         var timeout = retryInterval
-        // Take the buffered batches of all partitions, so that their tasks can run in parallel.
-        for _ in 0..<max(1, owners.count) {
-            guard let batch = try await consumer.poll(timeout: timeout) else { break }
+        // Take the buffered batches of many partitions, so that their tasks can run in parallel.
+        var count = 0
+        while count < Self.roundSize, let batch = try await consumer.poll(timeout: timeout) {
             try owners[batch.partition]?.use { try $0.add(batch) }
+            count += batch.records.count
             timeout = .zero
         }
         let now = Int64(Date().timeIntervalSince1970 * 1000)
         let counts = try await process(at: now)
         metrics.processed.increment(by: counts.values.reduce(0, +))
         for task in tasks.values.sorted(by: { $0.id < $1.id }) {
-            let outputs = try task.use { core in
-                try moveTime(of: task.id, core, isIdle: counts[task.id] == 0, now)
-                return core.takeOutputs()
+            let outputs: [ProducerRecord] = try task.use { core in
+                let isIdle = counts[task.id] == 0 && !core.hasPendingCalls && !core.isDraining
+                try moveTime(of: task.id, core, isIdle: isIdle, now)
+                // Outputs enter a transaction only when their task commits, so that a slow call
+                // neither makes it time out nor holds back the other tasks.
+                let holdsOutputs = task.hasAsyncSteps && settings.guarantee == .exactlyOnce
+                return holdsOutputs ? [] : core.takeOutputs()
             }
             try await send(outputs)
         }
@@ -166,11 +210,14 @@ final class StreamsWorker {
 
     /// Processes the queued records of all tasks in parallel. Returns each task's record count.
     private func process(at now: Int64) async throws -> [TaskID: Int] {
-        let process = { @Sendable [consumer] (task: RunningTask) in
-            try task.process(at: now) { consumer.lag(of: $0) == 0 }
+        let process = { @Sendable [consumer, partitionCounts] (task: RunningTask) in
+            try task.process(at: now) {
+                !$0.exists(in: partitionCounts) || consumer.lag(of: $0) == 0
+            }
         }
         // Run all but one of the busy tasks in child tasks, and the rest on this thread.
-        let others = tasks.values.filter { $0.use(\.hasRecords) }.dropFirst()
+        // Tasks with async steps only start calls, which run in parallel anyway.
+        let others = tasks.values.filter { !$0.hasAsyncSteps && $0.use(\.hasRecords) }.dropFirst()
         return try await withThrowingTaskGroup(of: (TaskID, Int).self) { group in
             for task in others { group.addTask { (task.id, try process(task)) } }
             var counts: [TaskID: Int] = [:]
@@ -202,16 +249,25 @@ final class StreamsWorker {
         }
         let idle = now - last.now
         guard Duration.milliseconds(idle) >= limit else { return }
-        try task.advanceStreamTime(to: last.streamTime + idle)
+        try task.advanceStreamTime(to: last.streamTime.saturatingSum(idle))
     }
 
     private func send(_ records: [ProducerRecord]) async throws {
         guard !records.isEmpty else { return }
         hasSent = true
         try await openTransaction()
-        for record in records where try !producer.tryEnqueue(record) {
-            try await producer.enqueue(record)
+        for record in records where try record.needsPartitionCount || !producer.tryEnqueue(record) {
+            var record = record
+            record.resolvePartition(count: try await partitionCount(of: record.topic))
+            try await watch.waiting(for: .request("acknowledge records")) {
+                try await producer.enqueue(record)
+            }
         }
+    }
+
+    /// Returns the partition count of an output topic, waiting for the topic if necessary.
+    func partitionCount(of topic: String) async throws -> Int {
+        try await watch.waiting(for: .topic(topic)) { try await producer.partitionCount(of: topic) }
     }
 
     /// Enqueues a record if that is possible without waiting. Returns whether it was enqueued.
@@ -223,18 +279,27 @@ final class StreamsWorker {
 
     private func openTransaction() async throws {
         guard settings.guarantee == .exactlyOnce, transaction == nil else { return }
-        transaction = try await producer.beginTransaction()
+        transaction = try await watch.waiting(for: .request("start a transaction")) {
+            try await producer.beginTransaction()
+        }
     }
 
     // MARK: Commits
 
-    /// Commits the work of all tasks.
+    /// Commits the work of all tasks, except those with pending calls, which drain instead.
     ///
     /// - Parameter isPeriodic: whether to skip the commit if nothing but idle time has advanced.
     func commit(isPeriodic: Bool = false) async throws {
         nextCommit = .now + settings.commitInterval
         var offsets: [TopicPartition: CommittedOffset] = [:]
-        for task in tasks.values.sorted(by: { $0.id < $1.id }) {
+        drain = nil
+        let ready = try tasks.values.sorted { $0.id < $1.id }.filter { task in
+            try task.use { core in
+                core.isDraining = try !core.flushBeforeCommit()
+                return !core.isDraining
+            }
+        }
+        for task in ready {
             let (new, outputs) = try task.use {
                 (try $0.prepareCommit(offering: trySend), $0.takeOutputs())
             }
@@ -250,8 +315,12 @@ final class StreamsWorker {
             return old?.offset != new.offset || (includesMetadata && old?.metadata != new.metadata)
         }
         let hasChanged = hasSent || !offsets.isEmpty
-        if hasChanged { try await commit(offsets) }
-        for task in tasks.values { try task.use { try $0.committed() } }
+        if hasChanged {
+            try await watch.waiting(for: .request("commit")) { try await commit(offsets) }
+        }
+        for task in ready { try task.use { try $0.committed() } }
+        // Drained tasks have queued records, so the next poll must not wait.
+        if ready.contains(where: \.hasAsyncSteps) { consumer.interrupt() }
         if hasChanged, nextPurge <= .now { await purge() }
         guard nextSettling <= .now else { return }
         // Checkpoint the changelog end offsets only after a commit, which proves that this worker
@@ -282,8 +351,10 @@ final class StreamsWorker {
 
     /// Aborts the open transaction after its tasks were reassigned.
     func abort() async throws {
-        if transaction != nil { try await producer.abortTransaction() }
-        transaction = nil
+        guard transaction.take() != nil else { return }
+        try await watch.waiting(for: .request("abort a transaction")) {
+            try await producer.abortTransaction()
+        }
     }
 
     /// Deletes processed records from repartition topics, which have no other consumers.
@@ -292,8 +363,10 @@ final class StreamsWorker {
         let own = Set(topology.parts.flatMap { $0.repartitionSources.map(\.name) })
         let done = committed.filter { own.contains($0.key.topic) && owners[$0.key] != nil }
         guard !done.isEmpty else { return }
-        do throws(ClientError) {
-            let results = try await admin.deleteRecords(before: done.mapValues(\.offset))
+        do {
+            let results = try await watch.waiting(for: .request("purge repartition topics")) {
+                try await admin.deleteRecords(before: done.mapValues(\.offset))
+            }
             for result in results.values { _ = try result.get() }
         } catch {
             log.warning("cannot purge processed records from repartition topics: \(error)")
@@ -318,22 +391,24 @@ final class StreamsWorker {
 
     // MARK: Global tables
 
-    /// Loads the global tables before any task starts, and applies new records on later calls.
-    private func readGlobals() async throws {
-        guard !globals.topics.isEmpty else { return }
-        if let globalReader {
-            while try await globalReader.readNext(.zero, globals.take) > 0 {}
-            return
+    /// Loads the global tables, before any task starts.
+    private func loadGlobals() async throws {
+        guard let reader = globalReader else { return }
+        let ends = try await watch.waiting(for: .request("list the offsets of global tables")) {
+            try await reader.ends(of: try await reader.partitions(of: globals.topics))
         }
-        let reader = try StateReader(settings, log)
-        globalReader = reader
-        let partitions = try await reader.partitions(of: globals.topics)
-        let ends = try await reader.ends(of: partitions)
         try reader.assign(ends.mapValues { _ in Offset(0) })
         var count = 0
         while try !reader.hasReached(ends) {
+            guard isWanted else { return }
             count += try await reader.readNext(.milliseconds(100), globals.take)
         }
         log.info("restored \(count) records of global tables")
+    }
+
+    /// Applies the new records of global tables.
+    private func readGlobals() async throws {
+        guard let globalReader else { return }
+        while isWanted, try await globalReader.readNext(.zero, globals.take) > 0 {}
     }
 }

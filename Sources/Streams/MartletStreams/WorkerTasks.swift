@@ -17,7 +17,8 @@ extension StreamsWorker {
             try consumer.assign([])
         }
         if let endpoints = membershipChanges.endpoints { peers.learn(endpoints) }
-        if !peers.knowsPartitions, membershipChanges.showsTasks { try await countPartitions() }
+        let lacksPartitions = nextCounting <= .now && existingPartitions.count < owners.count
+        if membershipChanges.showsTasks || lacksPartitions { try await countPartitions() }
         if let new = membershipChanges.target {
             target = new
             try await releaseRevokedTasks()
@@ -25,7 +26,14 @@ extension StreamsWorker {
         guard membershipChanges.target != nil || fetches.values.contains(where: \.isDone) else {
             return
         }
-        if limits == nil, !target.active.union(target.standby).isEmpty { await findLimits() }
+        if limits == nil, !target.active.union(target.standby).isEmpty {
+            await watch.waiting(for: .request("describe the output topics")) { await findLimits() }
+        }
+        if !target.active.union(target.standby).isEmpty {
+            for topic in topology.partitionedSinks {
+                sinkCounts[topic] = try await partitionCount(of: topic)
+            }
+        }
         try startMissingTasks()
         member.own(target)
     }
@@ -34,7 +42,7 @@ extension StreamsWorker {
     private func releaseRevokedTasks() async throws {
         let gone = Set(tasks.keys).subtracting(target.active)
         if !gone.isEmpty {
-            try await commit()
+            try await commitBeforeRelease(of: gone)
             try await settle(gone.compactMap { tasks[$0] })
             try give(up: gone)
         }
@@ -87,17 +95,27 @@ extension StreamsWorker {
         }
     }
 
-    /// Determines each subtopology's partition count, which is needed to route queries by key. All
-    /// topics exist once any member has a task.
+    /// Determines the partition counts, which are needed to route queries by key and to read
+    /// topics of different sizes together. All topics exist once any member has a task.
     private func countPartitions() async throws {
-        var counts: [Int: Int] = [:]
-        for part in topology.parts {
-            for topic in part.inputs {
-                let count = try await consumer.partitions(of: topic).count
-                counts[part.number] = max(counts[part.number] ?? 0, count)
-            }
+        nextCounting = .now + .seconds(30)
+        let names = topology.parts.flatMap(\.inputs)
+        let topics = try await watch.waiting(for: .request("describe the input topics")) {
+            try await admin.describeTopics(names)
         }
-        peers.learn(partitions: counts)
+        let known = existingPartitions
+        partitionCounts = try topics.mapValues { try $0.get().partitions.count }
+        let counts = topology.parts.map { part in
+            (part.number, part.inputs.compactMap { partitionCounts[$0] }.max() ?? 0)
+        }
+        peers.learn(partitions: Dictionary(uniqueKeysWithValues: counts))
+        if existingPartitions.count != known.count { try consumer.assign(existingPartitions) }
+    }
+
+    /// The input partitions of the running tasks. A topic with fewer partitions than another in
+    /// its subtopology has none for the last tasks.
+    private var existingPartitions: [TopicPartition] {
+        owners.keys.filter { $0.exists(in: partitionCounts) }
     }
 
     /// Applies changelog records to standby and restoring tasks, and starts the fully restored
@@ -114,9 +132,11 @@ extension StreamsWorker {
             for partition in task.partitions { owners[partition] = task }
             committed.merge(offsets) { $1 }
         }
-        try consumer.assign(Array(owners.keys))
+        try consumer.assign(existingPartitions)
         for (_, offsets) in complete {
-            for (partition, offset) in offsets { try consumer.seek(partition, to: offset.offset) }
+            for (partition, offset) in offsets where partition.exists(in: partitionCounts) {
+                try consumer.seek(partition, to: offset.offset)
+            }
         }
         let restored = follower.takeRestored()
         log.info(
@@ -157,6 +177,8 @@ extension StreamsWorker {
             memory: settings.stateMemory, faults: settings.faults)
         if let limits { core.limitResults(to: limits) }
         core.setTaskCount(peers.taskCount(of: part))
+        core.setPartitionCounts(sinkCounts)
+        core.onCallProgress { [consumer] in consumer.interrupt() }
         let task = RunningTask(id, core)
         registry.add(task)
         shareMemory()
@@ -171,7 +193,7 @@ extension StreamsWorker {
         owners = owners.filter { tasks[$0.value.id] != nil }
         committed = committed.filter { owners[$0.key] != nil }
         paused = paused.filter { owners[$0] != nil }
-        try consumer.assign(Array(owners.keys))
+        try consumer.assign(existingPartitions)
         log.info("released tasks \(gone.sorted().map(\.description))")
     }
 
@@ -195,13 +217,20 @@ extension StreamsWorker {
         let followed = (try? follower.remove(follower.all)) ?? []
         for task in Array(tasks.values) + followed { close(task) }
         (tasks, owners, committed, paused, lastActive) = ([:], [:], [:], [], [:])
-        (target, fetches) = (MemberTasks(), [:])
+        (target, fetches, drain) = (MemberTasks(), [:], nil)
     }
 
     /// Checkpoints the changelog end offsets in the tasks' on-disk stores, so that a restart reads
     /// only later records.
     func settle(_ tasks: some Collection<RunningTask>) async throws {
         guard settings.states != nil, !tasks.isEmpty else { return }
-        try await follower.settle(tasks)
+        try await watch.waiting(for: .request("list the offsets of changelogs")) {
+            try await follower.settle(tasks)
+        }
     }
+}
+
+extension TopicPartition {
+    /// Returns whether the partition exists, given the partition count of each topic.
+    func exists(in counts: [String: Int]) -> Bool { Int(partition) < counts[topic] ?? .max }
 }

@@ -3,12 +3,12 @@ import Foundation
 /// Encodes a value for `JSONEncoder` so that the result does not depend on hash seeds: sets, and
 /// dictionaries that are encoded as arrays, are sorted at every depth. The encoder sorts the keys
 /// of objects.
-struct CanonicalValue<Value: Encodable>: Encodable {
+package struct CanonicalValue<Value: Encodable>: Encodable {
     private let value: Value
 
-    init(_ value: Value) { self.value = value }
+    package init(_ value: Value) { self.value = value }
 
-    func encode(to encoder: any Encoder) throws {
+    package func encode(to encoder: any Encoder) throws {
         if scalarTypes.contains(ObjectIdentifier(Value.self)) {
             var container = encoder.singleValueContainer()
             // As in RFC 8785, negative zero is written as 0.
@@ -26,7 +26,7 @@ private let scalarTypes = Set(
     ([
         String.self, Bool.self, Double.self, Float.self, Int.self, Int8.self, Int16.self,
         Int32.self, Int64.self, Int128.self, UInt.self, UInt8.self, UInt16.self, UInt32.self,
-        UInt64.self, UInt128.self, Data.self, URL.self, Decimal.self,
+        UInt64.self, UInt128.self, Data.self, Date.self, URL.self, Decimal.self,
     ] as [Any.Type]).map { ObjectIdentifier($0) })
 
 // MARK: Unordered collections

@@ -136,7 +136,7 @@ public final class TopologyTest {
                 for partition in task.partitions { try feed(partition, to: task) }
                 isBusy = try task.process(upTo: .max) > 0 || isBusy
                 if let obstacle = task.obstacle { throw obstacle }
-                if commitsAlways, isBusy { try commit(task) }
+                if commitsAlways, isBusy || task.hasAsyncSteps { try commit(task) }
                 for output in task.takeOutputs() {
                     try store(output)
                     isBusy = true

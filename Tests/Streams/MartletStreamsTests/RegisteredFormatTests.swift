@@ -46,20 +46,6 @@ import Testing
             {"name": "signature", "type": {"type": "fixed", "name": "Signature", "size": 2}}]}
         """
 
-    /// Runs `body` with a registry of its own.
-    private func withRegistry(_ body: (SchemaRegistry, Martlet) async throws -> Void) async throws {
-        let martlet = try #require(Martlet.current)
-        let log = Logger(label: "registry") { _ in SwiftLogNoOpLogHandler() }
-        let network = NetworkSettings(bootstrap: try BrokerAddress.list(martlet.bootstrap))
-        let responder = RegistryResponder(RegistrySettings(network: network), logger: log)
-        let listener = try HTTPListener(host: "127.0.0.1", port: 0, responder, logger: log) {
-            _, _ in
-        }
-        try await body(SchemaRegistry("http://127.0.0.1:\(listener.port)"), martlet)
-        try listener.close()
-        await responder.close()
-    }
-
     @Test(.martlet) func sortsMapsAndSets() async throws {
         struct Labels: Codable {
             var map: [String: Int]
@@ -216,4 +202,18 @@ import Testing
             try await work.value
         }
     }
+}
+
+/// Runs `body` with a registry of its own.
+func withRegistry(_ body: (SchemaRegistry, Martlet) async throws -> Void) async throws {
+    let martlet = try #require(Martlet.current)
+    let log = Logger(label: "registry") { _ in SwiftLogNoOpLogHandler() }
+    let network = NetworkSettings(bootstrap: try BrokerAddress.list(martlet.bootstrap))
+    let responder = RegistryResponder(RegistrySettings(network: network), logger: log)
+    let listener = try HTTPListener(host: "127.0.0.1", port: 0, responder, logger: log) {
+        _, _ in
+    }
+    try await body(SchemaRegistry("http://127.0.0.1:\(listener.port)"), martlet)
+    try listener.close()
+    await responder.close()
 }

@@ -23,9 +23,6 @@ final class Peers: Sendable {
 
     func learn(_ endpoints: [MemberEndpoint]) { state.withLock { $0.endpoints = endpoints } }
 
-    /// Whether the partition counts of the subtopologies are known.
-    var knowsPartitions: Bool { state.withLock { !$0.partitions.isEmpty } }
-
     func learn(partitions: [Int: Int]) { state.withLock { $0.partitions = partitions } }
 
     /// Returns the number of tasks of a subtopology, or `nil` if it is not known yet.

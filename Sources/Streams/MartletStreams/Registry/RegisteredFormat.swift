@@ -28,23 +28,16 @@ extension Format where Value: Codable & SendableMetatype {
         _: Value.Type = Value.self, subject: String, schema: String? = nil,
         in registry: SchemaRegistry
     ) async throws -> Format {
-        let (own, all) = try await registry.ask { requests in
-            var all: [RegisteredSchema] = []
-            if let schema {
-                let id = try await requests.id(of: schema, under: subject, registers: true)
-                all = [try RegisteredSchema(try await requests.schema(id: id))]
-            } else {
-                all = [try RegisteredSchema(try await requests.latest(under: subject))]
-            }
-            let own = all[0]
-            // Load the subject's other versions too: state stores may hold values written with any
-            // of them.
-            for found in try await requests.all(under: subject) where found.id != own.id {
-                all.append(try RegisteredSchema(found))
-            }
-            return (own, all)
+        // Load the subject's other versions too: state stores may hold values written with any of
+        // them.
+        let (found, all) = try await registry.ask {
+            (
+                try await $0.writerSchema(schema, .avro, under: subject),
+                try await $0.all(under: subject)
+            )
         }
-        let schemas = KnownSchemas(all, registry)
+        let schemas = try KnownSchemas([found] + all, registry) { try RegisteredSchema($0) }
+        let own = try schemas.schema(found.id)
         let prefix = MessagePrefix(schemaID: own.id).bytes
         return Format(
             encodingVersion: Int64(own.id),
@@ -55,16 +48,11 @@ extension Format where Value: Codable & SendableMetatype {
                 } catch let error as DataError { throw FormatError(error.description) }
             },
             read: { bytes in
-                let bytes = bytes.withUnsafeBufferPointer { Array($0) }
-                guard let (prefix, start) = MessagePrefix.read(bytes, hasIndexes: false) else {
-                    throw FormatError(
-                        "the data (\(bytes.count) bytes) does not start with the schema "
-                            + "registry's magic byte and a schema ID")
-                }
+                let (prefix, payload) = try MessagePrefix.split(bytes, hasIndexes: false)
                 let written = try schemas.schema(prefix.schemaID)
                 let json: JSONValue
                 do throws(DataError) {
-                    json = try written.codec.decode(Array(bytes[start...]))
+                    json = try written.codec.decode(payload)
                 } catch { throw FormatError(error.description) }
                 return try AvroDecoding.value(json, written: written.schema, read: own.schema)
             })
@@ -81,19 +69,50 @@ struct RegisteredSchema: Sendable {
         id = found.id
         do {
             schema = try AvroSchema(
-                found.text,
-                imports: found.imports.map { SchemaImport(name: $0.name, text: $0.text) },
-                checks: .structure)
+                found.text, imports: found.schemaImports, checks: .structure)
         } catch { throw FormatError("schema \(found.id) is not a valid Avro schema: \(error)") }
         codec = AvroCodec(schema, namesBranches: true)
     }
 }
 
+extension SchemaRequests {
+    /// Returns the schema to write with: `text`, which is registered if it is new, or else the
+    /// subject's latest one.
+    func writerSchema(
+        _ text: String?, _ language: SchemaLanguage, under subject: String
+    ) async throws -> Found {
+        guard let text else { return try await latest(under: subject) }
+        return try await schema(
+            id: try await id(of: text, language.rawValue, under: subject, registers: true))
+    }
+}
+
+extension SchemaRequests.Found {
+    var schemaImports: [SchemaImport] { imports.map { SchemaImport(name: $0.name, text: $0.text) } }
+}
+
+extension MessagePrefix {
+    /// Splits a key or value into its prefix and payload.
+    ///
+    /// - Parameter hasIndexes: whether the schema's language is Protobuf.
+    static func split(
+        _ bytes: Span<UInt8>, hasIndexes: Bool
+    ) throws(FormatError) -> (prefix: MessagePrefix, payload: [UInt8]) {
+        let bytes = bytes.withUnsafeBufferPointer { Array($0) }
+        guard let (prefix, start) = read(bytes, hasIndexes: hasIndexes) else {
+            throw FormatError(
+                "the data (\(bytes.count) bytes) does not start with the schema registry's magic "
+                    + "byte and a schema ID")
+        }
+        return (prefix, Array(bytes[start...]))
+    }
+}
+
 /// The writer schemas that a format can read. Unknown IDs are looked up in the background.
-final class KnownSchemas: Sendable {
+final class KnownSchemas<Schema: Sendable>: Sendable {
     private enum Entry {
-        case known(RegisteredSchema)
-        /// The registry does not have the schema, or it is not Avro.
+        case known(Schema)
+        /// The registry does not have the schema, or it is in another language.
         case refused(String)
         case asking
         /// No registry responded. The lookup is retried after `retry`.
@@ -102,19 +121,26 @@ final class KnownSchemas: Sendable {
 
     private let registry: SchemaRegistry
     private let entries: Mutex<[Int32: Entry]>
-    private static let log = Logger(label: "martlet.streams.schemas")
-    private static let pause = Duration.seconds(1)
+    private let parse: @Sendable (SchemaRequests.Found) throws -> Schema
+    private static var log: Logger { Logger(label: "martlet.streams.schemas") }
+    private static var pause: Duration { .seconds(1) }
 
-    init(_ schemas: [RegisteredSchema], _ registry: SchemaRegistry) {
+    init(
+        _ schemas: [SchemaRequests.Found], _ registry: SchemaRegistry,
+        parse: @escaping @Sendable (SchemaRequests.Found) throws -> Schema
+    ) throws {
         self.registry = registry
-        entries = Mutex(
-            Dictionary(schemas.map { ($0.id, .known($0)) }, uniquingKeysWith: { first, _ in first })
-        )
+        self.parse = parse
+        var known: [Int32: Entry] = [:]
+        for found in schemas where known[found.id] == nil {
+            known[found.id] = .known(try parse(found))
+        }
+        entries = Mutex(known)
     }
 
     /// - Throws: `FormatPending` while the lookup is pending; `FormatError` if the registry
     ///   rejected it.
-    func schema(_ id: Int32) throws -> RegisteredSchema {
+    func schema(_ id: Int32) throws -> Schema {
         var mustFetch = false
         let entry = entries.withLock { entries -> Entry in
             switch entries[id] {
@@ -138,7 +164,7 @@ final class KnownSchemas: Sendable {
         let entry: Entry
         do {
             entry = .known(
-                try await registry.ask { try RegisteredSchema(try await $0.schema(id: id)) })
+                try await registry.ask { try parse(try await $0.schema(id: id)) })
         } catch let error as SchemaRegistryError where error.isRetriable {
             Self.log.warning("cannot fetch schema \(id); its records wait for a retry: \(error)")
             entry = .away("\(error)", retry: .now + Self.pause)

@@ -38,7 +38,7 @@ protocol AsyncStep: AnyObject {
 }
 
 /// Keeps the records of an async step until their calls complete, and emits them in input order.
-final class OrderedCalls<Key: Sendable, Value: Sendable, Output, NewValue>: AsyncStep {
+final class OrderedCalls<Key: Sendable, Value: Sendable, NewValue>: AsyncStep {
     private struct Waiting {
         let message: Message<Key, Value>
         /// The input record that led to the message; `nil` if a timer or a commit emitted it.
@@ -46,9 +46,9 @@ final class OrderedCalls<Key: Sendable, Value: Sendable, Output, NewValue>: Asyn
         let origin: RecordOrigin
     }
 
-    private let runner: any CallRunner<Record<Key, Value>, Output>
+    private let runner: any CallRunner<Record<Key, Value>, [NewValue]>
     private let orderingKey: Format<Key>?
-    private let emit: (Message<Key, Value>, Output?, Outlet<Key, NewValue>) throws -> Void
+    private let emit: (Message<Key, Value>, [NewValue]?, Outlet<Key, NewValue>) throws -> Void
     private let next: Outlet<Key, NewValue>
     private var waiting: [Waiting] = []
     private var first = 0
@@ -60,9 +60,9 @@ final class OrderedCalls<Key: Sendable, Value: Sendable, Output, NewValue>: Asyn
     ///   - orderingKey: serializes the keys by which calls are ordered; `nil` if they may overlap.
     ///   - emit: sends a result downstream. The result is `nil` for a tombstone.
     init(
-        _ runner: any CallRunner<Record<Key, Value>, Output>, orderingKey: Format<Key>?,
+        _ runner: any CallRunner<Record<Key, Value>, [NewValue]>, orderingKey: Format<Key>?,
         _ next: Outlet<Key, NewValue>,
-        emit: @escaping (Message<Key, Value>, Output?, Outlet<Key, NewValue>) throws -> Void
+        emit: @escaping (Message<Key, Value>, [NewValue]?, Outlet<Key, NewValue>) throws -> Void
     ) {
         self.runner = runner
         self.orderingKey = orderingKey
@@ -86,7 +86,7 @@ final class OrderedCalls<Key: Sendable, Value: Sendable, Output, NewValue>: Asyn
 
     func emitNext() throws -> Bool {
         guard isBusy else { return false }
-        var result: Result<Output, any Error>?
+        var result: Result<[NewValue], any Error>?
         if waiting[first].message.value != nil {
             result = runner.takeResult()
             if result == nil { return false }
@@ -109,30 +109,29 @@ final class OrderedCalls<Key: Sendable, Value: Sendable, Output, NewValue>: Asyn
 }
 
 extension Stream {
-    /// Adds a step that starts a call for each record and later emits the values that `values`
-    /// derives from the call's result.
+    /// Adds a step that starts a call for each record and later emits the values that it returns.
     ///
     /// - Parameters:
     ///   - ordersCalls: whether the calls for one key run one after another.
     ///   - keepsTombstones: whether tombstones pass through, in order, instead of being skipped.
     ///   - problem: the reason why the step's parameters are invalid, if they are.
     ///   - makeRunner: called once for each task.
-    package func asyncStep<Output, NewValue>(
+    package func asyncStep<NewValue>(
         _ what: String, as format: Format<NewValue>?, ordersCalls: Bool, keepsTombstones: Bool,
-        problem: String?, values: @escaping @Sendable (Output) -> [NewValue],
-        makeRunner: @escaping @Sendable () -> any CallRunner<Record<Key, Value>, Output>
+        problem: String?,
+        makeRunner: @escaping @Sendable () -> any CallRunner<Record<Key, Value>, [NewValue]>
     ) -> Stream<Key, NewValue> {
         if let problem { flow.report("\(what): \(problem)") }
         let (input, orderingKey) = (step, ordersCalls ? key : nil)
         let number = flow.add(.step(what, name: nil), inputs: [input]) { context, number in
-            let calls = OrderedCalls<Key, Value, Output, NewValue>(
+            let calls = OrderedCalls<Key, Value, NewValue>(
                 makeRunner(), orderingKey: orderingKey, context.makeOutlet(of: number)
             ) { message, output, next in
                 guard let output else {
                     guard keepsTombstones else { return next.skip(.noValue) }
                     return try next.send(message.key, nil, message.timestamp)
                 }
-                for value in values(output) { try next.send(message.key, value, message.timestamp) }
+                for value in output { try next.send(message.key, value, message.timestamp) }
             }
             context.asyncSteps.append(calls)
             context.outlet(of: input, Key.self, Value.self).add { try calls.receive($0) }

@@ -12,8 +12,8 @@ extension StreamTask {
     /// Whether any record is waiting for the result of a call.
     package var hasPendingCalls: Bool { context.asyncSteps.contains(where: \.isBusy) }
 
-    /// Whether `process` would read more input.
-    package var acceptsInput: Bool { context.acceptsInput }
+    /// The number of records that `takeOutputs` would return.
+    package var outputCount: Int { context.outputs.count }
 
     /// While set, `process` emits the results of calls but reads no input.
     package var isDraining: Bool {

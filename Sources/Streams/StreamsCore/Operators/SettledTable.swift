@@ -27,6 +27,7 @@ extension Table {
             context, number in
             let step = SettledChanges(state(context), delay: delay, context.makeOutlet(of: number))
             context.outlet(of: input, Key.self, Change<Value>.self).add { try step.receive($0) }
+            context.states[name]?.takesOverSuppression = true
             context.whenTimeMoves { try step.send(before: $0) }
             context.atCommit { [unowned context] in
                 if step.streamTime > .min { context.marks[name] = step.streamTime }

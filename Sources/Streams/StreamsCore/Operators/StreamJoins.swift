@@ -122,6 +122,7 @@ extension Stream where Key: Hashable {
             ) { try combine($0, $2, $1) }
             context.afterRestore {
                 time.resume()
+                try here.takeOver(name, with: there)
                 try here.resume()
                 try there.resume()
             }

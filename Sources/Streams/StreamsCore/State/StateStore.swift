@@ -47,6 +47,10 @@ extension StateStore {
     @usableFromInline let trimState: () -> Void
     @usableFromInline typealias Log = ([UInt8], [UInt8]?, Int64) throws -> Void
     private var aliases: KeyAliases?
+    /// The store's name, once it is open.
+    private(set) var name = ""
+    /// Whether the changelog may have records of Kafka Streams' `suppress`.
+    @usableFromInline var takesOverSuppression = false
 
     @inlinable convenience init<State: StateStore>(_ state: State, changelog: String) {
         self.init(
@@ -69,6 +73,7 @@ extension StateStore {
 
     /// Connects the state to the task's storage, if there is one. Call it before any other method.
     func open(_ name: String, in storage: TaskStorage?) {
+        self.name = name
         if let encoding = state.keyEncoding {
             storage?.discard(name, unlessKeyEncodingIs: encoding.version)
             aliases = KeyAliases(encoding, keyspace: storage?.aliasKeyspace(of: name))
@@ -119,8 +124,11 @@ extension StateStore {
             key = try aliases.restore(
                 key, isTombstone: record.value == nil, timestamp: record.timestamp)
         }
-        guard state.keyspace == nil else { return try keep(key, record.value, record.timestamp) }
-        try state.restore(key: key, value: record.value, timestamp: record.timestamp)
+        let (value, timestamp) =
+            takesOverSuppression
+            ? try JavaSuppression.convert(record) : (record.value, record.timestamp)
+        guard state.keyspace == nil else { return try keep(key, value, timestamp) }
+        try state.restore(key: key, value: value, timestamp: timestamp)
     }
 }
 

@@ -55,11 +55,9 @@ import KafkaWire
     /// Restores the stream time and the open windows after a restart.
     @inlinable func resume() {
         let mark = context.restoredMark(name)
-        if let mark { streamTime = mark.saturatingSum(windows.closeDelay) }
+        streamTime = mark.map { $0.saturatingSum(windows.closeDelay) } ?? streamTimeOfStore()
         guard onClose else { return }
-        // Without a committed close time, as after a crash before the first commit, derive it from
-        // the task's stream time.
-        let emittedUpTo = mark ?? context.streamTime.saturatingSum(-windows.closeDelay)
+        let emittedUpTo = mark ?? closeTime
         for (key, entry) in state.entries() {
             let window = windows.window(of: entry.at.time, entry.at.rank)
             if !windows.isClosed(window.end, at: emittedUpTo) { expect(window, key) }

@@ -97,7 +97,8 @@ extension TaskContext {
     ) throws {
         if error is TaskFailure || error is FormatPending { throw error }
         let fault = RecordFault(
-            partition: partition, offset: offset, cause: cause, reason: "\(error)")
+            partition: partition, offset: offset, cause: cause,
+            reason: readableDescription(of: error))
         switch faults.decide(fault) {
         case .stop: throw TaskFailure(fault: fault)
         case .skip: skip(cause)

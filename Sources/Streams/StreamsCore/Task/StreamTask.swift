@@ -40,6 +40,7 @@ public final class StreamTask {
             globals: globals ?? GlobalStates(topology),
             storage: storage.map { TaskStorage($0, memory: memory) })
         context.faults = faults
+        context.stateTopics = topology.states
         for step in part.steps { topology.steps[step].install(context) }
         let context = context
         queues = part.inputs.compactMap { topic in
@@ -82,7 +83,9 @@ public final class StreamTask {
     /// Applies a changelog record. If the task has a storage, the record is visible after
     /// `writeRestored`.
     public func restore(_ record: ConsumerRecord) throws {
-        try byChangelog[record.topic]?.restore(record)
+        if let state = byChangelog[record.topic] {
+            try naming(state.name, in: context) { try state.restore(record) }
+        }
         restoredUpTo[record.topic] = record.offset + 1
         hasRestored = true
         if let storage = context.storage, storage.isFull { try writeRestored() }

@@ -52,6 +52,8 @@ public enum SkipCause: String, Sendable, CaseIterable {
     /// The task's input queues.
     var queues: [PartitionQueue] = []
 
+    /// The changelogs by store name.
+    var stateTopics: [String: StateTopic] = [:]
     var limits = ResultLimits()
     var faults: any FaultRule = FaultDecision.stop
     /// The partition counts of the topics for which a sink chooses partitions.
@@ -161,8 +163,13 @@ public enum SkipCause: String, Sendable, CaseIterable {
             return state
         }
         let state = make()
-        keep(AnyStateStore(state, changelog: InternalTopic.changelog(of: name, in: topology)), name)
+        keep(AnyStateStore(state, changelog: changelog(of: name)), name)
         return state
+    }
+
+    /// Returns the topic of a store's changelog.
+    @usableFromInline func changelog(of store: String) -> String {
+        stateTopics[store]?.topic ?? InternalTopic.changelog(of: store, in: topology)
     }
 
     @usableFromInline func keep(_ state: AnyStateStore, _ name: String) {

@@ -54,13 +54,23 @@ extension Topology {
     /// The patterns that `subscribed(to:)` has yet to resolve.
     package var topicPatterns: [String] { patterns.map(\.text) }
 
+    /// Returns a pattern that matches none of the topics, if there is one.
+    package func unmatchedPattern(among topics: [String]) -> String? {
+        let candidates = subscribable(topics)
+        return patterns.first { !candidates.contains(where: $0.pattern.matches) }?.text
+    }
+
+    private func subscribable(_ topics: [String]) -> [String] {
+        let excluded = sinks.union(states.values.map(\.topic) + unusedInternalTopics(among: topics))
+        return Set(topics).subtracting(excluded).filter { !$0.hasPrefix("__") }.sorted()
+    }
+
     /// Returns the topology with each pattern replaced by the matching names among `topics`. An
     /// application does this with the cluster's topics; a test passes the result to `TopologyTest`.
     ///
     /// - Throws: `TopologyError` if a pattern matches no topic, or one that another source reads.
     public func subscribed(to topics: [String]) throws(TopologyError) -> Topology {
-        let excluded = sinks.union(states.values.map(\.topic))
-        let candidates = Set(topics).subtracting(excluded).filter { !$0.hasPrefix("__") }.sorted()
+        let candidates = subscribable(topics)
         var read = Set(parts.flatMap(\.inputs))
         var (steps, problems) = (steps, [String]())
         for source in patterns {
