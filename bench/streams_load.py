@@ -42,7 +42,7 @@ def on_a_node(folder: pathlib.Path, rounds: int, count: int) -> Iterator[tuple]:
     producer = Producer({"bootstrap.servers": server.bootstrap, "linger.ms": 20})
     for number in range(count):
         stamp = int(time.time()) * 1000 + number % 2
-        producer.produce("in", b"x" * 90, b"key-%d" % (number % 100_000), timestamp=stamp)
+        producer.produce("in", (b"a", b"b")[number % 2] * 90, b"key-%d" % (number % 100_000), timestamp=stamp)
         if number % 50_000 == 0:
             producer.flush()
     producer.flush()

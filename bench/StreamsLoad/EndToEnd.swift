@@ -1,43 +1,71 @@
+import DiskStates
 import Foundation
 import MartletStreams
 
-/// Runs an application against a broker until all records are processed and committed.
+/// Runs an application against a broker until all records are processed and committed. Its jobs
+/// match those of `bench/StreamsJobs.java`.
 struct EndToEnd {
     enum Job: String {
-        case filter, count
+        case filter, count, windows, join
+        /// An async step with 10 ms of latency and a concurrency of 1,000, with exactly-once.
+        case calls
     }
 
     let job: Job
     let bootstrap: String
     let records: Int
+    var input = "in"
+    var output = "out"
+    /// The directory for state on disk; `nil` keeps it in memory.
+    var directory: String?
 
-    /// Prints the elapsed time and the CPU time, in seconds.
-    func run() async throws {
-        let topology = try Topology("\(job)-\(UUID())") { flow in
-            let input = flow.stream(Topic("in", key: .utf8, value: .utf8))
+    private func topology() throws -> Topology {
+        try Topology("\(job)-\(UUID())") { flow in
+            let stream = flow.stream(Topic(input, key: .utf8, value: .utf8))
+            let texts = Topic(output, key: .utf8, value: .utf8)
             switch job {
-            case .filter:
-                input.filter { $0.timestamp.isMultiple(of: 2) }
-                    .to(Topic("out", key: .utf8, value: .utf8))
-            case .count: input.count("n").to(Topic("out", key: .utf8, value: .int64))
+            case .filter: stream.filter { $0.value.utf8.first == UInt8(ascii: "a") }.to(texts)
+            case .count: stream.count("n").to(Topic(output, key: .utf8, value: .int64))
+            case .windows:
+                stream.windows(.tumbling(.seconds(60), grace: .seconds(30))).count("n")
+                    .to(Topic(output, key: .windowed(.utf8, size: .seconds(60)), value: .int64))
+            case .join:
+                let table = flow.table(Topic("table", key: .utf8, value: .utf8), store: "t")
+                stream.join(table) { _, row in row }.to(texts)
+            case .calls:
+                stream.mapValues(concurrency: 1000) { value in
+                    try await Task.sleep(for: .milliseconds(10))
+                    return value
+                }.to(texts)
             }
         }
-        let application = try StreamsApplication(topology, bootstrap: bootstrap)
-        let watching = Task {
-            defer { application.stop() }
-            try await wait(for: 1, application)
-            let begun = ContinuousClock.now
-            try await wait(for: records, application)
-            return begun
-        }
-        try await application.run()
-        let took = try await ContinuousClock.now - watching.value
-        print(took / .seconds(1), Double(clock()) / Double(CLOCKS_PER_SEC))
     }
 
-    private func wait(for count: Int, _ application: StreamsApplication) async throws {
+    /// Prints the elapsed time and the CPU time in seconds, from the first record until the
+    /// application has committed and stopped.
+    func run() async throws {
+        let application = try StreamsApplication(try topology(), bootstrap: bootstrap) {
+            $0.states = directory.map { DiskStates($0) }
+            if job == .calls { $0.guarantee = .exactlyOnce }
+        }
+        let watching = Task {
+            defer { application.stop() }
+            try await wait(for: 1, application, interval: .milliseconds(1))
+            let start = (time: ContinuousClock.now, cpu: clock())
+            try await wait(for: records, application, interval: .milliseconds(20))
+            return start
+        }
+        try await application.run()
+        let start = try await watching.value
+        let cpu = Double(clock() - start.cpu) / Double(CLOCKS_PER_SEC)
+        print((.now - start.time) / .seconds(1), cpu)
+    }
+
+    private func wait(for count: Int, _ application: StreamsApplication, interval: Duration)
+        async throws
+    {
         while application.status.reduce(0, { $0 + $1.processed }) < count {
-            try await Task.sleep(for: .milliseconds(10))
+            try await Task.sleep(for: interval)
         }
     }
 }

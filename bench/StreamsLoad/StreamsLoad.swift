@@ -13,9 +13,10 @@ import StreamsCore
 ///
 /// restores a state with `KEYS` keys from its changelog to disk instead, and
 ///
-///     streams-load filter|count BOOTSTRAP RECORDS
+///     streams-load filter|count|windows|join|calls BOOTSTRAP RECORDS [INPUT OUTPUT DIRECTORY]
 ///
-/// processes `RECORDS` records from a broker's topic `in` into its topic `out`.
+/// processes `RECORDS` records from a broker's topic `in` into its topic `out`, or between the
+/// given topics with state in `DIRECTORY`. The join also reads the topic `table`.
 @main struct StreamsLoad {
     private static let input = Topic("in", key: .utf8, value: .utf8)
     private static let other = Topic("other", key: .utf8, value: .utf8)
@@ -67,8 +68,12 @@ import StreamsCore
 
     static func main() async throws {
         let words = Array(CommandLine.arguments.dropFirst())
-        if words.count == 3, let job = EndToEnd.Job(rawValue: words[0]), let count = Int(words[2]) {
-            return try await EndToEnd(job: job, bootstrap: words[1], records: count).run()
+        if words.count >= 3, let job = EndToEnd.Job(rawValue: words[0]), let count = Int(words[2]) {
+            var run = EndToEnd(job: job, bootstrap: words[1], records: count)
+            if words.count == 6 {
+                (run.input, run.output, run.directory) = (words[3], words[4], words[5])
+            }
+            return try await run.run()
         }
         if words.first == "restore" { return try restore() }
         let arguments = words.compactMap { Int($0) }
