@@ -16,6 +16,28 @@ import Testing
         return TopologyTest(topology, commitsAlways: commitsAlways, usesStorage: usesStorage)
     }
 
+    @Test func stepEmitsTheInputTypesByDefault() throws {
+        let store = Store("seen", key: .utf8, value: .utf8)
+        let topology = try Topology("app") { flow in
+            let repeated = flow.stream(input).process("p", stores: store) { step in
+                { record in
+                    // The store is first used here, after the task has started.
+                    if step[store]["last"] == record.value {
+                        try step.send(record.value, key: record.key, at: record.timestamp)
+                    }
+                    step[store]["last"] = record.value
+                }
+            }
+            repeated.to(texts)
+        }
+        let test = TopologyTest(topology)
+        for time: Int64 in [1, 2] {
+            try test.send("v", key: "a", at: time, to: input)
+            try test.restart()
+        }
+        #expect(try test.seen(texts) == ["a=v@2"])
+    }
+
     @Test func streamTimeTimerFiresAtOnceAndThenAtMultiples() throws {
         let test = try driver { step in
             step.every(.seconds(10), of: .streamTime) { try step.send("tick", key: "t", at: $0) }

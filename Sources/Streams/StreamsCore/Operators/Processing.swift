@@ -51,6 +51,16 @@ public final class StepContext<Key: Sendable, Value: Sendable> {
         return LiveStore(store.state(in: context), timeToLive: store.timeToLive, context)
     }
 
+    /// Returns a function that passes each message with a value to `body`.
+    @inlinable func skippingTombstones<InputKey, Input>(
+        _ body: @escaping (Record<InputKey, Input>) throws -> Void
+    ) -> (Message<InputKey, Input>) throws -> Void {
+        { [context] message in
+            guard let record = context.record(message) else { return context.skip(.noValue) }
+            try body(record)
+        }
+    }
+
     @usableFromInline func require(_ store: String) {
         precondition(stores.contains(store), "the store \(store) was not passed to process")
     }
@@ -85,7 +95,7 @@ extension Stream {
     /// Adds a custom processing step.
     ///
     ///     let last = Store("last", key: .utf8, value: .int64)
-    ///     readings.process("changes", stores: last) { (step: StepContext<String, Int64>) in
+    ///     readings.process("changes", stores: last) { step in
     ///         let last = step[last]
     ///         return { record in
     ///             guard let key = record.key, last[key] != record.value else { return }
@@ -108,13 +118,18 @@ extension Stream {
             @escaping @Sendable (StepContext<NewKey, NewValue>) -> (Record<Key, Value>) throws ->
             Void
     ) -> Stream<NewKey, NewValue> {
-        customStep(name, stores, key, value) { step in
-            let (body, context) = (begin(step), step.context)
-            return { message in
-                guard let record = context.record(message) else { return context.skip(.noValue) }
-                try body(record)
-            }
-        }
+        customStep(name, stores, key, value) { step in step.skippingTombstones(begin(step)) }
+    }
+
+    /// Adds a custom step that emits this stream's key and value types, so that its closure need
+    /// not state them.
+    @_disfavoredOverload @inlinable public func process(
+        _ name: String, stores: any StateDeclaration..., key: Format<Key>? = nil,
+        value: Format<Value>? = nil,
+        _ begin:
+            @escaping @Sendable (StepContext<Key, Value>) -> (Record<Key, Value>) throws -> Void
+    ) -> Stream {
+        customStep(name, stores, key, value) { step in step.skippingTombstones(begin(step)) }
     }
 
     /// Adds a custom step whose function receives every message.

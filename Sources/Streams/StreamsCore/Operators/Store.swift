@@ -119,7 +119,7 @@ public final class LiveStore<Key: Hashable & Sendable, Value: Sendable> {
     }
 
     /// Returns the entries in a range of keys, in the order of the serialized keys. As in Kafka
-    /// Streams, negative integers therefore come after positive ones.
+    /// Streams, negative integers therefore sort after positive ones.
     ///
     /// - Parameters:
     ///   - first: the smallest key to return; `nil` for no lower bound.

@@ -110,7 +110,7 @@ import KafkaWire
         try results.finish()
     }
 
-    /// Merges a session into the result. As in Kafka Streams, merging starts with the initial value.
+    /// Merges a session into the result, which starts as the initial value, as in Kafka Streams.
     @inlinable func join(_ result: Result?, _ other: Result) throws -> Result {
         guard let result = result ?? aggregation.initial?(), let merge = aggregation.merge else {
             return other
