@@ -5,7 +5,6 @@ import KafkaWire
 final class PartitionQueue {
     let partition: TopicPartition
     private let source: SourceInput
-    private let faults: any FaultRule
     private let context: TaskContext
     private var batches: [ConsumerBatch] = []
     private var firstBatch = 0
@@ -20,6 +19,7 @@ final class PartitionQueue {
     private(set) var count = 0
     /// The largest event time processed.
     private(set) var time = Int64.min
+    private var isSending = false
     private var nextOffset: Offset?
     private var leaderEpoch = LeaderEpoch.none
     /// Where processing resumes after a restart; `nil` if nothing was committed or processed.
@@ -27,21 +27,15 @@ final class PartitionQueue {
         nextOffset.map { CommittedOffset($0, leaderEpoch: leaderEpoch) }
     }
 
-    init(
-        _ partition: TopicPartition, _ source: SourceInput, _ faults: any FaultRule,
-        _ context: TaskContext
-    ) {
+    init(_ partition: TopicPartition, _ source: SourceInput, _ context: TaskContext) {
         self.partition = partition
         self.source = source
-        self.faults = faults
         self.context = context
     }
 
     func add(_ batch: ConsumerBatch) throws {
-        if firstBatch == batches.count {
-            batches.removeAll(keepingCapacity: true)
-            firstBatch = 0
-        }
+        batches.removeFirst(firstBatch)
+        firstBatch = 0
         batches.append(batch)
         count += batch.records.count
         if headTime == nil { try loadNext() }
@@ -52,19 +46,18 @@ final class PartitionQueue {
         guard let headTime else { return }
         time = max(time, headTime)
         context.streamTime = max(context.streamTime, headTime)
-        do { try source.send() } catch {
-            let record = batches[firstBatch].records[nextRecord - 1]
-            try skipRecord(record, error is ResultTooLarge ? .unsendable : .failed, error)
-        }
+        isSending = true
+        defer { isSending = false }
+        try source.send()
         try loadNext()
     }
 
     /// Retries deserializing the next record if it is pending.
     func retry() throws { if obstacle != nil { try loadNext() } }
 
-    /// The key of the record that was loaded last, until it has been processed.
-    var currentKey: [UInt8]? {
-        headTime == nil ? nil : batches[firstBatch].records[nextRecord - 1].key
+    /// The record that is passing through the steps.
+    var currentRecord: ConsumerRecord? {
+        isSending ? batches[firstBatch].records[nextRecord - 1] : nil
     }
 
     /// Resumes at the committed offset and partition time. The position is known from then on, so
@@ -111,18 +104,10 @@ final class PartitionQueue {
         }
     }
 
+    /// Applies the fault rule to a record that cannot be loaded.
     private func skipRecord(
         _ record: ConsumerRecord, _ cause: SkipCause, _ error: any Error
     ) throws {
-        if error is TaskFailure || error is FormatPending { throw error }
-        let fault = RecordFault(
-            partition: partition, offset: record.offset, cause: cause, reason: "\(error)")
-        switch faults.decide(fault) {
-        case .stop: throw TaskFailure(fault: fault)
-        case .skip: context.skip(cause)
-        case .send(let topic):
-            context.skip(cause)
-            context.send(fault.letter(record, to: topic))
-        }
+        try context.handle(error, cause, in: partition, at: record.offset, record)
     }
 }

@@ -11,7 +11,7 @@ public final class StreamTask {
     /// The same-numbered input partitions of all upstream subtopologies. If one of the task's own
     /// partitions has no committed offset, `restored` needs their offsets too.
     package let upstreamPartitions: [TopicPartition]
-    private let context: TaskContext
+    let context: TaskContext
     private let queues: [PartitionQueue]
     private let byPartition: [TopicPartition: PartitionQueue]
     private let byChangelog: [String: AnyStateStore]
@@ -39,14 +39,16 @@ public final class StreamTask {
             topology: topology.name, partition: partition,
             globals: globals ?? GlobalStates(topology),
             storage: storage.map { TaskStorage($0, memory: memory) })
+        context.faults = faults
+        context.stateTopics = topology.states
         for step in part.steps { topology.steps[step].install(context) }
         let context = context
         queues = part.inputs.compactMap { topic in
             context.sources[topic].map {
-                PartitionQueue(
-                    TopicPartition(topic: topic, partition: partition), $0, faults, context)
+                PartitionQueue(TopicPartition(topic: topic, partition: partition), $0, context)
             }
         }
+        context.queues = queues
         byPartition = Dictionary(uniqueKeysWithValues: queues.map { ($0.partition, $0) })
         byChangelog = Dictionary(
             uniqueKeysWithValues: context.states.values.map { ($0.changelog, $0) })
@@ -57,7 +59,10 @@ public final class StreamTask {
         }
     }
 
-    deinit { context.breakCycles() }
+    deinit {
+        for step in context.asyncSteps { step.cancel() }
+        context.breakCycles()
+    }
 
     /// The partitions that the task reads.
     public var partitions: [TopicPartition] { queues.map(\.partition) }
@@ -78,7 +83,9 @@ public final class StreamTask {
     /// Applies a changelog record. If the task has a storage, the record is visible after
     /// `writeRestored`.
     public func restore(_ record: ConsumerRecord) throws {
-        try byChangelog[record.topic]?.restore(record)
+        if let state = byChangelog[record.topic] {
+            try naming(state.name, in: context) { try state.restore(record) }
+        }
         restoredUpTo[record.topic] = record.offset + 1
         hasRestored = true
         if let storage = context.storage, storage.isFull { try writeRestored() }
@@ -143,8 +150,11 @@ public final class StreamTask {
     /// - Throws: `StateStorageError`.
     public func checkStates() throws { try context.storage?.check() }
 
-    /// Closes the storage.
-    public func close() { context.storage?.close() }
+    /// Cancels the calls of async steps and closes the storage.
+    public func close() {
+        for step in context.asyncSteps { step.cancel() }
+        context.storage?.close()
+    }
 
     /// Sets the approximate memory budget in bytes for the stores of a task with a storage.
     public func limit(memory: Int) { context.storage?.memory = memory }
@@ -187,6 +197,9 @@ public final class StreamTask {
     /// this partition where they cannot be repartitioned.
     package func setTaskCount(_ count: Int?) { context.taskCount = count }
 
+    /// Sets the partition counts of the topics in `Topology.partitionedSinks`.
+    package func setPartitionCounts(_ counts: [String: Int]) { context.partitionCounts = counts }
+
     /// The reason why a queued record cannot be deserialized yet, if any. Each `process` call
     /// retries.
     public var obstacle: FormatPending? { queues.lazy.compactMap(\.obstacle).first }
@@ -201,14 +214,18 @@ public final class StreamTask {
         upTo limit: Int, isComplete: (TopicPartition) -> Bool = { _ in true }
     ) throws -> Int {
         for queue in queues { try queue.retry() }
+        try context.emitAsyncResults()
         var count = 0
-        while count < limit, let queue = next(isComplete) {
+        while count < limit, context.acceptsInput, let queue = next(isComplete) {
             context.currentQueue = queue
             repeat {
                 try queue.process()
                 count += 1
-                if !context.timers.isEmpty { try fireTimers(.streamTime, context.streamTime) }
+                if !context.timers.isEmpty {
+                    try context.fireTimers(.streamTime, context.streamTime)
+                }
             } while queues.count == 1 && queue.headTime != nil && count < limit
+                && context.acceptsInput
         }
         try checkStates()
         return count
@@ -233,27 +250,17 @@ public final class StreamTask {
         // Nothing can be pending before the first record.
         guard context.streamTime > .min, time > context.streamTime else { return }
         context.streamTime = time
-        for body in context.clocks { try body(time) }
-        try fireTimers(.streamTime, time)
+        for body in context.clocks { try context.with(RecordOrigin()) { try body(time) } }
+        try context.fireTimers(.streamTime, time)
     }
 
     /// The largest event time so far; `nil` before the first record.
     public var streamTime: Int64? { context.streamTime == .min ? nil : context.streamTime }
 
     /// Fires the wall-clock timers that are due at `timeOfDay`, in ms since the epoch.
-    public func advance(to timeOfDay: Int64) throws { try fireTimers(.timeOfDay, timeOfDay) }
-
-    private func fireTimers(_ clock: TimerClock, _ now: Int64) throws {
-        for timer in context.timers where timer.clock == clock {
-            guard let due = timer.next else {
-                timer.next = now.saturatingSum(timer.interval)
-                continue
-            }
-            guard due <= now else { continue }
-            // Missed intervals are skipped.
-            timer.next = max(due.saturatingSum(timer.interval), now.saturatingSum(1))
-            try timer.body(now)
-        }
+    public func advance(to timeOfDay: Int64) throws {
+        context.timeOfDay = timeOfDay
+        try context.fireTimers(.timeOfDay, timeOfDay)
     }
 
     // MARK: Output

@@ -1,4 +1,5 @@
 import ClientCore
+import KafkaRecords
 
 /// The reason why a record was skipped, for one result or entirely.
 public enum SkipCause: String, Sendable, CaseIterable {
@@ -17,6 +18,10 @@ public enum SkipCause: String, Sendable, CaseIterable {
     @usableFromInline let partition: Int32
     /// The largest event time processed; `.min` before the first record.
     @usableFromInline var streamTime = Int64.min
+    /// The wall-clock time in ms since the epoch, as last passed to the task.
+    @usableFromInline var timeOfDay: Int64 = 0
+    /// The origin of the record that is passing through the steps.
+    @usableFromInline var origin = RecordOrigin()
     @usableFromInline var outputs: [ProducerRecord] = []
     @usableFromInline var skipped: [SkipCause: Int] = [:]
     /// The sources by topic name.
@@ -38,8 +43,21 @@ public enum SkipCause: String, Sendable, CaseIterable {
     var taskCount: Int?
     /// The queue whose record is being processed.
     var currentQueue: PartitionQueue?
+    /// The steps whose results arrive later, in topological order.
+    var asyncSteps: [any AsyncStep] = []
+    /// Set while the task waits for its async steps before a commit.
+    var isDraining = false
+    /// The input record whose result an async step is emitting.
+    var resumedRecord: ConsumerRecord?
+    /// The task's input queues.
+    var queues: [PartitionQueue] = []
 
+    /// The changelogs by store name.
+    var stateTopics: [String: StateTopic] = [:]
     var limits = ResultLimits()
+    var faults: any FaultRule = FaultDecision.stop
+    /// The partition counts of the topics for which a sink chooses partitions.
+    var partitionCounts: [String: Int] = [:]
 
     @usableFromInline let globals: GlobalStates
     /// The persistent storage; `nil` if all stores are entirely in memory.
@@ -59,6 +77,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
         (outlets, sources, states) = ([:], [:], [:])
         (beforeCommit, whenRestored, timers, clocks) = ([], [], [], [])
         currentQueue = nil
+        (asyncSteps, queues) = ([], [])
     }
 
     // MARK: Output routing
@@ -89,7 +108,8 @@ public enum SkipCause: String, Sendable, CaseIterable {
         value: consuming [UInt8]?, _ timestamp: Int64
     ) throws {
         let result = ProducerRecord(
-            topic: topic, partition: partition, key: key, value: value, timestamp: timestamp)
+            topic: topic, partition: partition, key: key, value: value, headers: origin.headers,
+            timestamp: timestamp)
         try limits.check(result)
         outputs.append(result)
     }
@@ -99,6 +119,37 @@ public enum SkipCause: String, Sendable, CaseIterable {
         outputs = []
         outputs.reserveCapacity(taken.count)
         return taken
+    }
+
+    // MARK: The current record
+
+    /// Returns a message as user functions see it; `nil` for a tombstone.
+    @inlinable func record<Key, Value>(_ message: Message<Key, Value>) -> Record<Key, Value>? {
+        guard let value = message.value else { return nil }
+        return Record(key: message.key, value: value, timestamp: message.timestamp, origin: origin)
+    }
+
+    /// Returns a message as user functions that include tombstones see it.
+    @inlinable func nullableRecord<Key, Value>(
+        _ message: Message<Key, Value>
+    ) -> Record<Key, Value?> {
+        Record(key: message.key, value: message.value, timestamp: message.timestamp, origin: origin)
+    }
+
+    /// Runs `body` on behalf of a record with another origin, and applies the fault rule if it
+    /// throws.
+    @inlinable func with(_ other: RecordOrigin, _ body: () throws -> Void) throws {
+        let previous = origin
+        origin = other
+        defer { origin = previous }
+        do { try body() } catch { try handle(error) }
+    }
+
+    /// Runs `body` with other headers for the records that it sends.
+    @inlinable func with(headers: [RecordHeader], _ body: () throws -> Void) throws {
+        var other = origin
+        other.headers = headers
+        try with(other, body)
     }
 
     // MARK: State and time
@@ -112,8 +163,13 @@ public enum SkipCause: String, Sendable, CaseIterable {
             return state
         }
         let state = make()
-        keep(AnyStateStore(state, changelog: InternalTopic.changelog(of: name, in: topology)), name)
+        keep(AnyStateStore(state, changelog: changelog(of: name)), name)
         return state
+    }
+
+    /// Returns the topic of a store's changelog.
+    @usableFromInline func changelog(of store: String) -> String {
+        stateTopics[store]?.topic ?? InternalTopic.changelog(of: store, in: topology)
     }
 
     @usableFromInline func keep(_ state: AnyStateStore, _ name: String) {
@@ -141,34 +197,5 @@ public enum SkipCause: String, Sendable, CaseIterable {
         whenRestored.append(body)
     }
 
-    @usableFromInline func add(_ timer: StepTimer) { timers.append(timer) }
-
     @usableFromInline func skip(_ cause: SkipCause) { skipped[cause, default: 0] += 1 }
-}
-
-/// A timer (punctuator) that calls a processing step at intervals of stream time or wall-clock
-/// time.
-@usableFromInline final class StepTimer {
-    @usableFromInline let clock: TimerClock
-    /// The interval in milliseconds.
-    @usableFromInline let interval: Int64
-    @usableFromInline let body: (Int64) throws -> Void
-    /// The next due time; `nil` until the clock first advances.
-    @usableFromInline var next: Int64?
-
-    @usableFromInline init(
-        _ clock: TimerClock, interval: Int64, _ body: @escaping (Int64) throws -> Void
-    ) {
-        self.clock = clock
-        self.interval = interval
-        self.body = body
-    }
-}
-
-/// The clock that drives a timer.
-public enum TimerClock: Sendable {
-    /// Event time, which records advance, as does `idleTime` if it is set.
-    case streamTime
-    /// Wall-clock time.
-    case timeOfDay
 }

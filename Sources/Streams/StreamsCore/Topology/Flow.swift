@@ -11,6 +11,9 @@ public final class Flow {
     /// Steps whose records were sent through a repartition topic, by the topic's name.
     @usableFromInline var repartitions: [String: (step: Int, reader: Any)] = [:]
 
+    /// The sources that subscribe by pattern.
+    var patterns: [PatternSource] = []
+
     @usableFromInline init(_ name: String) { self.name = name }
 
     // MARK: Sources
@@ -97,7 +100,8 @@ public final class Flow {
     /// Routes a stream through a repartition topic, so that equal keys are in one partition.
     /// Repeated calls for the same step share the topic.
     @inlinable func repartition<Key, Value>(
-        _ stream: Stream<Key, Value>, _ name: String, partitions: Int32? = nil
+        _ stream: Stream<Key, Value>, _ name: String, partitions: Int32? = nil,
+        partitioner: Stream<Key, Value>.Partitioner? = nil
     ) -> Stream<Key, Value> {
         if let known = repartitions[name] {
             if known.step == stream.step, let reader = known.reader as? Stream<Key, Value> {
@@ -114,7 +118,8 @@ public final class Flow {
         }
         let topic = Topic(
             InternalTopic.repartition(name, in: self.name), key: stream.key, value: format)
-        stream.to(topic)
+        // Windowed keys are partitioned by all their bytes here, since stored state depends on it.
+        stream.send(to: topic.name, topic.key, format, partitioner.map { .custom($0) } ?? .byKey)
         let own = InternalTopicSpec(
             name: topic.name, partitions: partitions, configs: InternalTopicSpec.passing)
         let reader = source(topic, own: own)
@@ -128,6 +133,6 @@ public final class Flow {
         if name.isEmpty { report("the topology needs a name, which is used as its application.id") }
         if steps.isEmpty { report("the topology has no source: start with flow.stream(…)") }
         guard problems.isEmpty else { throw TopologyError(problems: problems) }
-        return Topology(name, steps, states, globals)
+        return Topology(name, steps, states, globals, patterns)
     }
 }

@@ -20,6 +20,8 @@ public struct Topology: Sendable {
     @usableFromInline let states: [String: StateTopic]
     /// The factories for an instance's global tables.
     let globals: [String: @Sendable () -> GlobalState]
+    /// The sources that subscribe by pattern, until `subscribed(to:)` resolves them.
+    let patterns: [PatternSource]
     /// The subtopologies. Each has one task per partition.
     public let parts: [TopologyPart]
 
@@ -32,8 +34,9 @@ public struct Topology: Sendable {
 
     init(
         _ name: String, _ steps: [TopologyStep], _ states: [String: StateTopic],
-        _ globals: [String: @Sendable () -> GlobalState]
+        _ globals: [String: @Sendable () -> GlobalState], _ patterns: [PatternSource]
     ) {
+        self.patterns = patterns
         self.globals = globals
         self.name = name
         self.steps = steps
@@ -56,6 +59,14 @@ public struct Topology: Sendable {
     /// The output topics that are known statically.
     package var sinks: Set<String> {
         Set(steps.compactMap { if case .sink(let topic) = $0.kind { topic } else { nil } })
+    }
+
+    /// The topics whose partition counts a task needs, for windowed keys and custom partitioners.
+    package var partitionedSinks: [String] {
+        let topics = steps.filter(\.choosesPartitions).compactMap { step in
+            if case .sink(let topic) = step.kind { topic } else { nil }
+        }
+        return Set(topics).sorted()
     }
 }
 
@@ -87,6 +98,8 @@ public struct TopologyError: Error, Equatable, CustomStringConvertible {
     @usableFromInline let ownTopic: InternalTopicSpec?
     /// Instantiates the step in a task and connects it to its inputs.
     @usableFromInline let install: @Sendable (TaskContext) -> Void
+    /// Whether the step is a sink that chooses partitions itself.
+    @usableFromInline var choosesPartitions = false
 }
 
 /// The changelog topic of a store.
