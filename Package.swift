@@ -63,9 +63,16 @@ let swiftTargets: [Target] = [
             "Replication", "SimpleHTTP", "SwiftASN1", "X509",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
+    shell("Client/BlockingAdmin", ["KafkaTLS", "MartletClient"]),
     core(
         "Client/ClientCore",
         ["KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSASL", "KafkaText", "KafkaWire"]),
+    shell(
+        "Client/ClusterDiagnosis",
+        [
+            "BlockingAdmin", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
+            "MartletClient", "NIOCore", "NIOPosix", "NIOSSL", "SimpleHTTP",
+        ]),
     shell(
         "Client/MartletClient",
         [
@@ -190,12 +197,7 @@ let swiftTargets: [Target] = [
             "FileTools", "KafkaConfig", "KafkaText", "KafkaWire", "LogStorage", "PosixFiles",
             "ToolSupport",
         ]),
-    shell(
-        "Tools/Doctor",
-        [
-            "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire", "MartletClient",
-            "NIOCore", "NIOPosix", "NIOSSL", "SimpleHTTP", "ToolSupport",
-        ]),
+    shell("Tools/Doctor", ["ClusterDiagnosis", "MartletClient", "ToolSupport"]),
     shell(
         "Tools/FileTools",
         [
@@ -208,8 +210,9 @@ let swiftTargets: [Target] = [
     shell(
         "Tools/RecordTools",
         [
-            "ClientCore", "Coordinators", "Doctor", "KafkaProtocol", "KafkaRecords", "KafkaText",
-            "KafkaWire", "MartletClient", "RecordDecoding", "ToolSupport",
+            "ClientCore", "ClusterDiagnosis", "Coordinators", "Doctor", "KafkaProtocol",
+            "KafkaRecords", "KafkaText", "KafkaWire", "MartletClient", "RecordDecoding",
+            "ToolSupport",
         ]),
     shell(
         "Tools/Supervision",
@@ -217,7 +220,7 @@ let swiftTargets: [Target] = [
             "CProcessCalls", "CThreadCalls", "ConnectWorkerCore", "HTTPServer", "KafkaConfig",
             "KafkaTLS", "KafkaText", "Logging", "NIOCore", "ProcessSignals", "ToolSupport",
         ]),
-    shell("Tools/ToolSupport", ["KafkaConfig", "KafkaTLS", "KafkaText", "MartletClient"]),
+    shell("Tools/ToolSupport", ["BlockingAdmin", "KafkaConfig", "KafkaText", "MartletClient"]),
     executable(
         "Tools/martlet",
         [
@@ -322,6 +325,7 @@ let testTargets: [Target] = [
     tests(
         "Client/ClientCore",
         ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire"]),
+    tests("Client/ClusterDiagnosis", ["BlockingAdmin", "ClusterDiagnosis", "KafkaWire"]),
     tests(
         "Client/MartletClient",
         [
@@ -410,7 +414,6 @@ let testTargets: [Target] = [
     tests(
         "Tools/ContainerImages",
         ["ContainerImages", "KafkaText", "TestSupport", "ToolSupport", "ToolTestSupport"]),
-    tests("Tools/Doctor", ["Doctor", "KafkaWire", "ToolSupport"]),
     tests(
         "Tools/FileTools",
         [
@@ -433,9 +436,9 @@ let testTargets: [Target] = [
     tests(
         "Tools/martlet",
         [
-            "BrokerCore", "ClientCore", "Doctor", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
-            "KafkaText", "Logging", "MartletClient", "MartletServer", "MartletStreams",
-            "TestSupport", "ToolSupport", "ToolTestSupport", "martlet",
+            "BrokerCore", "ClientCore", "ClusterDiagnosis", "KafkaConfig", "KafkaProtocol",
+            "KafkaRecords", "KafkaText", "Logging", "MartletClient", "MartletServer",
+            "MartletStreams", "TestSupport", "ToolSupport", "ToolTestSupport", "martlet",
         ]),
     tests("Tools/protocolgen", ["protocolgen"]),
     tests("Project/Layering", ["TestSupport"]),

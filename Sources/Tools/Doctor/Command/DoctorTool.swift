@@ -1,3 +1,4 @@
+import ClusterDiagnosis
 import MartletClient
 import ToolSupport
 
@@ -27,19 +28,15 @@ enum DoctorTool: Tool {
         // A node that does not respond within this timeout is reported as a finding.
         let cluster = try AdminSession(options, id: name, timeout: 10_000)
         defer { cluster.close() }
-        let queries = SnapshotQueries(
-            session: TolerantSession(cluster), connection: try connection(options),
-            metrics: metrics,
+        let report = try DoctorReport(
+            of: cluster, connection: try connection(options), metrics: metrics,
             usesTLS: properties["security.protocol"]?.uppercased().hasSuffix("SSL") == true,
-            interval: seconds * 1000)
-        let report = DoctorReport(
-            try queries.snapshot {
-                if console.showsProgress {
-                    console.error("Taking a second sample in \(seconds) s ...")
-                }
-            })
+            interval: seconds * 1000
+        ) {
+            if console.showsProgress { console.error("Taking a second sample in \(seconds) s ...") }
+        }
         console.write(options.has("--json") ? report.json.description + "\n" : report.text)
-        return report.findings.isEmpty ? 0 : 1
+        return report.isHealthy ? 0 : 1
     }
 
     /// Returns the connection options to include in suggested commands.

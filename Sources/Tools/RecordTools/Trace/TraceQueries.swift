@@ -1,5 +1,5 @@
 import Coordinators
-import Doctor
+import ClusterDiagnosis
 import KafkaRecords
 import MartletClient
 import ToolSupport

@@ -1,4 +1,4 @@
-@testable import Doctor
+@testable import ClusterDiagnosis
 
 /// The table of `martlet doctor` checks in docs/reference/cli.md.
 enum CheckTable {

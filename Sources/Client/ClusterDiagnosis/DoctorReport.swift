@@ -1,8 +1,8 @@
 import KafkaText
-import ToolSupport
+import BlockingAdmin
 
 /// The findings of the checks for a `ClusterSnapshot`, as text and as JSON.
-struct DoctorReport {
+package struct DoctorReport {
     private let snapshot: ClusterSnapshot
     let findings: [(check: String, finding: Finding)]
 
@@ -21,7 +21,8 @@ struct DoctorReport {
     /// The maximum number of findings printed in full per check.
     static let shown = 5
 
-    var text: String {
+    /// The report as `martlet doctor` prints it.
+    package var text: String {
         var text = ""
         for (name, some) in byCheck {
             for finding in some.prefix(Self.shown) { text += block(name, finding) + "\n" }
@@ -69,7 +70,8 @@ struct DoctorReport {
 
     // MARK: JSON
 
-    var json: JSONValue {
+    /// The report as `martlet doctor --json` prints it.
+    package var json: JSONValue {
         [
             "healthy": .boolean(findings.isEmpty),
             "findings": .array(findings.map { json($0.finding, $0.check) }),

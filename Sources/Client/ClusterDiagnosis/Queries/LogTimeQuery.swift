@@ -1,6 +1,6 @@
 import KafkaText
 import MartletClient
-import ToolSupport
+import BlockingAdmin
 
 /// Queries the brokers' HTTP listeners for the time at which a partition's high watermark passed an
 /// offset.
@@ -26,7 +26,7 @@ package enum LogTimeQuery {
                     if let known = listeners[broker.id] { known } else {
                         try NodeMetrics.listener(of: broker)
                     }
-                let response = try? JSONValue(document: try MetricsQuery.text(address, path))
+                let response = try? JSONValue(parsingDocument: try MetricsQuery.text(address, path))
                 // The port may belong to another node on the same machine.
                 guard response?["clusterId"]?.string == found.clusterID else { continue }
                 if let time = response?["readableSinceMs"]?.int64 { return time }

@@ -1,4 +1,4 @@
-import ToolSupport
+import BlockingAdmin
 
 /// Checks of the metadata quorum's voters.
 extension ClusterSnapshot {

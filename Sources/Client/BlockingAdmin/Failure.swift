@@ -5,7 +5,7 @@ package struct Failure: Error, Equatable, CustomStringConvertible {
     /// What the user can do, in a sentence.
     package var remedy: String?
     /// Whether to print the tool's usage after the message.
-    var showsUsage = false
+    package var showsUsage = false
 
     /// Creates a failure that is printed without the usage.
     package init(_ message: String, remedy: String? = nil) {

@@ -1,6 +1,6 @@
 import KafkaText
 import KafkaWire
-import ToolSupport
+import BlockingAdmin
 
 /// Checks of topics and their replicas.
 extension ClusterSnapshot {

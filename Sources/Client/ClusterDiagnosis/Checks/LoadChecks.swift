@@ -1,5 +1,5 @@
 import KafkaWire
-import ToolSupport
+import BlockingAdmin
 
 /// Checks of how load is distributed.
 extension ClusterSnapshot {

@@ -1,8 +1,8 @@
 import KafkaWire
 import Testing
-import ToolSupport
+import BlockingAdmin
 
-@testable import Doctor
+@testable import ClusterDiagnosis
 
 /// Tests the output of `doctor` and its parsing of a node's metrics.
 @Suite struct DoctorReportTests {

@@ -2,7 +2,7 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaText
 import MartletClient
-import ToolSupport
+import BlockingAdmin
 
 /// Queries each broker's identity and configuration.
 struct BrokerQueries {

@@ -1,5 +1,5 @@
 import KafkaWire
-import ToolSupport
+import BlockingAdmin
 
 /// Checks of disks, clocks and processes.
 extension ClusterSnapshot {

@@ -8,28 +8,10 @@ package final class AdminSession: Sendable {
     package let asksControllers: Bool
     private let admin: Admin
 
-    /// Creates a session for `--bootstrap-server` or, if the tool supports it,
-    /// `--bootstrap-controller`. Applies the settings of `--command-config`, including TLS and
-    /// SASL.
-    ///
-    /// - Parameters:
-    ///   - option: the tool's name for `--bootstrap-server`.
-    ///   - id: the client ID that brokers use for logs and quotas, unless the settings specify one.
-    ///   - timeout: the timeout of each call in milliseconds, which overrides the settings.
-    package convenience init(
-        _ options: ParsedOptions, of option: String = "--bootstrap-server", id: String,
-        timeout: Int? = nil
-    ) throws {
-        let controllers = options.value("--bootstrap-controller")
-        if controllers != nil { try options.forbid("--bootstrap-controller", with: [option]) }
-        let servers: String =
-            if let controllers { controllers } else { try options.required(option) }
-        let properties = try options.value("--command-config").map {
-            try ClientOptions.properties($0)
-        }
-        try self.init(
-            servers: servers, areControllers: controllers != nil, properties ?? [:], id: id,
-            timeout: timeout)
+    /// Creates a session on an existing client, which `close` would close.
+    package init(_ admin: Admin) {
+        asksControllers = false
+        self.admin = admin
     }
 
     /// Creates a session from already parsed option values.

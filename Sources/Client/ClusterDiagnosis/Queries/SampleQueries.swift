@@ -1,6 +1,6 @@
 import KafkaText
 import MartletClient
-import ToolSupport
+import BlockingAdmin
 
 /// Samples the cluster's changing state: partitions, disks, groups and voters.
 struct SampleQueries {

@@ -1,7 +1,7 @@
 import KafkaWire
 import Testing
 
-@testable import Doctor
+@testable import ClusterDiagnosis
 
 /// Tests that each check, and no other, detects its problem in an otherwise healthy cluster.
 @Suite struct DoctorChecksTests {

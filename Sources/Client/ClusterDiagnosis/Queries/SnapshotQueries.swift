@@ -1,5 +1,5 @@
 import MartletClient
-import ToolSupport
+import BlockingAdmin
 
 /// Collects the `ClusterSnapshot` that the checks inspect.
 struct SnapshotQueries {

@@ -1,6 +1,6 @@
 import KafkaText
 import KafkaWire
-import ToolSupport
+import BlockingAdmin
 
 /// Checks of broker configuration and reachability.
 extension ClusterSnapshot {

@@ -1,0 +1,25 @@
+import BlockingAdmin
+import MartletClient
+
+extension DoctorReport {
+    /// Queries a cluster and runs all checks. It blocks the calling thread for seconds.
+    ///
+    /// - Parameters:
+    ///   - connection: the connection options to include in suggested commands.
+    ///   - metrics: HTTP addresses that override the brokers' configured listeners.
+    ///   - interval: the milliseconds between the two samples that show a trend.
+    ///   - waiting: called before a second sample is taken.
+    /// - Throws: if the cluster does not respond at all.
+    package init(
+        of cluster: AdminSession, connection: String, metrics: [Int32: BrokerAddress] = [:],
+        usesTLS: Bool, interval: Int, waiting: () -> Void = {}
+    ) throws {
+        let queries = SnapshotQueries(
+            session: TolerantSession(cluster), connection: connection, metrics: metrics,
+            usesTLS: usesTLS, interval: interval)
+        self.init(try queries.snapshot(waiting))
+    }
+
+    /// Whether no check found a problem.
+    package var isHealthy: Bool { findings.isEmpty }
+}
