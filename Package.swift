@@ -81,6 +81,7 @@ let swiftTargets: [Target] = [
             "NIOTLS", "ServiceLifecycle", "Tracing",
         ]),
     shell("Client/Rebalancing", ["KafkaWire", "MartletClient"]),
+    shell("Client/RecordDecoding", ["BlockingAdmin", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Client/SharedFetching", ["KafkaWire", "Logging", "MartletClient"]),
     shell("Streams/DiskStates", ["CLMDB", "StreamsCore"]),
     shell(
@@ -206,7 +207,6 @@ let swiftTargets: [Target] = [
             "LogStorage", "MetadataQuorum", "PosixFiles", "RecordDecoding", "SwiftASN1",
             "ToolSupport", "X509",
         ]),
-    shell("Tools/RecordDecoding", ["KafkaRecords", "KafkaText", "KafkaWire", "ToolSupport"]),
     shell(
         "Tools/RecordTools",
         [
@@ -334,6 +334,7 @@ let testTargets: [Target] = [
             "NIOPosix", "NIOSSL", "ServiceLifecycle", "TestSupport", "Tracing",
         ]),
     tests("Client/Rebalancing", ["KafkaWire", "Rebalancing"]),
+    tests("Client/RecordDecoding", ["RecordDecoding", "TestSupport"]),
     tests(
         "Client/SharedFetching",
         ["KafkaWire", "Logging", "MartletClient", "MartletTesting", "SharedFetching"]),
@@ -420,7 +421,6 @@ let testTargets: [Target] = [
             "ClusterController", "FileTools", "KafkaProtocol", "KafkaRecords", "KafkaText",
             "KafkaWire", "MetadataQuorum", "TestSupport", "ToolSupport", "ToolTestSupport",
         ]),
-    tests("Tools/RecordDecoding", ["RecordDecoding", "TestSupport"]),
     tests(
         "Tools/RecordTools",
         [

@@ -9,7 +9,7 @@ import Testing
         let package = Repository.root
         let text = try RecordSchemasFile.text(package.appendingPathComponent("Schemas"))
         if ProcessInfo.processInfo.environment["REWRITE"] == "1" {
-            let target = "Sources/Tools/RecordDecoding/Generated/RecordSchemas.swift"
+            let target = "Sources/Client/RecordDecoding/Generated/RecordSchemas.swift"
             try RecordSchemasFile.source(text).write(
                 to: package.appendingPathComponent(target), atomically: true, encoding: .utf8)
         }

@@ -1,6 +1,5 @@
 import KafkaText
 import KafkaWire
-import ToolSupport
 
 /// Decodes bytes by a `RecordSchema` to the JSON that Kafka prints for them.
 package struct RecordDecoder {

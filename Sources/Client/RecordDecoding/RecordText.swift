@@ -1,14 +1,14 @@
+import BlockingAdmin
 import KafkaText
 import KafkaRecords
 import KafkaWire
-import ToolSupport
 
 /// How `dump-log` prints keys and values.
 package enum RecordText {
     /// The printable key and value of a record; `nil` for a part that is omitted.
     package typealias Parts = (key: String?, value: String?)
     /// Turns a record's key and value to text.
-    package typealias Parser = (Record) throws(Failure) -> Parts
+    package typealias Parser = @Sendable (Record) throws(Failure) -> Parts
 
     /// Every record type that Kafka keeps in its own topics.
     package static let schemas = RecordSchema.parse(RecordSchemas.text)
@@ -81,7 +81,7 @@ package enum RecordText {
     /// `names` selects the coordinator's schemas, because type numbers overlap between
     /// coordinators.
     static func coordinator(
-        _ names: [String], _ adjust: @escaping (inout JSONValue, RecordSchema) -> Void = { _, _ in }
+        _ names: [String], _ adjust: @escaping @Sendable (inout JSONValue, RecordSchema) -> Void = { _, _ in }
     ) -> Parser {
         let known = schemas.filter { names.contains($0.name) }
         return { record throws(Failure) in
