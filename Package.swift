@@ -146,12 +146,14 @@ let swiftTargets: [Target] = [
     shell(
         "Connectors/S3Connector",
         ["Crypto", "KafkaRecords", "KafkaText", "MartletConnect", "Parquet", "SchemaLanguages"]),
+    core("Gateway/ConsoleCore", ["ClientCore", "ConnectCore", "KafkaText", "SchemaLanguages"]),
     shell(
         "Gateway/MartletConsole",
         [
-            "CConsolePage", "Hummingbird", "KafkaConfig", "KafkaTLS", "KafkaText", "KafkaWire",
-            "Logging", "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "SharedFetching",
-            "SimpleHTTP",
+            "BlockingAdmin", "CConsolePage", "ClusterDiagnosis", "ConsoleCore", "Hummingbird",
+            "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
+            "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "RecordDecoding",
+            "RegistryService", "SchemaLanguages", "SchemaRegistry", "SharedFetching", "SimpleHTTP",
         ]),
     shell(
         "Gateway/MartletGateway",
@@ -181,9 +183,9 @@ let swiftTargets: [Target] = [
         "Simulation/FuzzTargets",
         [
             "AMQPWire", "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController",
-            "ConnectCore", "Coordinators", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
-            "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "RESTCore",
-            "Replication", "SchemaLanguages",
+            "ConnectCore", "ConsoleCore", "Coordinators", "KafkaConfig", "KafkaProtocol",
+            "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
+            "MetadataQuorum", "RESTCore", "Replication", "SchemaLanguages",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(
@@ -376,10 +378,11 @@ let testTargets: [Target] = [
         ]),
     tests("Connectors/PostgresWire", ["KafkaSecurity", "PostgresWire"]),
     tests("Connectors/S3Connector", ["MartletConnect", "Parquet", "S3Connector"]),
+    tests("Gateway/ConsoleCore", ["ConsoleCore", "KafkaText", "SchemaLanguages"]),
     tests(
         "Gateway/MartletConsole",
         [
-            "HTTPServer", "KafkaText", "Logging", "MartletClient", "MartletConsole",
+            "ConsoleCore", "HTTPServer", "KafkaText", "Logging", "MartletClient", "MartletConsole",
             "MartletTesting", "TestSupport",
         ]),
     tests(

@@ -81,7 +81,8 @@ package enum RecordText {
     /// `names` selects the coordinator's schemas, because type numbers overlap between
     /// coordinators.
     static func coordinator(
-        _ names: [String], _ adjust: @escaping @Sendable (inout JSONValue, RecordSchema) -> Void = { _, _ in }
+        _ names: [String],
+        _ adjust: @escaping @Sendable (inout JSONValue, RecordSchema) -> Void = { _, _ in }
     ) -> Parser {
         let known = schemas.filter { names.contains($0.name) }
         return { record throws(Failure) in

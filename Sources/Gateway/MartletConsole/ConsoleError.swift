@@ -1,6 +1,8 @@
+import ConsoleCore
 import KafkaTLS
 import KafkaText
 import MartletClient
+import SchemaRegistry
 
 /// The reason why a request was rejected, and a suggested remedy.
 struct ConsoleError: Error {
@@ -20,6 +22,8 @@ struct ConsoleError: Error {
         switch error {
         case let error as ConsoleError: self = error
         case let error as ClientError: self.init(client: error)
+        case let error as FilterError: self.init(400, error.message, remedy: error.remedy)
+        case let error as RegistryError: self.init(error.status, error.message)
         default: self.init(500, error.reason)
         }
     }

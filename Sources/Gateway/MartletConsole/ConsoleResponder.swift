@@ -17,6 +17,7 @@ package final class ConsoleResponder: HTTPResponder {
 
     private let clients: ClusterClients
     private let rebalance: RebalanceRun
+    private let sampler: TrafficSampler
     private let requestGuard: RequestGuard
     private let pages: PageFiles
     private let api: RouterResponder<BasicRequestContext>
@@ -25,7 +26,7 @@ package final class ConsoleResponder: HTTPResponder {
     /// - Parameters:
     ///   - settings: the cluster's address and the user's credentials.
     ///   - connect: `http://host:port` of a Connect worker; nil disables connectors.
-    ///   - schemas: decodes data that has a schema; if nil, such data is shown as bytes.
+    ///   - schemas: the schema registry; if nil, data with a schema is shown as bytes.
     ///   - hosts: the allowed host names besides `localhost` and IP addresses; nil allows any. Set
     ///     this for a loopback listener: another site could resolve its own name to it (DNS
     ///     rebinding), and its page would pass as the console's.
@@ -43,8 +44,10 @@ package final class ConsoleResponder: HTTPResponder {
         pages = PageFiles(token: requestGuard.token)
         log = logger
         let api = ConsoleAPI(
-            clients, connect: worker, schemas: schemas, isAuthenticated: isAuthenticated)
+            clients, connect: worker, schemas: schemas, isAuthenticated: isAuthenticated,
+            log: logger)
         rebalance = api.rebalance
+        sampler = api.sampler
         let router = Router()
         api.addRoutes(to: router.group("console/api"))
         self.api = router.buildResponder()
@@ -67,7 +70,8 @@ package final class ConsoleResponder: HTTPResponder {
     package func workingMemory(for path: String) -> Int {
         let parts = path.split(separator: "/").dropFirst(2)
         guard parts.first == "topics", let action = parts.dropFirst(2).first else { return 0 }
-        let readsRecords = action == "search" || action == "records" && parts.count > 3
+        let readsRecords =
+            action == "search" || action == "consumers" || action == "records" && parts.count > 3
         return readsRecords ? ConsoleAPI.readerBytes : 0
     }
 
@@ -84,8 +88,15 @@ package final class ConsoleResponder: HTTPResponder {
         return Array(event.readableBytesView)
     }
 
+    /// Starts sampling for the charts now and until `close`, rather than from the first view of a
+    /// chart until an hour after the last.
+    package func startSampling() {
+        Task { await sampler.start(untilUnused: false) }
+    }
+
     /// Closes the connections to the cluster.
     package func close() async {
+        await sampler.stop()
         await rebalance.stop()
         await clients.close()
     }
@@ -117,7 +128,7 @@ package final class ConsoleResponder: HTTPResponder {
         try requestGuard.checkHost(request.head.authority)
         let path = request.uri.path
         guard path != "/" else {
-            return Response(status: .found, headers: [.location: "/console/topics"])
+            return Response(status: .found, headers: [.location: "/console"])
         }
         guard path.hasPrefix("/console/api/") else {
             guard request.method == .get || request.method == .head else {

@@ -6,7 +6,8 @@ public import Logging
 import NIOCore
 import RESTCore
 
-/// An HTTP gateway to a Kafka cluster. It creates no clients or timers before the first request.
+/// An HTTP gateway to a Kafka cluster. Before the first request, it only samples the cluster for
+/// the console's charts, and not even that if users have to authenticate.
 ///
 ///     let gateway = try Gateway(settings, log: log)
 ///     print(gateway.url)
@@ -31,7 +32,8 @@ public final class Gateway: Sendable {
         let access = try Self.access(settings, log: log)
         let registry = GatewayPart.registry(access)
         let api = RESTService(settings, access, registry, log: log)
-        let parts = [registry, GatewayPart.console(api)]
+        let console = GatewayPart.console(api)
+        let parts = [registry, console]
         (self.api, self.parts) = (api, parts)
         let responder = GatewayResponder(settings, parts, api, log)
         let tls = settings.tls.map { tls in { @Sendable in tls.context(log) } }
@@ -43,6 +45,7 @@ public final class Gateway: Sendable {
         var address = settings.address
         address.port = socket.port
         self.address = address
+        console.startSampling(log)
     }
 
     /// Throws the error that a gateway with these settings would fail to start with.

@@ -42,8 +42,8 @@ extension RegistryResponder: PartResponder {
 }
 
 /// The schema registry or the web console within the gateway. Its paths take precedence over the
-/// REST API. Each user gets an HTTP handler (responder) on their first request, so an unused
-/// gateway has no Kafka clients, and the cluster's ACLs determine what each user sees.
+/// REST API. Each user gets an HTTP handler (responder) on their first request, so the
+/// cluster's ACLs determine what each user sees.
 final class GatewayPart: Sendable {
     let owns: @Sendable (_ path: String) -> Bool
     /// Whether all requests run as the gateway itself, regardless of their credentials.
@@ -106,34 +106,19 @@ final class GatewayPart: Sendable {
         }
     }
 
-    /// How long a console request waits for schemas to load. Until then, data is shown as bytes.
-    private static let schemaTimeout = Duration.seconds(5)
-
-    /// Returns the console's source of schemas, which uses the gateway's schema registry.
+    /// Returns the console's source of schemas, which is the gateway's schema registry.
     private static func schemaSource(for login: BasicCredentials?, _ api: RESTService)
         -> SchemaSource
     {
-        SchemaSource(topic: RegistrySettings.defaultTopic) {
-            let registry: RegistryResponder
-            do {
-                registry = try await api.users.acting(for: login) {
-                    try await api.schemas($0).registry
-                }
-            } catch ClientError.broker(.topicAuthorizationFailed, _) {
-                // A user who may not read schemas sees raw bytes.
-                return nil
-            }
-            guard await registry.isReady(within: schemaTimeout) else {
-                api.log.warning(
-                    "Showing raw records until the schema registry has loaded")
-                return nil
-            }
-            let session = DecodingSession()
-            return { data in
-                registry.json(of: data, in: session).map {
-                    SchemaText(schemaID: $0.schemaID, json: $0.json)
-                }
-            }
+        { try await api.users.acting(for: login) { try await api.schemas($0).registry } }
+    }
+
+    /// Starts the history of the console's charts if all users share one console. Otherwise each
+    /// user's history starts with the first chart, because it needs the user's credentials.
+    func startSampling(_ log: Logger) {
+        guard isShared else { return }
+        do { (try responder(for: nil) as? ConsoleResponder)?.startSampling() } catch {
+            log.warning("The console is unavailable: \(error)")
         }
     }
 

@@ -2,11 +2,12 @@ import ClientCore
 import KafkaConfig
 import KafkaText
 
-/// Fuzz targets for configuration files and their values.
-let textTargets = [
-    FuzzTarget("properties", fuzzProperties), FuzzTarget("node-config", fuzzNodeConfig),
-    FuzzTarget("topic-config", fuzzTopicConfig), FuzzTarget("client-config", fuzzClientConfig),
-]
+/// Fuzz targets for configuration files, their values, and other text that users write.
+let textTargets =
+    [
+        FuzzTarget("properties", fuzzProperties), FuzzTarget("node-config", fuzzNodeConfig),
+        FuzzTarget("topic-config", fuzzTopicConfig), FuzzTarget("client-config", fuzzClientConfig),
+    ] + consoleTargets
 
 private func text(_ bytes: RawSpan) -> String { String(fileBytes: bytes.toArray()) }
 

@@ -1,3 +1,4 @@
+import ConsoleCore
 import KafkaText
 import MartletClient
 import MartletTesting
@@ -167,7 +168,8 @@ import Testing
                 log: .init(label: "test"))
             let follower = RecordFollower(
                 clients: clients, starts: [TopicPartition(topic: "birds", partition: 0): 0],
-                filter: try RecordFilter("key=wanted"), schemas: nil)
+                filter: try RecordFilter("key=wanted"),
+                formats: RecordFormats("birds", key: .raw, value: .raw, nil))
             let found = Mutex<[JSONObject]>([])
             let run = Task {
                 try await follower.run { event in

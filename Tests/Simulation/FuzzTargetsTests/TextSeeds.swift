@@ -6,6 +6,16 @@ extension Seeds {
             "#\ncluster.id=c\nversion=1\nnode.id=1\ndirectory.id=AAAAAAAAAAEAAAAAAAAAAg\n",
             "version=0\nbroker.id=3\n",
         ],
+        "console-filter": [
+            ".a[-1].b >= 1.5e3 value:\"b\"\n{\"a\":[{\"b\":2000}]}",
+            ".at<2025-03-31 header.\"x\"!=y\n{\"at\":\"2024-01-01T00:00:00Z\"}",
+        ],
+        "console-value": [
+            "[\"null\",{\"type\":\"bytes\",\"logicalType\":\"decimal\",\"scale\":2}]\n-253.97",
+            "{\"type\":\"long\",\"logicalType\":\"timestamp-micros\"}\n\"2025-03-31T14:30:00Z\"",
+            "{\"properties\":{\"a\":{\"$ref\":\"#\"},\"b\":{\"type\":\"string\"}}}\n{}",
+            "syntax = \"proto3\"; message M { repeated M m = 1; string s = 2; }\n{\"s\":\"\"}",
+        ],
         "partition-metadata": ["version: 0\ntopic_id: AAAAAAAAAAEAAAAAAAAAAg"],
         "epoch-checkpoint": ["0\n2\n0 0\n3 17\n", "0\n0\n"],
         "clean-shutdown": ["{\"version\":0,\"brokerEpoch\":12}", ""],

@@ -31,7 +31,9 @@ extension ConsoleAPI {
 
     private func rules(_ call: ConsoleCall) async throws -> JSONValue {
         let page = try ListPage(call.query, sort: "principal")
-        let all = try await admin.describeACLs(AccessRule(pattern: nil))
+        // A topic's ACLs include the prefixed and wildcard ones that apply to it.
+        let filter = call.query["topic"].map { AccessRule(.topic, $0, pattern: .match) }
+        let all = try await admin.describeACLs(filter ?? AccessRule(pattern: nil))
         let found = all.filter { page.finds($0.principal ?? "", $0.name ?? "") }
         let rows = try page.cut(
             found,

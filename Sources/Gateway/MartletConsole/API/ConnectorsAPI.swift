@@ -11,10 +11,21 @@ extension ConsoleAPI {
             connector["config"] = try await worker().call("GET", path + "/config")
             return .object(connector)
         }
+        api.json(.post, "connectors") { call in
+            let name = JSONValue.string(try call.body.text("name"))
+            return try await worker().call(
+                "POST", "/connectors", ["name": name, "config": try Self.config(call)])
+        }
         api.json(.post, "connectors/:name/config") { call in
-            let config = try call.body.properties("config").sorted { $0.key < $1.key }
-            let body = JSONObject(config.map { ($0.key, .string($0.value)) })
-            return try await worker().call("PUT", Self.path(call) + "/config", .object(body))
+            try await worker().call("PUT", Self.path(call) + "/config", try Self.config(call))
+        }
+        api.json(.get, "connector-plugins") { _ in
+            ["rows": try await worker().call("GET", "/connector-plugins")]
+        }
+        api.json(.post, "connector-plugins/:plugin/validate") { call in
+            let plugin = PercentEncoding.encode(call.name("plugin"))
+            return try await worker().call(
+                "PUT", "/connector-plugins/\(plugin)/config/validate", try Self.config(call))
         }
         api.json(.post, "connectors/:name/:action") { try await control($0) }
         api.json(.delete, "connectors/:name") { call in
@@ -27,9 +38,16 @@ extension ConsoleAPI {
         guard let connect else {
             throw ConsoleError(
                 501, "no Connect worker is configured for the console",
-                remedy: "Start `martlet gateway` with `--connect URL`.")
+                remedy:
+                    "Set `martlet.connect.enabled=true` on the node, or start `martlet gateway` "
+                    + "with `--connect URL`.")
         }
         return connect
+    }
+
+    private static func config(_ call: ConsoleCall) throws(ConsoleError) -> JSONValue {
+        let config = try call.body.properties("config").sorted { $0.key < $1.key }
+        return .object(JSONObject(config.map { ($0.key, .string($0.value)) }))
     }
 
     private static func path(_ call: ConsoleCall) -> String {
@@ -42,7 +60,7 @@ extension ConsoleAPI {
             try await worker().call("GET", "/connectors?expand=status&expand=info").object ?? [:]
         let found = all.members.filter { page.finds($0.name) && $0.value.object != nil }
         let rows = try page.cut(found, ["name": { $0.name < $1.name }])
-        return .object(
+        var body =
             page.responseBody(rows, of: found.count) { connector in
                 let status = connector.value["status"]
                 let tasks = status?["tasks"]?.array?.compactMap(\.object) ?? []
@@ -53,7 +71,14 @@ extension ConsoleAPI {
                     "tasks": .integer(tasks.count),
                     "failed": .integer(tasks.count { $0["state"]?.string == "FAILED" }),
                 ])
+            }
+        body["failing"] = .integer(
+            found.count { connector in
+                let status = connector.value["status"]
+                let parts = (status?["tasks"]?.array ?? []) + [status?["connector"] ?? .null]
+                return parts.contains { $0["state"] == "FAILED" }
             })
+        return .object(body)
     }
 
     private func control(_ call: ConsoleCall) async throws -> JSONValue {

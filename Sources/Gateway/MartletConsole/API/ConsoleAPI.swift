@@ -1,5 +1,6 @@
 import KafkaText
 import Hummingbird
+import Logging
 import MartletClient
 
 /// The console's backend API, under `/console/api`.
@@ -7,26 +8,32 @@ struct ConsoleAPI: Sendable {
     let clients: ClusterClients
     let snapshots: ClusterSnapshotCache
     let rebalance: RebalanceRun
+    let sampler: TrafficSampler
+    let doctor: DoctorRun
     /// The client for the Connect worker's REST API; nil if no worker is configured.
     let connect: ConnectClient?
-    /// The source of schemas for decoding records; nil if no schema registry is configured.
+    /// The schema registry; nil if none is configured.
     let schemas: SchemaSource?
 
     var admin: Admin { clients.admin }
 
     init(
         _ clients: ClusterClients, connect: ConnectClient?, schemas: SchemaSource?,
-        isAuthenticated: @escaping @Sendable () async -> Bool
+        isAuthenticated: @escaping @Sendable () async -> Bool, log: Logger
     ) {
         self.clients = clients
         self.connect = connect
         self.schemas = schemas
         snapshots = ClusterSnapshotCache(clients.admin, isSecured: clients.isSecured)
         rebalance = RebalanceRun(clients.admin, isAuthenticated: isAuthenticated)
+        sampler = TrafficSampler(clients, snapshots, isAuthenticated: isAuthenticated, log: log)
+        doctor = DoctorRun(clients)
     }
 
     func addRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "cluster") { _ in try await cluster() }
+        addOverviewRoutes(to: api)
+        addSchemaRoutes(to: api)
         addTopicRoutes(to: api)
         addConfigRoutes(to: api)
         addRecordRoutes(to: api)
@@ -40,16 +47,18 @@ struct ConsoleAPI: Sendable {
     /// Returns the cluster summary for the page header and the commands that the page displays.
     private func cluster() async throws -> JSONValue {
         let snapshot = try await snapshots.current()
-        let settings = clients.settings
+        let sizes = snapshot.bytes.values
         return .object([
             "clusterID": .string(snapshot.cluster.clusterID),
-            "bootstrap": .string(settings.bootstrap.map(\.description).joined(separator: ",")),
+            "bootstrap": .string(clients.bootstrap),
             "isSecured": .boolean(clients.isSecured),
+            "hasUsers": .boolean(clients.settings.sasl != nil),
             "connect": .stringOrNull(connect?.url),
             "brokers": .integer(snapshot.cluster.nodes.count { !$0.isFenced }),
             "brokersAway": .integer(snapshot.cluster.nodes.count(where: \.isFenced)),
             "topics": .integer(snapshot.topics.count { !$0.isInternal }),
-            "partitions": .integer(snapshot.topics.reduce(0) { $0 + $1.partitions.count }),
+            "partitions": .integer(snapshot.partitionCount),
+            "bytes": sizes.isEmpty ? .null : .integer(sizes.reduce(0, +)),
             "underReplicated": .integer(snapshot.topics.reduce(0) { $0 + $1.underReplicated }),
             "withoutLeader": .integer(snapshot.topics.reduce(0) { $0 + $1.withoutLeader }),
         ])

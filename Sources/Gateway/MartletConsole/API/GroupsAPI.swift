@@ -6,6 +6,8 @@ import MartletClient
 extension ConsoleAPI {
     /// The maximum number of groups whose lag is queried at once for sorting.
     private static let maxSummaries = 2_000
+    /// The maximum number of a topic's consumers whose time lag is read, with a fetch for each.
+    private static let maxTimeLags = 8
 
     func addGroupRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "groups") { try await groups($0) }
@@ -19,6 +21,7 @@ extension ConsoleAPI {
         }
         api.json(.get, "groups/:group/members") { try await members($0) }
         api.json(.get, "groups/:group/offsets") { try await groupOffsets($0) }
+        api.json(.get, "topics/:topic/consumers") { try await consumers($0) }
         api.json(.post, "groups/:group/plan") { try await plan($0) }
         api.json(.post, "groups/:group/offsets") { try await setOffsets($0) }
     }
@@ -104,7 +107,7 @@ extension ConsoleAPI {
         let listing = try await listing(call.name("group"))
         let view = try await GroupView.find(listing, admin)
         let lag = GroupLag(clients: clients)
-        let all = try await lag.rows(listing, view)
+        let (all, problem) = try await lag.rows(listing, view)
         let found = all.filter { page.finds($0.id.topic) }
         let rows = try page.cut(
             found, ["partition": { $0.id < $1.id }, "lag": { ($0.lag ?? -1) < ($1.lag ?? -1) }])
@@ -117,9 +120,39 @@ extension ConsoleAPI {
                 "age": .integer(ages[row.id]), "member": .stringOrNull(row.member),
             ])
         }
-        responseBody["lag"] = .integer(all.reduce(0) { $0 + ($1.lag ?? 0) })
+        responseBody["lag"] = problem == nil ? .integer(all.compactMap(\.lag).reduce(0, +)) : .null
+        responseBody["problem"] = .stringOrNull(problem)
         responseBody["topics"] = .strings(Set(all.map(\.id.topic)).sorted())
         return .object(responseBody)
+    }
+
+    private func consumers(_ call: ConsoleCall) async throws -> JSONValue {
+        let page = try ListPage(call.query, sort: "id")
+        let lag = GroupLag(clients: clients)
+        let found = try await lag.consumers(of: try await known(call.name("topic")))
+            .filter { page.finds($0.group.id) }
+            .sorted { UTF8Key($0.group.id) < UTF8Key($1.group.id) }
+        let rows = try page.cut(
+            found,
+            [
+                "id": { UTF8Key($0.group.id) < UTF8Key($1.group.id) },
+                "lag": { ($0.lag ?? -1) < ($1.lag ?? -1) },
+            ])
+        let behind = rows.filter { $0.lag ?? 0 > 0 }.sorted { $0.lag ?? 0 > $1.lag ?? 0 }
+        let ages = UTF8Dictionary(
+            try await Array(behind.prefix(Self.maxTimeLags)).concurrentMap { consumer in
+                let worst = consumer.rows.sorted { $0.lag ?? 0 > $1.lag ?? 0 }.prefix(8)
+                return (consumer.group.id, try await lag.ages(worst).values.max())
+            })
+        return .object(
+            page.responseBody(rows, of: found.count) { row in
+                .object([
+                    "id": .string(row.group.id), "type": .string(row.group.type),
+                    "state": .string(row.group.state), "members": .integer(row.members),
+                    "lag": .integer(row.lag), "age": .integer(ages[row.group.id] ?? nil),
+                    "problem": .stringOrNull(row.problem),
+                ])
+            })
     }
 
     // MARK: Updates

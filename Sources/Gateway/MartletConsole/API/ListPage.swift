@@ -1,3 +1,4 @@
+import ConsoleCore
 import KafkaText
 
 /// The requested page of a long list. The server filters, sorts and paginates, so the browser holds

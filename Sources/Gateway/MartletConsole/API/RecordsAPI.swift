@@ -1,3 +1,4 @@
+import ConsoleCore
 import KafkaText
 import Hummingbird
 import KafkaWire
@@ -22,6 +23,19 @@ extension ConsoleAPI {
         api.events("topics/:topic/follow") { try await follow($0) }
     }
 
+    private func formats(_ call: ConsoleCall) async throws -> RecordFormats {
+        try await formats(
+            call.name("topic"), key: call.query["keyFormat"], value: call.query["valueFormat"])
+    }
+
+    private func formats(
+        _ topic: String, key: String?, value: String?
+    ) async throws -> RecordFormats {
+        RecordFormats(
+            topic, key: try .init(key, "keyFormat"), value: try .init(value, "valueFormat"),
+            try await schemaCodecs())
+    }
+
     // MARK: Searching
 
     private func search(_ call: ConsoleCall) async throws -> JSONValue {
@@ -44,8 +58,10 @@ extension ConsoleAPI {
             ranges[try part.number("partition")] = from..<max(from, try part.number("to"))
         }
         if rest.isEmpty { ranges = try await self.ranges(topic, start) }
-        var scan = RecordScan(
-            topic, ranges, filter, try await schemaReader(), isBackward: start.isBackward)
+        let formats = try await formats(
+            topic, key: try call.body.optionalText("keyFormat"),
+            value: try call.body.optionalText("valueFormat"))
+        var scan = RecordScan(topic, ranges, filter, formats, isBackward: start.isBackward)
         let consumer = try clients.consumer(bufferBytes: Self.readerBytes)
         let found: [DisplayedRecord]
         do { found = try await scan.next(limit, RangeReader(consumer: consumer)) } catch {
@@ -131,7 +147,7 @@ extension ConsoleAPI {
         let topic = call.name("topic")
         guard let partition = Int32(call.name("partition")), let offset = Int64(call.name("offset"))
         else { throw ConsoleError(400, "the partition and offset must be integers") }
-        let schemas = try await schemaReader()
+        let formats = try await formats(call)
         let consumer = try clients.consumer(bufferBytes: Self.readerBytes)
         var found: DisplayedRecord?
         let id = TopicPartition(topic: topic, partition: partition)
@@ -141,7 +157,7 @@ extension ConsoleAPI {
                 try await RangeReader(consumer: consumer).read(
                     [id: offset..<offset + 1], until: .now + ClusterClients.timeout
                 ) { record in
-                    found = DisplayedRecord(record, limit: Self.wholeBytes, schemas)
+                    found = DisplayedRecord(record, limit: Self.wholeBytes, formats)
                     return false
                 }
             }
@@ -168,7 +184,7 @@ extension ConsoleAPI {
         let ends = try await offsets(partitions, .latest)
         let starts = try await firsts.merging(ends) { max($0, $1 - Self.overlap) }
         let follower = RecordFollower(
-            clients: clients, starts: starts, filter: filter, schemas: try await schemaReader())
+            clients: clients, starts: starts, filter: filter, formats: try await formats(call))
         return EventSource { try await follower.run($0) }
     }
 

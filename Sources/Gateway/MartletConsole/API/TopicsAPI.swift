@@ -34,9 +34,8 @@ extension ConsoleAPI {
     private func topics(_ call: ConsoleCall) async throws -> JSONValue {
         let page = try ListPage(call.query, sort: "name")
         let showsInternal = call.query["internal"] == "true"
-        let found = try await snapshots.current().topics.filter {
-            (showsInternal || !$0.isInternal) && page.finds($0.name)
-        }
+        let matching = try await snapshots.current().topics.filter { page.finds($0.name) }
+        let found = matching.filter { showsInternal || !$0.isInternal }
         let rows = try page.cut(
             found,
             [
@@ -46,7 +45,9 @@ extension ConsoleAPI {
                 "bytes": { ($0.bytes ?? -1) < ($1.bytes ?? -1) },
                 "rate": { ($0.rate ?? -1) < ($1.rate ?? -1) },
             ])
-        return .object(page.responseBody(rows, of: found.count, Self.row))
+        var body = page.responseBody(rows, of: found.count, Self.row)
+        body["internal"] = .integer(matching.count(where: \.isInternal))
+        return .object(body)
     }
 
     private static func row(_ topic: ClusterSnapshot.Topic) -> JSONValue {
@@ -57,11 +58,12 @@ extension ConsoleAPI {
             "records": .integer(topic.records), "bytes": .integer(topic.bytes),
             "rate": topic.rate.map { .double($0) } ?? .null,
             "underReplicated": .integer(topic.underReplicated),
-            "withoutLeader": .integer(topic.withoutLeader),
+            "withoutLeader": .integer(topic.withoutLeader), "problem": .stringOrNull(topic.problem),
         ])
     }
 
-    private func known(_ name: String) async throws -> ClusterSnapshot.Topic {
+    /// Returns a topic. Throws `ConsoleError` 404 if the user cannot see it.
+    func known(_ name: String) async throws -> ClusterSnapshot.Topic {
         if let topic = try await snapshots.current().topic(name) { return topic }
         // Refresh the cached cluster snapshot: the topic may have been created after it was taken.
         await snapshots.forget()

@@ -32,6 +32,9 @@ final class ClusterClients: Sendable {
         admin = try Admin(administration, logger: log)
     }
 
+    /// The bootstrap servers, as `--bootstrap-server` takes them.
+    var bootstrap: String { settings.bootstrap.map(\.description).joined(separator: ",") }
+
     /// Whether the clients connect with TLS or SASL.
     var isSecured: Bool { settings.tls != nil || settings.sasl != nil }
 

@@ -22,27 +22,49 @@ struct ClusterSnapshot: Sendable {
         }
     }
     struct Topic: Sendable {
+        /// The default names of Kafka Connect's storage topics.
+        private static let connectTopics = ["connect-configs", "connect-offsets", "connect-status"]
+
         let name: String
         let id: KafkaUUID
+        /// Whether the topic belongs to Kafka or, by the convention of a leading underscore or by
+        /// its name, to a service such as the schema registry or Connect.
         let isInternal: Bool
-        var partitions: [Partition]
-        let records: Int64?
-        let rate: Double?
-        let bytes: Int64?
+        /// The partitions, sorted by number.
+        private(set) var partitions: [Partition]
+        private(set) var records: Int64?
+        private(set) var rate: Double?
+        private(set) var bytes: Int64?
+        /// The reason why a leader did not report its offsets, which leaves `records` unknown.
+        private(set) var problem: String?
         let underReplicated: Int
         let withoutLeader: Int
 
-        init(_ topic: TopicDescription, _ partitions: [Partition]) {
+        init(_ topic: TopicDescription) {
             name = topic.name
             id = topic.id
-            isInternal = topic.isInternal
-            self.partitions = partitions
-            records = Self.sum(partitions, \.records)
-            bytes = Self.sum(partitions, \.bytes)
-            let rates = partitions.compactMap(\.rate)
-            rate = rates.isEmpty ? nil : rates.reduce(0, +)
+            isInternal =
+                topic.isInternal || name.hasPrefix("_") || Self.connectTopics.contains(name)
+            partitions = topic.partitions.map {
+                Partition(
+                    number: $0.partition, leader: $0.leader, replicas: $0.replicas,
+                    inSync: $0.inSyncReplicas)
+            }.sorted { $0.number < $1.number }
             underReplicated = partitions.count { $0.isUnderReplicated }
             withoutLeader = partitions.count { $0.leader == nil }
+        }
+
+        /// Updates the figures of each partition, given with its index, and then their sums.
+        /// `update` returns the reason why it could not.
+        mutating func setFigures(_ update: (inout Partition, Int) -> String?) {
+            problem = nil
+            for index in partitions.indices {
+                if let reason = update(&partitions[index], index) { problem = reason }
+            }
+            records = problem == nil ? Self.sum(partitions, \.records) : nil
+            bytes = Self.sum(partitions, \.bytes)
+            let rates = partitions.compactMap(\.rate)
+            rate = rates.isEmpty || problem != nil ? nil : rates.reduce(0, +)
         }
 
         /// Sums a value over the partitions. Returns nil if it is unknown for all of them.
@@ -56,11 +78,22 @@ struct ClusterSnapshot: Sendable {
 
     let cluster: ClusterDescription
     /// The topics, sorted by name.
-    let topics: [Topic]
+    private(set) var topics: [Topic]
     /// The log directories of each broker by path, without their replicas.
-    let disks: [BrokerID: Result<[String: LogDirDescription], ClientError>]
+    private(set) var disks: [BrokerID: Result<[String: LogDirDescription], ClientError>] = [:]
     /// The total size of the replicas on each broker.
-    let bytes: [BrokerID: Int64]
+    private(set) var bytes: [BrokerID: Int64] = [:]
+    /// When the end offsets were requested; nil if the snapshot has no figures.
+    private(set) var measuredAt: ContinuousClock.Instant?
+
+    var partitionCount: Int { topics.reduce(0) { $0 + $1.partitions.count } }
+
+    func partition(_ id: TopicPartition) -> Partition? {
+        guard let partitions = topic(id.topic)?.partitions,
+            partitions.indices.contains(Int(id.partition))
+        else { return nil }
+        return partitions[Int(id.partition)]
+    }
 
     func topic(_ name: String) -> Topic? {
         var (low, high) = (0, topics.count)
@@ -72,81 +105,81 @@ struct ClusterSnapshot: Sendable {
     }
 }
 
-/// The end offsets of all partitions at one instant, used to compute rates.
-struct EndOffsetsSample: Sendable {
-    let time: ContinuousClock.Instant
-    let ends: [TopicPartition: Int64]
-}
-
 extension ClusterSnapshot {
-    /// Takes a snapshot with a few requests per broker, regardless of the number of topics. Omits
-    /// data that the user may not see or that a broker does not report.
+    /// Returns the brokers, and the topics that the user may describe, without figures.
     ///
     /// - Throws: if no broker responds.
-    static func take(
-        _ admin: Admin, since mark: EndOffsetsSample?
-    ) async throws(ClientError) -> (snapshot: ClusterSnapshot, ends: EndOffsetsSample) {
+    static func layout(_ admin: Admin) async throws(ClientError) -> ClusterSnapshot {
         let cluster = try await admin.describeCluster(includingFenced: true)
         let topics = try await admin.describeTopics().values.compactMap { try? $0.get() }
-            .sorted { $0.name < $1.name }
-        let partitions = topics.flatMap { topic in
+        return ClusterSnapshot(
+            cluster: cluster, topics: topics.sorted { $0.name < $1.name }.map(Topic.init))
+    }
+
+    /// Returns the snapshot with offsets and sizes, which take a few requests per broker,
+    /// regardless of the number of topics. Omits sizes that the user may not see.
+    func measured(_ admin: Admin, since mark: LogPositions?) async -> ClusterSnapshot {
+        let ids = topics.flatMap { topic in
             topic.partitions.filter { $0.leader != nil }
-                .map { TopicPartition(topic: topic.name, partition: $0.partition) }
+                .map { TopicPartition(topic: topic.name, partition: $0.number) }
         }
-        async let directories = admin.describeLogDirs(
-            of: cluster.nodes.filter { !$0.isFenced }.map(\.id))
-        async let starts = admin.availableOffsets(partitions, .earliest)
-        let ends = EndOffsetsSample(
-            time: .now, ends: await admin.availableOffsets(partitions, .latest))
-        var found: [BrokerID: Result<[String: LogDirDescription], ClientError>] = [:]
-        do { found = try await directories } catch {
-            for node in cluster.nodes {
-                found[node.id] = .failure(error as? ClientError ?? .closed)
+        let time = ContinuousClock.now
+        async let directories = sizes(admin)
+        async let earliest = admin.availableOffsets(ids, .earliest)
+        let ends = await admin.availableOffsets(ids, .latest)
+        let (starts, sizes) = await (earliest, directories)
+        let seconds = mark.map { (time - $0.time) / .seconds(1) } ?? 0
+        var snapshot = self
+        (snapshot.disks, snapshot.bytes, snapshot.measuredAt) = (sizes.disks, sizes.brokers, time)
+        for (position, topic) in topics.enumerated() {
+            let before = mark?.partitions(of: topic) ?? []
+            snapshot.topics[position].setFigures { part, index in
+                let id = TopicPartition(topic: topic.name, partition: part.number)
+                (part.start, part.end) = (starts.found[id], ends.found[id])
+                part.bytes = part.leader.flatMap { sizes.logs[Sizes.Replica(id: id, broker: $0)] }
+                if seconds > 0, index < before.count, let old = before[index], let end = part.end {
+                    part.rate = Double(max(0, end - old.end)) / seconds
+                }
+                return (ends.failures[id] ?? starts.failures[id]).map { "\(id): \($0)" }
             }
         }
-        let sizes = Sizes(found)
-        let startOffsets = await starts
-        let snapshot = ClusterSnapshot(
-            cluster: cluster,
-            topics: topics.map { topic in
-                Topic(
-                    topic,
-                    topic.partitions.map { part in
-                        let id = TopicPartition(topic: topic.name, partition: part.partition)
-                        return Partition(
-                            number: part.partition, leader: part.leader, replicas: part.replicas,
-                            inSync: part.inSyncReplicas, start: startOffsets[id],
-                            end: ends.ends[id], rate: ends.rate(of: id, since: mark),
-                            bytes: part.leader.flatMap { sizes.logs[id]?[$0] })
-                    })
-            }, disks: sizes.disks, bytes: sizes.brokers)
-        return (snapshot, ends)
+        return snapshot
     }
-}
 
-extension Admin {
-    /// Lists offsets, omitting partitions that no longer exist or whose leaders do not respond.
-    func availableOffsets(
-        _ partitions: [TopicPartition], _ spec: OffsetSpec
-    ) async -> [TopicPartition: Int64] {
-        guard !partitions.isEmpty else { return [:] }
-        let specs = Dictionary(partitions.map { ($0, spec) }, uniquingKeysWith: { $1 })
-        guard let found = try? await listOffsets(specs) else { return [:] }
-        return found.compactMapValues { try? $0.get().offset?.rawValue }
+    private func sizes(_ admin: Admin) async -> Sizes {
+        let brokers = cluster.nodes.filter { !$0.isFenced }.map(\.id)
+        do { return Sizes(try await admin.describeLogDirs(of: brokers)) } catch {
+            return Sizes(Dictionary(brokers.map { ($0, .failure(error)) }) { $1 })
+        }
     }
-}
 
-extension EndOffsetsSample {
-    fileprivate func rate(of id: TopicPartition, since mark: EndOffsetsSample?) -> Double? {
-        guard let mark, let before = mark.ends[id], let now = ends[id] else { return nil }
-        let seconds = (time - mark.time) / .seconds(1)
-        return seconds > 0 ? Double(max(0, now - before)) / seconds : nil
+    /// Returns the snapshot with the figures that `other` has for the same partitions.
+    func withFigures(of other: ClusterSnapshot) -> ClusterSnapshot {
+        var snapshot = self
+        (snapshot.disks, snapshot.bytes) = (other.disks, other.bytes)
+        snapshot.measuredAt = other.measuredAt
+        for (position, topic) in topics.enumerated() {
+            guard let known = other.topic(topic.name), known.id == topic.id else { continue }
+            snapshot.topics[position].setFigures { part, index in
+                guard index < known.partitions.count else { return nil }
+                let old = known.partitions[index]
+                (part.start, part.end) = (old.start, old.end)
+                (part.rate, part.bytes) = (old.rate, old.bytes)
+                return known.problem
+            }
+        }
+        return snapshot
     }
 }
 
 /// Log sizes in bytes, by partition and broker.
 private struct Sizes {
-    var logs: [TopicPartition: [BrokerID: Int64]] = [:]
+    struct Replica: Hashable {
+        let id: TopicPartition
+        let broker: BrokerID
+    }
+
+    var logs: [Replica: Int64] = [:]
     var brokers: [BrokerID: Int64] = [:]
     var disks: [BrokerID: Result<[String: LogDirDescription], ClientError>] = [:]
 
@@ -159,7 +192,7 @@ private struct Sizes {
             for directory in directories.values {
                 for (id, replica) in directory.replicas {
                     brokers[broker, default: 0] += replica.size
-                    if !replica.isFuture { logs[id, default: [:]][broker] = replica.size }
+                    if !replica.isFuture { logs[Replica(id: id, broker: broker)] = replica.size }
                 }
             }
             disks[broker] = .success(

@@ -48,37 +48,66 @@ struct GroupLag: Sendable {
             }
             return await tasks.reduce(into: []) { $0.append($1) }
         }
-        let ends = await admin.availableOffsets(found.flatMap { Array($0.2.keys) }, .latest)
+        let bounds = await bounds(found.map(\.2))
         var summaries = UTF8Dictionary<Summary>()
         for (id, summary, offsets) in found {
             var summary = summary
-            if summary.problem == nil {
-                summary.lag = offsets.reduce(Int64(0)) { sum, committed in
-                    sum + max(0, (ends[committed.key] ?? 0) - max(0, committed.value))
-                }
-            }
+            let (rows, problem) = bounds.rows(offsets)
+            summary.problem = summary.problem ?? problem
+            if summary.problem == nil { summary.lag = rows.compactMap(\.lag).reduce(0, +) }
             summaries[id] = summary
         }
         return summaries
     }
 
+    /// The log start and end offsets of the partitions that some groups read.
+    struct Bounds: Sendable {
+        let starts: ListedOffsets
+        let ends: ListedOffsets
+
+        /// Returns a group's partitions, and the reason why the lag of one is unknown.
+        func rows(_ committed: [TopicPartition: Int64]) -> (rows: [Row], problem: String?) {
+            (committed.map { row($0.key, $0.value, nil) }, problem(committed.keys))
+        }
+
+        func row(_ id: TopicPartition, _ committed: Int64?, _ member: String?) -> Row {
+            let end = starts.failures[id] == nil ? ends.found[id] : nil
+            return Row(
+                id: id, committed: committed, start: starts.found[id], end: end, member: member)
+        }
+
+        func problem(_ ids: some Sequence<TopicPartition>) -> String? {
+            guard !starts.failures.isEmpty || !ends.failures.isEmpty else { return nil }
+            return ids.sorted().lazy.compactMap { id in
+                (ends.failures[id] ?? starts.failures[id]).map { "\(id): \($0)" }
+            }.first
+        }
+    }
+
+    /// Queries the partitions in which the groups have committed offsets.
+    func bounds(_ committed: [[TopicPartition: Int64]]) async -> Bounds {
+        await bounds(of: Array(Set(committed.lazy.flatMap(\.keys))))
+    }
+
+    private func bounds(of ids: [TopicPartition]) async -> Bounds {
+        async let starts = admin.availableOffsets(ids, .earliest)
+        let ends = await admin.availableOffsets(ids, .latest)
+        return Bounds(starts: await starts, ends: ends)
+    }
+
     /// Returns all partitions for which the group has a committed offset or an assignment, sorted
-    /// by name.
-    func rows(_ listing: GroupListing, _ view: GroupView) async throws(ClientError) -> [Row] {
+    /// by name, and the reason why the lag of one is unknown.
+    func rows(
+        _ listing: GroupListing, _ view: GroupView
+    ) async throws(ClientError) -> (rows: [Row], problem: String?) {
         let committed = try await admin.committed(listing)
         var readers: [TopicPartition: String] = [:]
         for member in view.members {
             for id in member.assignment { readers[id] = member.id }
         }
         let ids = Set(committed.keys).union(readers.keys).sorted()
-        async let starts = admin.availableOffsets(ids, .earliest)
-        let ends = await admin.availableOffsets(ids, .latest)
-        let firsts = await starts
-        return ids.map {
-            Row(
-                id: $0, committed: committed[$0], start: firsts[$0], end: ends[$0],
-                member: readers[$0])
-        }
+        let bounds = await bounds(of: ids)
+        return (ids.map { bounds.row($0, committed[$0], readers[$0]) }, bounds.problem(ids))
     }
 
     /// Returns the age in milliseconds of each partition's oldest unread record, by fetching that
@@ -102,6 +131,8 @@ struct GroupLag: Sendable {
             }
         } catch {
             await consumer.close()
+            // Describing a group's offsets does not require the permission to read its topics.
+            if error.kafkaError == .topicAuthorizationFailed { return ages }
             // On a timeout, return the partitions that responded in time.
             guard case .timedOut = error else { throw error }
             return ages

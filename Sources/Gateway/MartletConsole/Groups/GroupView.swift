@@ -110,6 +110,18 @@ struct GroupView: Sendable {
 }
 
 extension Admin {
+    /// Returns a group's offsets, or none if it was deleted or hidden after it was listed.
+    func committedIfExists(
+        _ group: GroupListing
+    ) async throws(ClientError) -> [TopicPartition: Int64] {
+        do { return try await committed(group) } catch {
+            guard [.groupIDNotFound, .groupAuthorizationFailed].contains(error.kafkaError) else {
+                throw error
+            }
+            return [:]
+        }
+    }
+
     /// Returns the next offset that a group will read, for each partition that has one.
     func committed(_ group: GroupListing) async throws(ClientError) -> [TopicPartition: Int64] {
         guard group.type.lowercased() == "share" else {

@@ -2,7 +2,7 @@ import KafkaText
 import MartletClient
 
 /// A record as sent to the page: as text if possible, otherwise as base64, plus the decoded JSON of
-/// data with a schema.
+/// data with a schema or a binary format.
 struct DisplayedRecord: Sendable {
     /// The estimated memory in bytes of a header, not counting its key and value.
     private static let headerOverhead = 128
@@ -18,7 +18,7 @@ struct DisplayedRecord: Sendable {
 
     /// - Parameter limit: the bytes of key, value and each header value that are included; their
     ///   full sizes are reported too. Headers that do not fit are counted in `omittedHeaders`.
-    init(_ record: ConsumerRecord, limit: Int, _ schemas: SchemaReader?) {
+    init(_ record: ConsumerRecord, limit: Int, _ formats: RecordFormats) {
         let all = record.headers
         var headers: [JSONValue] = []
         var headerBytes = 0
@@ -30,8 +30,8 @@ struct DisplayedRecord: Sendable {
             headers.append(
                 .object(["key": .string(header.key), "value": Self.show(header.value, limit, nil)]))
         }
-        let key = Self.show(record.key, limit, schemas)
-        let value = Self.show(record.value, limit, schemas)
+        let key = Self.show(record.key, limit, formats.key(record))
+        let value = Self.show(record.value, limit, formats.value(record))
         let texts = [key, value].flatMap { $0.object?.members ?? [] }.compactMap(\.value.string)
         size = texts.reduce(1024 + 2 * headerBytes) { $0 + $1.utf8.count }
         json = .object([
@@ -44,25 +44,30 @@ struct DisplayedRecord: Sendable {
     }
 
     private static func show(
-        _ bytes: [UInt8]?, _ limit: Int, _ schemas: SchemaReader?
+        _ bytes: [UInt8]?, _ limit: Int, _ data: DecodedData?
     ) -> JSONValue {
         guard let bytes else { return .null }
         var content: JSONObject = ["size": .integer(bytes.count)]
-        if let data = schemas?(bytes) {
+        if let data {
             // Decoding expands data, so allow more JSON if the raw bytes are within the limit.
             let maxBytes = bytes.count <= limit ? limit * Self.decodedFactor : limit
             content["data"] = .string(String(decoding: cut(data.json, maxBytes), as: UTF8.self))
             if data.json.count > maxBytes { content["isDataCut"] = .boolean(true) }
-            content["schema"] = .integer(data.schemaID)
+            content["format"] = .string(data.format)
+            content["schema"] = data.schemaID.map { .integer($0) }
+            content["message"] = data.message.map { .string($0) }
         }
-        if let text = String(validating: cut(bytes, limit), as: UTF8.self),
-            !text.utf8.contains(where: isControl)
-        {
+        if let text = text(cut(bytes, limit)) {
             content["text"] = .string(text)
         } else {
             content["base64"] = .string(Base64.encode(Array(bytes.prefix(limit))))
         }
         return .object(content)
+    }
+
+    /// Returns bytes as a string if they are UTF-8 without control characters.
+    static func text(_ bytes: ArraySlice<UInt8>) -> String? {
+        bytes.contains(where: isControl) ? nil : String(validating: bytes, as: UTF8.self)
     }
 
     /// Truncates UTF-8 to `limit` bytes without splitting a character.

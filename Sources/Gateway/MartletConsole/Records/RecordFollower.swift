@@ -1,3 +1,4 @@
+import ConsoleCore
 import KafkaText
 import MartletClient
 import SharedFetching
@@ -21,7 +22,7 @@ struct RecordFollower: Sendable {
     /// The start offset of each partition.
     let starts: [TopicPartition: Int64]
     let filter: RecordFilter
-    let schemas: SchemaReader?
+    let formats: RecordFormats
 
     func run(_ send: (JSONValue?) async throws -> Void) async throws {
         guard Self.count.add(1, ordering: .relaxed).newValue <= Self.maxCount else {
@@ -55,9 +56,9 @@ struct RecordFollower: Sendable {
             let pause = waiting.isEmpty ? Self.heartbeat : Self.pace
             let left = lastSent + pause - .now
             if left > .zero, let batch = try await consumer.poll(timeout: left) {
-                let found = batch.records.filter { filter.matches($0, schemas) }
+                let found = batch.records.filter { formats.record($0, matches: filter) }
                 waiting += found.suffix(Self.shown).map {
-                    DisplayedRecord($0, limit: RecordScan.shownBytes, schemas)
+                    DisplayedRecord($0, limit: RecordScan.shownBytes, formats)
                 }
                 skipped += max(0, found.count - Self.shown)
                 let surplus = max(0, waiting.count - Self.shown)

@@ -1,3 +1,4 @@
+import ConsoleCore
 import MartletClient
 
 /// Searches partitions for records, newest or oldest first, one chunk at a time.
@@ -32,7 +33,7 @@ struct RecordScan {
 
     let topic: String
     let filter: RecordFilter
-    let schemas: SchemaReader?
+    let formats: RecordFormats
     let isBackward: Bool
     /// The offsets left to search, by partition.
     private(set) var rest: [Int32: Range<Int64>]
@@ -41,11 +42,11 @@ struct RecordScan {
 
     init(
         _ topic: String, _ ranges: [Int32: Range<Int64>], _ filter: RecordFilter,
-        _ schemas: SchemaReader?, isBackward: Bool
+        _ formats: RecordFormats, isBackward: Bool
     ) {
         self.topic = topic
         self.filter = filter
-        self.schemas = schemas
+        self.formats = formats
         self.isBackward = isBackward
         rest = ranges.filter { !$0.value.isEmpty }
     }
@@ -89,7 +90,7 @@ struct RecordScan {
         var keptBytes = 0
         try await reader.read(parts, until: .now + ClusterClients.timeout) { record in
             seen += 1
-            guard filter.matches(record, schemas) else { return true }
+            guard formats.record(record, matches: filter) else { return true }
             let shown = keptBytes < Self.maxKeptBytes ? show(record) : nil
             keptBytes += shown?.size ?? 0
             found[record.partition, default: []].append(
@@ -105,7 +106,7 @@ struct RecordScan {
     }
 
     private func show(_ record: ConsumerRecord) -> DisplayedRecord {
-        DisplayedRecord(record, limit: Self.shownBytes, schemas)
+        DisplayedRecord(record, limit: Self.shownBytes, formats)
     }
 
     /// Returns the records of `matches`, reading those again that were not kept. A record that

@@ -1,12 +1,12 @@
 /// Finds a byte string in time linear in the input (Knuth, Morris and Pratt), ignoring the case
 /// of ASCII letters.
-struct ByteSearch: Sendable, Equatable {
+package struct ByteSearch: Sendable, Equatable {
     private let pattern: [UInt8]
     /// For each prefix of the pattern, the length of its longest proper suffix that is a prefix.
     private let borders: [Int]
 
     /// Prepares a search for `text`.
-    init(for text: some Sequence<UInt8>) {
+    package init(for text: some Sequence<UInt8>) {
         let pattern = text.map(\.lowered)
         var borders = [Int](repeating: 0, count: pattern.count)
         var length = 0
@@ -20,7 +20,7 @@ struct ByteSearch: Sendable, Equatable {
     }
 
     /// Returns whether `bytes` contain the pattern; true for an empty pattern.
-    func isFound(in bytes: Span<UInt8>) -> Bool {
+    package func isFound(in bytes: Span<UInt8>) -> Bool {
         guard !pattern.isEmpty else { return true }
         var length = 0
         for index in bytes.indices {

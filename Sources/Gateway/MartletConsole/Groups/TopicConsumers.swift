@@ -1,0 +1,64 @@
+import KafkaText
+import MartletClient
+
+/// A group that has committed offsets or assigned partitions in one topic.
+struct TopicConsumer: Sendable {
+    let group: GroupListing
+    /// The number of members that have partitions of the topic.
+    let members: Int
+    let rows: [GroupLag.Row]
+    /// The reason why the lag is unknown.
+    let problem: String?
+
+    /// The unread records in the topic; nil if unknown or if nothing is committed.
+    var lag: Int64? {
+        let lags = rows.compactMap(\.lag)
+        return problem != nil || lags.isEmpty ? nil : lags.reduce(0, +)
+    }
+}
+
+extension GroupLag {
+    /// Returns the groups that consume a topic, among those that the user may describe.
+    func consumers(of topic: ClusterSnapshot.Topic) async throws -> [TopicConsumer] {
+        let (admin, name) = (clients.admin, topic.name)
+        let found = try await admin.listGroups().concurrentMap { group in
+            let committed = try await admin.committedIfExists(group).filter { $0.key.topic == name }
+            return (group, committed, try await Self.members(of: group, reading: name, admin))
+        }.filter { !$0.1.isEmpty || $0.2 > 0 }
+        let bounds = await bounds(found.map(\.1))
+        return found.map { group, committed, members in
+            let (rows, problem) = bounds.rows(committed)
+            return TopicConsumer(group: group, members: members, rows: rows, problem: problem)
+        }
+    }
+
+    private static func members(
+        of group: GroupListing, reading topic: String, _ admin: Admin
+    ) async throws(ClientError) -> Int {
+        guard group.state != "Empty" else { return 0 }
+        do {
+            return try await GroupView.find(group, admin).members
+                .count { $0.assignment.contains { $0.topic == topic } }
+        } catch {
+            guard error.kafkaError == .groupIDNotFound else { throw error }
+            return 0
+        }
+    }
+}
+
+extension Array where Element: Sendable {
+    /// Transforms the elements, at most 32 at a time. The results are in no particular order.
+    func concurrentMap<Value: Sendable>(
+        _ transform: @escaping @Sendable (Element) async throws -> Value
+    ) async throws -> [Value] {
+        try await withThrowingTaskGroup(of: Value.self) { tasks in
+            var results: [Value] = []
+            for (index, element) in enumerated() {
+                if index >= 32, let result = try await tasks.next() { results.append(result) }
+                tasks.addTask { try await transform(element) }
+            }
+            for try await result in tasks { results.append(result) }
+            return results
+        }
+    }
+}

@@ -1,0 +1,22 @@
+import KafkaText
+import SchemaLanguages
+import SchemaRegistry
+
+/// Access to the registry for other parts of the same process, such as the console.
+extension RegistryResponder {
+    /// Serves a request of the REST API, and returns the body of the response.
+    package func call(_ request: RegistryRequest) async throws(RegistryError) -> JSONValue {
+        let body = try await decide(request).body ?? Array("null".utf8)
+        do throws(DataError) { return try JSONValue(parsing: body) } catch {
+            throw RegistryError(50001, "The schema registry's response is not JSON: \(error)")
+        }
+    }
+
+    /// Parses the schema that an ID means under `subject`, without waiting for the registry to
+    /// load. The subject's context is searched first, then those that have the subject.
+    package func parsedSchema(
+        _ id: Int32, under subject: String, budget: SchemaBudget
+    ) throws(RegistryError) -> ParsedSchema {
+        try contents.schema(id, budget: budget)
+    }
+}
