@@ -386,6 +386,7 @@ def test_connectors_are_added_paused_and_deleted(browser, server, new_topic, tmp
     page.get_by_role("link", name="Connectors").click()
     expect(page.get_by_text("No connectors yet.")).to_be_visible()
     user.button("Add a connector")
+    user.button("Edit as text")
     user.fill("Configuration", f"name=birds\nconnector.class=FileStreamSource\nfile=in.txt\ntopic={topic}")
     user.confirm("Add")
     page.get_by_role("heading", level=1, name="birds").wait_for()

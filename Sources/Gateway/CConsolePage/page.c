@@ -23,11 +23,17 @@ static const struct {
     {"change.js", (const unsigned char[]){
 #embed "Page/change.js" suffix(, 0)
     }},
+    {"chart.js", (const unsigned char[]){
+#embed "Page/chart.js" suffix(, 0)
+    }},
     {"commands.js", (const unsigned char[]){
 #embed "Page/commands.js" suffix(, 0)
     }},
     {"configs.js", (const unsigned char[]){
 #embed "Page/configs.js" suffix(, 0)
+    }},
+    {"connectorform.js", (const unsigned char[]){
+#embed "Page/connectorform.js" suffix(, 0)
     }},
     {"connectors.js", (const unsigned char[]){
 #embed "Page/connectors.js" suffix(, 0)
@@ -35,8 +41,23 @@ static const struct {
     {"console.css", (const unsigned char[]){
 #embed "Page/console.css" suffix(, 0)
     }},
+    {"consumers.js", (const unsigned char[]){
+#embed "Page/consumers.js" suffix(, 0)
+    }},
+    {"content.js", (const unsigned char[]){
+#embed "Page/content.js" suffix(, 0)
+    }},
+    {"diff.js", (const unsigned char[]){
+#embed "Page/diff.js" suffix(, 0)
+    }},
     {"dom.js", (const unsigned char[]){
 #embed "Page/dom.js" suffix(, 0)
+    }},
+    {"export.js", (const unsigned char[]){
+#embed "Page/export.js" suffix(, 0)
+    }},
+    {"findings.js", (const unsigned char[]){
+#embed "Page/findings.js" suffix(, 0)
     }},
     {"format.js", (const unsigned char[]){
 #embed "Page/format.js" suffix(, 0)
@@ -44,8 +65,14 @@ static const struct {
     {"groups.js", (const unsigned char[]){
 #embed "Page/groups.js" suffix(, 0)
     }},
+    {"headers.js", (const unsigned char[]){
+#embed "Page/headers.js" suffix(, 0)
+    }},
     {"index.html", (const unsigned char[]){
 #embed "Page/index.html" suffix(, 0)
+    }},
+    {"layout.js", (const unsigned char[]){
+#embed "Page/layout.js" suffix(, 0)
     }},
     {"list.js", (const unsigned char[]){
 #embed "Page/list.js" suffix(, 0)
@@ -55,6 +82,12 @@ static const struct {
     }},
     {"martlet.svg", (const unsigned char[]){
 #embed "Page/martlet.svg" suffix(, 0)
+    }},
+    {"overview.js", (const unsigned char[]){
+#embed "Page/overview.js" suffix(, 0)
+    }},
+    {"payload.js", (const unsigned char[]){
+#embed "Page/payload.js" suffix(, 0)
     }},
     {"produce.js", (const unsigned char[]){
 #embed "Page/produce.js" suffix(, 0)
@@ -68,11 +101,20 @@ static const struct {
     {"records.js", (const unsigned char[]){
 #embed "Page/records.js" suffix(, 0)
     }},
+    {"register.js", (const unsigned char[]){
+#embed "Page/register.js" suffix(, 0)
+    }},
     {"resetting.js", (const unsigned char[]){
 #embed "Page/resetting.js" suffix(, 0)
     }},
     {"router.js", (const unsigned char[]){
 #embed "Page/router.js" suffix(, 0)
+    }},
+    {"schemas.js", (const unsigned char[]){
+#embed "Page/schemas.js" suffix(, 0)
+    }},
+    {"subject.js", (const unsigned char[]){
+#embed "Page/subject.js" suffix(, 0)
     }},
     {"tabs.js", (const unsigned char[]){
 #embed "Page/tabs.js" suffix(, 0)
@@ -85,6 +127,18 @@ static const struct {
     }},
     {"topics.js", (const unsigned char[]){
 #embed "Page/topics.js" suffix(, 0)
+    }},
+    {"traffic.js", (const unsigned char[]){
+#embed "Page/traffic.js" suffix(, 0)
+    }},
+    {"tree.js", (const unsigned char[]){
+#embed "Page/tree.js" suffix(, 0)
+    }},
+    {"units.js", (const unsigned char[]){
+#embed "Page/units.js" suffix(, 0)
+    }},
+    {"visible.js", (const unsigned char[]){
+#embed "Page/visible.js" suffix(, 0)
     }},
 };
 

@@ -3,6 +3,7 @@ import { get, post } from './api.js';
 import { list } from './list.js';
 import { change } from './change.js';
 import { command } from './commands.js';
+import { empty } from './layout.js';
 import { tabs } from './tabs.js';
 import { at } from './router.js';
 import { count } from './format.js';
@@ -51,11 +52,13 @@ export async function access(page) {
     );
 }
 
-function rules(page) {
+/** The ACLs of the cluster, or those that apply to one topic. */
+export function rules(page, topic) {
+    const add = (kind) => button('Add an ACL', () => addRule(table, topic), { class: kind });
     const table = list(page, {
         name: 'ACLs',
         sort: 'principal',
-        load: (query, signal) => get(['acls'], query, signal),
+        load: (query, signal) => get(['acls'], { ...query, topic }, signal),
         columns: [
             { title: 'Principal', sort: 'principal', cell: (row) => row.principal },
             {
@@ -79,6 +82,7 @@ function rules(page) {
             { title: 'Host', rank: 2, cell: (row) => (row.host === '*' ? 'any host' : row.host) },
             {
                 title: 'Actions',
+                number: true,
                 cell: (row) =>
                     button('Delete', () => removeRule(row, table), {
                         class: 'quiet',
@@ -87,17 +91,14 @@ function rules(page) {
             },
         ],
         empty: () =>
-            h(
-                'p',
-                null,
-                'No ACLs. ',
-                'Without an authorizer (authorizer.class.name), all operations are allowed.',
+            empty(
+                'access',
+                topic ? 'No ACL applies to this topic.' : 'No ACLs.',
+                'Unless allow.everyone.if.no.acl.found is set, only super users have access. Add an ACL to allow others.',
             ),
+        tools: topic && [add()],
     });
-    return {
-        element: table.element,
-        action: button('Add an ACL', () => addRule(table), { class: 'primary' }),
-    };
+    return { element: table.element, action: add('primary') };
 }
 
 /** The words of `martlet acls` for a rule. */
@@ -116,7 +117,7 @@ function words(rule) {
     ];
 }
 
-function addRule(table) {
+function addRule(table, topic) {
     const principal = h('input', {
         required: true,
         placeholder: 'User:alice',
@@ -136,7 +137,7 @@ function addRule(table) {
             name.disabled = resource.value === 'cluster';
         },
     });
-    const name = h('input', { required: true, placeholder: '* for all' });
+    const name = h('input', { required: true, placeholder: '* for all', value: topic });
     const pattern = select(
         [
             ['literal', 'Literal'],
@@ -225,6 +226,7 @@ function users(page) {
             },
             {
                 title: 'Actions',
+                number: true,
                 cell: (row) => [
                     button('New password', () => setPassword(table, row.name), {
                         class: 'quiet',
@@ -241,11 +243,10 @@ function users(page) {
             },
         ],
         empty: () =>
-            h(
-                'p',
-                null,
-                'No SCRAM credentials. ',
-                'Users can still authenticate with a certificate, a token or a JAAS configuration.',
+            empty(
+                'access',
+                'No SCRAM credentials.',
+                'Add a user to let it authenticate with a password. Users can also authenticate with a certificate, a token or a JAAS configuration.',
             ),
     });
     return {

@@ -9,8 +9,12 @@ let lastID = 0;
  * - `command()` gives the command's text, or null where there is none.
  * - `submit()` does it; what it throws is shown, and the dialog stays.
  * - `done`: what is said when it was done. `then(result)` is called after it.
+ * - `isWide`: for a dialog with an editor or a long form.
+ *
+ * @param {Record<string, any>} options
  */
-export function change({ title, fields = [], command, submit, action, done, then, isDangerous }) {
+export function change(options) {
+    const { title, fields = [], command, submit, action, done, then, isDangerous, isWide } = options;
     const id = `dialog-${++lastID}`;
     const text = h('code', { tabindex: 0, 'aria-label': 'Command' });
     const line = h(
@@ -40,7 +44,11 @@ export function change({ title, fields = [], command, submit, action, done, then
             confirm,
         ),
     );
-    const dialog = h('dialog', { 'aria-labelledby': id, onclose: () => dialog.remove() }, form);
+    const dialog = h(
+        'dialog',
+        { 'aria-labelledby': id, class: isWide && 'large', onclose: () => dialog.remove() },
+        form,
+    );
 
     function update() {
         const known = command?.();
@@ -66,6 +74,7 @@ export function change({ title, fields = [], command, submit, action, done, then
             then?.(result);
         } catch (error) {
             fill(problem, failure(error));
+            if (!form.querySelector('[aria-invalid=true]')) problem.scrollIntoView({ block: 'nearest' });
         } finally {
             confirm.disabled = false;
         }

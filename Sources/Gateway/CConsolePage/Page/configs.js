@@ -2,6 +2,7 @@ import { h, fill, button, field, prose } from './dom.js';
 import { get, post } from './api.js';
 import { change } from './change.js';
 import { command, setting } from './commands.js';
+import { fromUnits, inUnits, unitExamples } from './units.js';
 import { count } from './format.js';
 
 /** How `martlet configs` names what has configs. */
@@ -43,6 +44,7 @@ export async function configs(page, kind, name) {
                 (row.name.includes(wanted) ||
                     (row.documentation ?? '').toLowerCase().includes(wanted)),
         );
+        found.sort((a, b) => b.isOwn - a.isOwn);
         fill(
             body,
             found.length
@@ -53,7 +55,9 @@ export async function configs(page, kind, name) {
                       h(
                           'td',
                           { colspan: 3, class: 'state' },
-                          own.checked
+                          !rows.length
+                              ? 'Nothing is set here. Set a default with martlet configs --entity-default, or open a broker to change its own keys.'
+                              : own.checked
                               ? 'No overrides: all values are inherited.'
                               : 'No matching keys.',
                       ),
@@ -63,9 +67,10 @@ export async function configs(page, kind, name) {
     }
 
     function line(row) {
+        const readable = inUnits(row.name, row.value);
         return h(
             'tr',
-            null,
+            { class: row.isOwn && 'overridden' },
             h(
                 'th',
                 { scope: 'row' },
@@ -77,7 +82,14 @@ export async function configs(page, kind, name) {
                 { class: 'value' },
                 row.isSensitive
                     ? 'hidden'
-                    : h('code', null, row.value === '' ? '(empty)' : (row.value ?? '–')),
+                    : [
+                          readable && h('strong', null, `${readable} `),
+                          h(
+                              'code',
+                              { class: readable && 'hint' },
+                              row.value === '' ? '(empty)' : (row.value ?? '–'),
+                          ),
+                      ],
                 h(
                     'p',
                     { class: 'hint' },
@@ -111,6 +123,14 @@ export async function configs(page, kind, name) {
             spellcheck: 'false',
             autofocus: true,
         });
+        const wanted = () => fromUnits(row.name, value.value);
+        const meaning = h('p', { class: 'hint', role: 'status' });
+        const explain = () => {
+            const readable = inUnits(row.name, wanted());
+            fill(meaning, readable && `${wanted()} is ${readable}. `, unitExamples(row.name));
+        };
+        value.addEventListener('input', explain);
+        explain();
         const reset = h('input', {
             type: 'checkbox',
             onchange: () => {
@@ -134,6 +154,7 @@ export async function configs(page, kind, name) {
             fields: [
                 h('p', null, prose(row.documentation)),
                 field('Value', value, rules),
+                unitExamples(row.name) && meaning,
                 row.isOwn &&
                     h(
                         'label',
@@ -153,13 +174,13 @@ export async function configs(page, kind, name) {
                         ? ['--delete-config', row.name]
                         : [
                               '--add-config',
-                              setting(row.name, row.isSensitive ? 'SECRET' : value.value),
+                              setting(row.name, row.isSensitive ? 'SECRET' : wanted()),
                           ],
                 ),
             submit: () =>
                 post(
                     ['configs', kind, name],
-                    reset.checked ? { reset: [row.name] } : { set: { [row.name]: value.value } },
+                    reset.checked ? { reset: [row.name] } : { set: { [row.name]: wanted() } },
                 ),
         });
     }

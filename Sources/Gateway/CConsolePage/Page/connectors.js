@@ -1,34 +1,35 @@
-import { h, button, field } from './dom.js';
+import { h, button } from './dom.js';
 import { get, post, remove } from './api.js';
 import { list } from './list.js';
 import { change } from './change.js';
 import { connectCommand } from './commands.js';
 import { at, go } from './router.js';
-import { parse } from './topics.js';
-import { count } from './format.js';
+import { configure } from './connectorform.js';
+import { empty } from './layout.js';
+import { count, counted } from './format.js';
 
 const kinds = { RUNNING: 'good', FAILED: 'bad', PAUSED: 'warn', STOPPED: 'warn' };
 const state = (name) => h('span', { class: `badge ${kinds[name] ?? ''}` }, name ?? 'unknown');
+/** A connector can be RUNNING while its tasks have failed. */
+const overall = (name, failed, tasks) =>
+    failed > 0 && name !== 'FAILED'
+        ? h('span', { class: 'badge bad' }, `${failed} of ${counted(tasks, 'task')} failed`)
+        : state(name);
 
 /** All connectors of the worker. */
 export async function connectors(page) {
     page.title('Connectors');
-    const create = () =>
-        configure(
-            '',
-            {
-                name: '',
-                'connector.class': 'FileStreamSource',
-                file: '',
-                topic: '',
-            },
-            (name) => go(at('connectors', name)),
-        );
+    const create = () => configure(null, (name) => go(at('connectors', name)));
+    const add = button('Add a connector', create, { class: 'primary', hidden: true });
     const table = list(page, {
         name: 'connectors',
         sort: 'name',
         every: 5000,
-        load: (query, signal) => get(['connectors'], query, signal),
+        async load(query, signal) {
+            const result = await get(['connectors'], query, signal);
+            add.hidden = false;
+            return result;
+        },
         columns: [
             {
                 title: 'Connector',
@@ -38,28 +39,19 @@ export async function connectors(page) {
             },
             { title: 'Type', rank: 2, cell: (row) => row.type },
             { title: 'Class', rank: 3, cell: (row) => row.class?.split('.').at(-1) },
-            {
-                title: 'Tasks',
-                number: true,
-                cell: (row) => [
-                    count(row.tasks),
-                    row.failed > 0 && h('span', { class: 'badge bad' }, `${row.failed} failed`),
-                ],
-            },
-            { title: 'State', cell: (row) => state(row.state) },
+            { title: 'State', cell: (row) => overall(row.state, row.failed, row.tasks) },
+            { title: 'Tasks', number: true, rank: 2, cell: (row) => count(row.tasks) },
         ],
-        empty: () => [
-            h('p', null, 'No connectors yet.'),
-            button('Add a connector', create, { class: 'primary' }),
-        ],
+        empty: () =>
+            empty(
+                'connectors',
+                'No connectors yet.',
+                'A source copies data from another system into a topic, and a sink copies a topic out.',
+                button('Add a connector', create, { class: 'primary' }),
+            ),
     });
     page.show(
-        h(
-            'div',
-            { class: 'head' },
-            h('h1', null, 'Connectors'),
-            button('Add a connector', create, { class: 'primary' }),
-        ),
+        h('div', { class: 'head' }, h('h1', null, 'Connectors'), add),
         table.element,
     );
 }
@@ -69,6 +61,13 @@ export async function connector(page) {
     const { name } = page;
     page.title(name);
     const found = await get(['connectors', name], {}, page.signal);
+    const failed = found.tasks.filter((task) => task.state === 'FAILED').length;
+    page.every(2000, async () => {
+        // If the request fails, loading the page again reports why.
+        const now = await get(['connectors', name], {}, page.signal).catch(() => null);
+        const isBusy = page.signal.aborted || document.querySelector('dialog[open]');
+        if (!isBusy && JSON.stringify(now) !== JSON.stringify(found)) page.again();
+    });
     const act = (action, text, path, method) =>
         button(text, () =>
             change({
@@ -93,7 +92,7 @@ export async function connector(page) {
                 h(
                     'p',
                     { class: 'facts' },
-                    state(found.connector.state),
+                    overall(found.connector.state, failed, found.tasks.length),
                     h('span', null, found.type),
                     h('span', null, found.connector.worker_id),
                 ),
@@ -149,7 +148,7 @@ export async function connector(page) {
             'div',
             { class: 'head' },
             h('h2', null, 'Configuration'),
-            button('Change', () => configure(name, found.config, page.again)),
+            button('Change', () => configure({ ...found.config, name }, page.again)),
         ),
         h(
             'div',
@@ -179,36 +178,6 @@ export async function connector(page) {
             ),
         ),
     );
-}
-
-/** Asks for the whole configuration of a connector; a new one is made by it. */
-function configure(known, config, then) {
-    const text = h('textarea', {
-        rows: 12,
-        spellcheck: 'false',
-        autofocus: true,
-        value: Object.entries(config)
-            .map(([key, value]) => `${key}=${value}`)
-            .join('\n'),
-    });
-    const parsed = () => parse(text.value);
-    const name = () => known || parsed().name || 'NAME';
-    change({
-        title: known ? `Change ${known}` : 'Add a connector',
-        action: known ? 'Save' : 'Add',
-        then: () => then(name()),
-        done: () => (known ? `${known} was changed.` : `${name()} was added.`),
-        fields: [
-            field(
-                'Configuration',
-                text,
-                'One key=value per line, as in a connector’s properties file.',
-            ),
-        ],
-        command: () =>
-            connectCommand('PUT', `/connectors/${encodeURIComponent(name())}/config`, parsed()),
-        submit: () => post(['connectors', name(), 'config'], { config: parsed() }),
-    });
 }
 
 function drop(name) {

@@ -1,6 +1,8 @@
 // The only way in which the console makes elements: whatever comes from the cluster becomes a text
 // node or an attribute, never markup.
 
+import { hasHidden, visible } from './visible.js';
+
 /**
  * Makes an element. Properties that begin with `on` are listeners, `true` is an attribute without a
  * value, and what is null or false is left out, among the children too.
@@ -13,14 +15,15 @@ export function h(tag, properties, ...children) {
         else if (name === 'value') element.value = value;
         else element.setAttribute(name, value === true ? '' : value);
     }
-    element.append(...parts(children));
+    for (const child of parts(children)) element.append(child);
     return element;
 }
 
 function parts(children) {
     return children
         .flat(Infinity)
-        .filter((child) => child !== null && child !== undefined && child !== false);
+        .filter((child) => child !== null && child !== undefined && child !== false)
+        .flatMap((child) => (typeof child === 'string' && hasHidden(child) ? visible(child) : child));
 }
 
 /** Puts other children in the place of an element's own. */
@@ -50,7 +53,10 @@ export function select(choices, chosen, properties) {
 }
 
 export function button(text, onclick, properties) {
-    return h('button', { type: 'button', onclick, ...properties }, text);
+    // A dialog may have to load something before it opens.
+    const run = (event) =>
+        Promise.resolve(onclick(event)).catch((error) => notify(sentence(error.message)));
+    return h('button', { type: 'button', onclick: run, ...properties }, text);
 }
 
 /** Text that can be taken along with one click. */
@@ -101,8 +107,8 @@ export function failure(error, retry) {
         return h(
             'div',
             { class: 'state' },
-            h('p', null, sentence(error.message)),
-            error.remedy && h('p', { class: 'hint' }, error.remedy),
+            h('p', { class: 'title' }, sentence(error.message)),
+            error.remedy && h('p', null, prose(error.remedy)),
         );
     }
     return h(

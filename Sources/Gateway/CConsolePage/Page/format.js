@@ -90,7 +90,7 @@ export function json(text) {
         return null;
     }
     let [out, depth] = ['', 0];
-    const line = () => `\n${'  '.repeat(depth)}`;
+    const line = () => `\n${'  '.repeat(Math.min(depth, 100))}`;
     for (const [token] of text.matchAll(
         /"(?:[^"\\]|\\.)*"|[[{]\s*[\]}]|[[\]{},:]|[^\s[\]{},:"]+/g,
     )) {

@@ -5,6 +5,8 @@ import { change } from './change.js';
 import { command } from './commands.js';
 import { configs } from './configs.js';
 import { reset } from './resetting.js';
+import { empty } from './layout.js';
+import { traffic } from './traffic.js';
 import { tabs } from './tabs.js';
 import { at, go } from './router.js';
 import { count, counted, duration, unknown } from './format.js';
@@ -55,29 +57,28 @@ export async function groups(page) {
                 rank: 3,
                 cell: (row) => count(row.members),
             },
-            {
-                title: 'Lag',
-                sort: 'lag',
-                number: true,
-                cell: (row) =>
-                    row.problem
-                        ? h('span', { class: 'badge warn', title: row.problem }, 'unknown')
-                        : count(row.lag),
-            },
+            { title: 'Lag', sort: 'lag', number: true, cell: lag },
         ],
         empty: () =>
-            h(
-                'p',
-                null,
-                'No groups that you are authorized to describe. ',
-                'A group appears once a consumer with a group.id has connected.',
+            empty(
+                'groups',
+                'No groups that you are authorized to describe.',
+                'A group appears once a consumer with a group.id has connected, for example:',
+                h(
+                    'p',
+                    null,
+                    h('code', null, command('console-consumer', '--topic', 'TOPIC', '--group', 'my-group')),
+                ),
             ),
         tools: [type],
     });
     page.show(h('div', { class: 'head' }, h('h1', null, 'Groups')), table.element);
 }
 
-const state = (name) =>
+export const lag = (row) =>
+    row.problem ? h('span', { class: 'badge warn', title: row.problem }, 'unknown') : count(row.lag);
+
+export const state = (name) =>
     h('span', { class: `badge ${{ Stable: 'good', Dead: 'bad' }[name] ?? ''}` }, name || 'unknown');
 
 /** One group: where it is, who its members are, and for Streams its topology. */
@@ -88,6 +89,7 @@ export async function group(page) {
     const isStreams = found.type === 'Streams';
     const parts = {
         offsets: () => offsets(page, found),
+        charts: () => traffic(page, { group: name }),
         members: () => members(page, found),
         topology: () => topology(found),
         config: () => configs(page, 'groups', name),
@@ -129,6 +131,7 @@ export async function group(page) {
             part,
             [
                 ['offsets', 'Offsets', at('groups', name)],
+                ['charts', 'Charts', at('groups', name, 'charts')],
                 ['members', 'Members', at('groups', name, 'members')],
                 isStreams && ['topology', 'Topology', at('groups', name, 'topology')],
                 found.type !== 'Classic' && [
@@ -160,6 +163,7 @@ function offsets(page, found) {
                     h('strong', null, count(answer.lag)),
                     answer.lag === 1 ? ' record behind' : ' records behind',
                 ),
+                answer.problem && h('span', { class: 'failed' }, answer.problem),
                 oldest > 0 &&
                     h(
                         'span',
@@ -230,7 +234,7 @@ function members(page, found) {
                 cell: (row) => (row.instance ? `${row.instance} (${row.id})` : row.id),
             },
         ],
-        empty: () => h('p', null, 'The group has no members.'),
+        empty: () => h('p', null, 'The group has no members. Start a consumer with its group.id to add one.'),
     }).element;
 }
 

@@ -6,6 +6,12 @@ const pageSize = 100;
 const margin = 10;
 
 /**
+ * @template Row
+ * @typedef {{title: string, cell: (row: Row) => unknown, sort?: string, number?: boolean,
+ *     rank?: number, wide?: boolean}} Column
+ */
+
+/**
  * A table of any length. The server searches, sorts and cuts; rows are fetched and drawn as far as
  * they are seen.
  *
@@ -164,7 +170,8 @@ class List {
             else head.removeAttribute('aria-sort');
         });
         this.#input.hidden = !this.#total && !search;
-        fill(this.#summary, `${count(this.#total)} ${search ? 'found' : 'total'}`);
+        const summary = `${count(this.#total)} ${search ? 'found' : 'total'}`;
+        fill(this.#summary, (this.#total > 0 || search) && summary);
         if (!this.#total) {
             const reason = search
                 ? h('p', null, `No names contain “${search}”.`)

@@ -3,6 +3,10 @@ import { at, start } from './router.js';
 import { get } from './api.js';
 import { setCluster } from './commands.js';
 import { counted } from './format.js';
+import { icon } from './layout.js';
+import { overview, problems } from './overview.js';
+import { schemas, schemaByID } from './schemas.js';
+import { subject } from './subject.js';
 import { topics } from './topics.js';
 import { topic } from './topic.js';
 import { groups, group } from './groups.js';
@@ -12,7 +16,8 @@ import { connectors, connector } from './connectors.js';
 
 /** Each page with its address; a part that begins with a colon is any text. */
 const routes = [
-    ['/console', topics],
+    ['/console', overview],
+    ['/console/overview', overview],
     ['/console/topics', topics],
     ['/console/topics/:name', topic],
     ['/console/topics/:name/:part', topic],
@@ -20,6 +25,10 @@ const routes = [
     ['/console/groups', groups],
     ['/console/groups/:name', group],
     ['/console/groups/:name/:part', group],
+    ['/console/schemas', schemas],
+    ['/console/schemas/:name', subject],
+    ['/console/schemas/:name/:part', subject],
+    ['/console/schema-ids/:name', schemaByID],
     ['/console/brokers', brokers],
     ['/console/brokers/:name', broker],
     ['/console/access', access],
@@ -28,11 +37,13 @@ const routes = [
     ['/console/connectors/:name', connector],
 ];
 const links = [
+    ['overview', 'Overview'],
     ['topics', 'Topics'],
     ['groups', 'Groups'],
+    ['schemas', 'Schemas'],
+    ['connectors', 'Connectors'],
     ['brokers', 'Brokers'],
     ['access', 'Access'],
-    ['connectors', 'Connectors'],
 ];
 
 // Colours: the system's, until the user wants others.
@@ -68,18 +79,11 @@ async function watchCluster() {
     try {
         const cluster = await get(['cluster']);
         setCluster(cluster);
-        document.querySelector('#nav a[data-section=connectors]').hidden = !cluster.connect;
-        const problems = [
-            cluster.brokersAway && `${counted(cluster.brokersAway, 'broker')} offline`,
-            cluster.withoutLeader &&
-                `${counted(cluster.withoutLeader, 'partition')} without a leader`,
-            cluster.underReplicated &&
-                `${counted(cluster.underReplicated, 'partition')} under-replicated`,
-        ].filter(Boolean);
+        const found = problems(cluster);
         fill(
             place,
-            problems.length
-                ? h('span', { class: 'badge bad' }, problems.join(', '))
+            found.length
+                ? h('span', { class: 'badge bad' }, found.join(', '))
                 : [
                       counted(cluster.brokers, 'broker'),
                       counted(cluster.partitions, 'partition'),
@@ -95,7 +99,7 @@ async function watchCluster() {
 fill(
     document.getElementById('nav'),
     links.map(([name, text]) =>
-        h('a', { href: at(name), 'data-section': name, hidden: name === 'connectors' }, text),
+        h('a', { href: at(name), 'data-section': name }, icon(name), text),
     ),
 );
 showTheme();

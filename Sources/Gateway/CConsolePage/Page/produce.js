@@ -1,94 +1,89 @@
 import { h, field } from './dom.js';
-import { post } from './api.js';
+import { get, post } from './api.js';
 import { change } from './change.js';
-import { command, quote } from './commands.js';
-import { raw } from './format.js';
-
-const prefix = 'base64:';
-
-/** Bytes as a field has them: text, or base64 where a field would not keep them. */
-function written(content) {
-    if (!content) return '';
-    if (content.text !== undefined && !content.text.includes('\r')) return content.text;
-    return prefix + btoa(String.fromCharCode(...raw(content)));
-}
-
-/** The reverse, as the server wants it. */
-const read = (text) =>
-    text.startsWith(prefix) ? { base64: text.slice(prefix.length).trim() } : { text };
+import { clusterID, command, gatewayCommand, quote } from './commands.js';
+import { base64Of } from './content.js';
+import { headerLines, parseHeaders } from './headers.js';
+import { payload } from './payload.js';
 
 /** Asks for a record and sends it. `like` is one that is to be sent again, changed or not. */
-export function produce(topic, like, then) {
-    const value = h('textarea', {
-        rows: 7,
-        spellcheck: 'false',
-        value: written(like?.value),
-        autofocus: true,
+export async function produce(topic, like, then) {
+    const subjects = await get(['topics', topic, 'subjects']);
+    let dialog;
+    const [key, value] = await Promise.all(
+        ['Key', 'Value'].map((name) =>
+            payload({
+                name,
+                subject: `${topic}-${name.toLowerCase()}`,
+                hasSubject: Boolean(subjects[name.toLowerCase()]),
+                original: like?.[name.toLowerCase()],
+                changed: () => dialog?.update(),
+            }),
+        ),
+    );
+    const partition = h('input', {
+        type: 'number',
+        min: 0,
+        placeholder: 'by key',
+        value: like?.partition,
     });
-    const key = h('input', { value: written(like?.key), spellcheck: 'false', autocomplete: 'off' });
-    const partition = h('input', { type: 'number', min: 0, placeholder: 'by key' });
     const headers = h('textarea', {
         rows: 2,
         spellcheck: 'false',
         placeholder: 'source: web',
-        value: (like?.headers ?? [])
-            .map((header) => header.key + (header.value ? `: ${written(header.value)}` : ''))
-            .join('\n'),
+        value: headerLines(like?.headers ?? []),
     });
-    const isTombstone = h('input', {
-        type: 'checkbox',
-        checked: Boolean(like) && !like.value,
-        onchange: () => show(),
-    });
-    const show = () => {
-        value.disabled = isTombstone.checked;
-    };
-    show();
-    const record = () => ({
-        key: key.value ? read(key.value) : null,
-        value: isTombstone.checked ? null : read(value.value),
-        headers: headers.value
-            .split('\n')
-            .filter((line) => line.trim())
-            .map(header),
+    const record = (key, value) => ({
+        key,
+        value,
+        headers: parseHeaders(headers.value),
         partition: partition.value ? Number(partition.value) : null,
     });
-    change({
+    dialog = change({
         title: `Produce a record to ${topic}`,
         action: 'Produce',
+        isWide: true,
         then,
         done: (place) =>
             `Written to partition ${place.partition} at offset ${place.offset ?? 'unknown'}.`,
         fields: [
-            field(
-                'Value',
-                value,
-                `Enter text, or ${prefix} followed by Base64 for binary data. The same applies to keys and headers.`,
-            ),
-            h(
-                'label',
-                { class: 'check' },
-                isTombstone,
-                'Null value (a tombstone, which deletes the key in a compacted topic)',
-            ),
             h(
                 'div',
-                { class: 'fields' },
-                field('Key', key, 'Leave empty for a null key.'),
-                field('Partition', partition),
+                { class: 'columns' },
+                value.element,
+                h(
+                    'div',
+                    { class: 'payload' },
+                    key.element,
+                    field(
+                        'Headers',
+                        headers,
+                        'One name: value per line. Either may be a JSON string, and a binary value is base64: followed by Base64.',
+                    ),
+                    field('Partition', partition),
+                ),
             ),
-            field('Headers', headers, 'One name: value per line.'),
         ],
-        command: () => line(topic, record()),
-        submit: () => post(['topics', topic, 'records'], record()),
+        command() {
+            const known = record(key.known(), value.known());
+            if (known.key === undefined || known.value === undefined) return null;
+            const text = line(topic, known) ?? request(topic, known);
+            return text.length < 50_000 ? text : null;
+        },
+        submit: async () =>
+            post(['topics', topic, 'records'], record(await key.content(), await value.content())),
     });
 }
 
-/** `name: value`, or a name alone for a header without a value. */
-function header(text) {
-    const colon = text.indexOf(':');
-    if (colon < 0) return { key: text.trim(), value: null };
-    return { key: text.slice(0, colon).trim(), value: read(text.slice(colon + 1).trim()) };
+/** The request to the REST API, which takes any bytes. */
+function request(topic, { key, value, headers, partition }) {
+    const data = (content) => (content ? { type: 'BINARY', data: base64Of(content) } : undefined);
+    return gatewayCommand('POST', ['v3', 'clusters', clusterID(), 'topics', topic, 'records'], {
+        partition_id: partition ?? undefined,
+        key: data(key),
+        value: data(value),
+        headers: headers.map((one) => ({ name: one.key, value: data(one.value)?.data })),
+    });
 }
 
 /** Nothing where `console-producer`, which reads lines of text, cannot do the same. */
@@ -106,7 +101,8 @@ function line(topic, { key, value, headers, partition }) {
     parts.push(value ? value.text : 'NULL');
     if (!value) properties.push('null.marker=NULL');
     const isText =
-        parts.every((part) => part !== undefined && !/[\n\t]/.test(part)) &&
+        parts.every((part) => part !== undefined && !/[\n\r\t]/.test(part)) &&
+        (value || ![key, ...headers.map((one) => one.value)].some((one) => one?.text === 'NULL')) &&
         headers.every(
             (one) => one.value?.text !== undefined && !/[,:]/.test(one.key + one.value.text),
         );

@@ -1,6 +1,8 @@
 import { h, fill, button, copyButton, failure, field, select } from './dom.js';
 import { get } from './api.js';
 import { produce } from './produce.js';
+import { isCut, lacksBytes, textOf } from './content.js';
+import { coloured, isJSON, tree } from './tree.js';
 import { at } from './router.js';
 import { bytes, count, hex, json, raw, time, unknown } from './format.js';
 
@@ -15,7 +17,7 @@ const heads = [
     ['Partition', 'rank2 number'],
     ['Offset', 'number'],
     ['Time', 'rank2'],
-    ['Key', null],
+    ['Key', 'key'],
     ['Value', 'wide'],
 ];
 
@@ -26,7 +28,7 @@ export class RecordTable {
     #body = h('tbody');
     #rows = new Map();
 
-    /** `form()` says how keys and values are shown. */
+    /** `form()` says how keys and values are shown: `as`, `keyFormat` and `valueFormat`. */
     constructor(topic, form) {
         this.#topic = topic;
         this.#form = form;
@@ -117,8 +119,8 @@ class RecordRow {
             h('td', { class: 'rank2 number' }, record.partition),
             h('th', { class: 'number', scope: 'row' }, this.#toggle),
             h('td', { class: 'rank2' }, time(record.timestamp)),
-            h('td', { class: 'data' }, preview(record.key, form, 60)),
-            h('td', { class: 'data wide' }, preview(record.value, form, 300)),
+            h('td', { class: 'data key' }, preview(record.key, form.as, 80)),
+            h('td', { class: 'data wide' }, preview(record.value, form.as, 300)),
         );
     }
 
@@ -146,43 +148,40 @@ class RecordRow {
 /** The beginning of a key or value, on one line. */
 function preview(content, form, most) {
     if (!content) return h('span', { class: 'none' }, 'null');
-    const text = content.data ?? content.text;
+    const text = content.data ?? textOf(content);
     if (form === 'hex' || text === undefined) {
         return [...raw(content).subarray(0, most / 3)]
             .map((byte) => byte.toString(16).padStart(2, '0'))
             .join(' ');
     }
     if (text === '') return h('span', { class: 'none' }, 'empty');
-    return text.slice(0, most).replace(/\s+/g, ' ');
+    const start = text.slice(0, most).replace(/[ \t\n]+/g, ' ');
+    const isData = content.data !== undefined || /^ ?[[{] ?["[{\d]/.test(start);
+    return form === 'auto' && isData ? coloured(start) : start;
 }
 
 /** All of a record; of a long one the beginning, until the rest is asked for. */
 function details(topic, record, form) {
     const holder = h('div', { class: 'record' });
-    const contents = [record.key, record.value, ...record.headers.map(({ value }) => value)];
-    const isCut =
-        record.omittedHeaders > 0 ||
-        contents.some(
-            (content) => content && (content.isDataCut || raw(content).length < content.size),
-        );
     /** Does something with the whole record. */
     const whole = (action) => async () => {
         try {
             const path = ['topics', topic, 'records', record.partition, record.offset];
-            action(isCut ? await get(path) : record);
+            const { keyFormat, valueFormat } = form;
+            await action(isCut(record) ? await get(path, { keyFormat, valueFormat }) : record);
         } catch (error) {
             holder.prepend(failure(error));
         }
     };
+    const again = (all) => {
+        if (lacksBytes(all)) throw new Error('a record larger than 4 MiB cannot be produced again');
+        return produce(topic, all);
+    };
     return fill(
         holder,
         parts(topic, record, form, [
-            button(
-                'Produce again',
-                whole((all) => produce(topic, all)),
-                { class: 'quiet' },
-            ),
-            isCut &&
+            button('Produce again', whole(again), { class: 'quiet' }),
+            isCut(record) &&
                 button(
                     'Load all bytes',
                     whole((all) => fill(holder, parts(topic, all, form))),
@@ -204,13 +203,17 @@ function parts(topic, record, form, actions) {
             ),
             h(
                 'a',
-                { href: at('topics', topic, 'records', record.partition, record.offset) },
+                {
+                    href:
+                        at('topics', topic, 'records', record.partition, record.offset) +
+                        decoding(form),
+                },
                 'Link to this record',
             ),
             actions,
         ),
-        part('Key', record.key, form),
-        part('Value', record.value, form),
+        part(topic, 'Key', record.key, form.as),
+        part(topic, 'Value', record.value, form.as),
         record.headers.length > 0 &&
             h(
                 'section',
@@ -221,7 +224,7 @@ function parts(topic, record, form, actions) {
                     { class: 'headers' },
                     record.headers.map(({ key, value }) => [
                         h('dt', null, key),
-                        h('dd', null, h('code', null, display(value, form))),
+                        h('dd', null, h('code', null, display(value, form.as))),
                     ]),
                 ),
             ),
@@ -230,8 +233,17 @@ function parts(topic, record, form, actions) {
     ];
 }
 
-function part(name, content, form) {
+/** The query that keeps the chosen formats in a link. */
+function decoding({ keyFormat, valueFormat }) {
+    const chosen = Object.entries({ keyFormat, valueFormat }).filter(([, one]) => one !== 'auto');
+    return chosen.length ? `?${new URLSearchParams(chosen)}` : '';
+}
+
+function part(topic, name, content, form) {
     const text = display(content, form);
+    const isTree =
+        form === 'auto' && (content?.data !== undefined || /^[[{]/.test(text)) && isJSON(text);
+    const subject = encodeURIComponent(`${topic}-${name.toLowerCase()}`);
     return h(
         'section',
         null,
@@ -240,30 +252,48 @@ function part(name, content, form) {
             null,
             name,
             content && h('span', { class: 'hint' }, bytes(content.size)),
+            content?.format && h('span', { class: 'badge' }, content.message ?? content.format),
             content?.schema !== undefined &&
-                h('span', { class: 'hint' }, `schema ${content.schema}`),
+                h(
+                    'a',
+                    { href: `${at('schema-ids', content.schema)}?subject=${subject}` },
+                    `schema ${content.schema}`,
+                ),
             content && copyButton(text),
         ),
-        h('pre', { tabindex: 0, 'aria-label': name }, text),
+        h(
+            isTree ? 'div' : 'pre',
+            {
+                class: isTree ? 'code tree' : form === 'hex' ? 'code' : 'code trace',
+                tabindex: 0,
+                role: 'group',
+                'aria-label': name,
+            },
+            isTree ? tree(text) : text,
+        ),
     );
 }
 
 function display(content, form) {
     if (!content) return 'null';
-    const text = content.data ?? content.text;
+    const text = content.data ?? textOf(content);
     if (form === 'hex' || text === undefined) return hex(content);
     return (form === 'auto' && json(text)) || text || unknown;
 }
 
 /** The page of one record, to which links lead. */
 export async function oneRecord(page, topic) {
+    const [keyFormat, valueFormat] = ['keyFormat', 'valueFormat'].map(
+        (name) => page.query.get(name) ?? 'auto',
+    );
     const record = await get(
         ['topics', topic, 'records', page.partition, page.offset],
-        {},
+        { keyFormat, valueFormat },
         page.signal,
     );
     const holder = h('div');
-    const draw = () => fill(holder, details(topic, record, form.value));
+    const draw = () =>
+        fill(holder, details(topic, record, { as: form.value, keyFormat, valueFormat }));
     const form = select(forms, page.query.get('as') ?? 'auto', {
         onchange: () => {
             page.setQuery({ as: form.value });
@@ -277,7 +307,7 @@ export async function oneRecord(page, topic) {
         { class: 'panel' },
         h(
             'div',
-            { class: 'tools' },
+            { class: 'tools search' },
             field('Show as', form),
             h('a', { href: `${at('topics', topic)}?${place}` }, 'Show records from this offset'),
         ),

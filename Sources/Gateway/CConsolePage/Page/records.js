@@ -1,5 +1,7 @@
 import { h, fill, button, failure, field, loading, select } from './dom.js';
 import { address, post } from './api.js';
+import { exportRecords } from './export.js';
+import { empty } from './layout.js';
 import { produce } from './produce.js';
 import { RecordTable, forms } from './record.js';
 import { count, counted, time } from './format.js';
@@ -13,11 +15,20 @@ const starts = [
     ['offset', 'From offset'],
     ['time', 'From time'],
 ];
+const decoders = [
+    ['auto', 'Automatically'],
+    ['raw', 'Not at all'],
+    ['long', 'As long'],
+    ['int', 'As int'],
+    ['double', 'As double'],
+    ['uuid', 'As UUID'],
+];
 
 /** Looks for records, and follows those that come. */
 export function records(page, topic) {
     const search = new RecordSearch(page, topic);
     search.begin();
+    page.produced = () => search.refresh();
     return search.element;
 }
 
@@ -48,12 +59,16 @@ class RecordSearch {
         this.#page = page;
         this.#topic = topic;
         this.#fields = this.#makeFields();
-        this.#table = new RecordTable(topic, () => this.#fields.form.value);
+        this.#table = new RecordTable(topic, () => ({
+            as: this.#fields.form.value,
+            ...this.#decoding,
+        }));
         page.signal.addEventListener('abort', () => {
             this.#turn += 1;
             this.#unfollow();
         });
-        const { from, offset, moment, partition, filter, form } = this.#fields;
+        const { from, offset, moment, partition, filter, form, keyFormat, valueFormat } =
+            this.#fields;
         this.element = h(
             'section',
             { class: 'listing' },
@@ -69,12 +84,20 @@ class RecordSearch {
                 h('div', { class: 'field' }, field('Position', from), offset, moment),
                 field('Partition', partition),
                 h('div', { class: 'grow' }, field('Filter', filter)),
-                field('Show as', form),
                 h('button', { class: 'primary' }, 'Search'),
                 this.#live,
             ),
+            h(
+                'div',
+                { class: 'tools options' },
+                field('Decode keys', keyFormat),
+                field('Decode values', valueFormat),
+                field('Show as', form),
+                button('Export', () => exportRecords(topic, this.#wanted), { class: 'quiet' }),
+                this.#status,
+                this.#stop,
+            ),
             help(),
-            h('div', { class: 'tools' }, this.#status, this.#stop),
             this.#result,
             this.#more,
         );
@@ -95,6 +118,8 @@ class RecordSearch {
             });
             this.#table.redraw();
         };
+        const decoder = (name) =>
+            select(decoders, query.get(name) ?? 'auto', { onchange: () => this.begin() });
         return {
             from: select(starts, query.get('from') ?? 'newest', { onchange: () => this.begin() }),
             offset: h('input', {
@@ -121,10 +146,22 @@ class RecordSearch {
                 'data-search': true,
                 spellcheck: 'false',
                 value: query.get('filter') ?? '',
-                placeholder: 'key=42  value:flew  .order.id=7',
+                placeholder: 'dodo   key=42   .total>100   .items[0].sku=A7',
             }),
             form: select(forms, query.get('as') ?? 'auto', { onchange: redraw }),
+            keyFormat: decoder('keyFormat'),
+            valueFormat: decoder('valueFormat'),
         };
+    }
+
+    get #decoding() {
+        const { keyFormat, valueFormat } = this.#fields;
+        return { keyFormat: keyFormat.value, valueFormat: valueFormat.value };
+    }
+
+    /** Searches again, unless new records arrive by themselves. */
+    refresh() {
+        if (!this.#source) this.begin();
     }
 
     /** What is looked for, as the server wants it. */
@@ -136,6 +173,7 @@ class RecordSearch {
             time: () => (moment.value ? new Date(moment.value).getTime() : anHourAgo),
         }[from.value];
         return {
+            ...this.#decoding,
             from: from.value,
             at: place?.() ?? null,
             filter: filter.value.trim(),
@@ -149,7 +187,13 @@ class RecordSearch {
         const wanted = this.#wanted;
         this.#fields.offset.hidden = wanted.from !== 'offset';
         this.#fields.moment.hidden = wanted.from !== 'time';
-        this.#page.setQuery({ ...wanted, from: wanted.from === 'newest' ? '' : wanted.from });
+        const unless = (name, usual) => ({ [name]: wanted[name] === usual ? '' : wanted[name] });
+        this.#page.setQuery({
+            ...wanted,
+            ...unless('from', 'newest'),
+            ...unless('keyFormat', 'auto'),
+            ...unless('valueFormat', 'auto'),
+        });
         this.#table.clear();
         this.#rest = [];
         this.#searched = 0;
@@ -219,14 +263,16 @@ class RecordSearch {
                           h('p', null, 'No matching records.'),
                           h('p', { class: 'hint' }, 'Try another position or a broader filter.'),
                       ]
-                    : [
-                          h('p', null, 'No records found.'),
+                    : empty(
+                          'topics',
+                          'No records found.',
+                          'Produce one here, or select Follow live to wait for a producer.',
                           button(
                               'Produce a record',
-                              () => produce(this.#topic, null, () => this.begin()),
+                              () => produce(this.#topic, null, () => this.refresh()),
                               { class: 'primary' },
                           ),
-                      ],
+                      ),
             ),
         );
     }
@@ -239,7 +285,7 @@ class RecordSearch {
         this.#more.hidden = true;
         const { partition, filter } = this.#wanted;
         const source = new EventSource(
-            address(['topics', this.#topic, 'follow'], { partition, filter }),
+            address(['topics', this.#topic, 'follow'], { partition, filter, ...this.#decoding }),
         );
         this.#source = source;
         this.#setFollowing(true);
@@ -265,7 +311,11 @@ class RecordSearch {
             );
         });
         source.onerror = () => {
-            if (this.#source === source) this.#say('Connection lost. Reconnecting…');
+            if (this.#source !== source) return;
+            // The browser gives up if the request is rejected, as for an invalid filter, and does
+            // not reveal the response. A search with the same parameters reports the reason.
+            if (source.readyState === EventSource.CLOSED) this.begin();
+            else this.#say('Connection lost. Reconnecting…');
         };
     }
 
@@ -294,6 +344,9 @@ function help() {
         ['value:flew', 'the value contains flew'],
         ['header.source:web', 'the header named source contains web'],
         ['.order.id=7', 'the value is JSON, and order.id is 7'],
+        ['.total>=99.5', 'compare with =, !=, <, <=, > or >=; works for numbers, dates and text'],
+        ['.items[0].sku=A7', 'the first element; [-1] is the last, and .items.sku is any'],
+        ['key.region=eu', 'a field of the key'],
         ['"two words"', 'quote a term that contains spaces'],
     ];
     return h(

@@ -1,4 +1,5 @@
 import { h, fill, loading, failure } from './dom.js';
+import { spelled } from './visible.js';
 
 const main = document.getElementById('main');
 let routes = [];
@@ -41,7 +42,7 @@ async function draw({ isNew }) {
     const query = new URLSearchParams(location.search);
     shown = location.href.replace(/#.*/, '');
     const [view, names] = match(location.pathname);
-    const section = location.pathname.split('/')[2] ?? 'topics';
+    const section = location.pathname.split('/')[2] || 'overview';
     for (const link of document.querySelectorAll('#nav a')) {
         if (link.dataset.section === section) link.setAttribute('aria-current', 'page');
         else link.removeAttribute('aria-current');
@@ -51,7 +52,7 @@ async function draw({ isNew }) {
         query,
         ...names,
         title(text) {
-            document.title = `${text} – Martlet`;
+            document.title = `${spelled(text)} – Martlet`;
         },
         show(...children) {
             if (!signal.aborted) fill(main, children);
@@ -84,6 +85,11 @@ async function draw({ isNew }) {
         if (error.name === 'AbortError' || signal.aborted) return;
         if (!(error.remedy || error.status !== undefined)) console.error(error);
         fill(main, h('h1', null, 'This page failed to load'), failure(error, page.again));
+    }
+    // On a phone, the current link may be outside its row.
+    for (const link of document.querySelectorAll('nav a[aria-current]')) {
+        const row = link.parentElement;
+        row.scrollLeft = link.offsetLeft - row.offsetLeft - (row.clientWidth - link.offsetWidth) / 2;
     }
     if (isNew && !signal.aborted) main.focus({ preventScroll: true });
 }

@@ -1,9 +1,12 @@
-import { h, button, field } from './dom.js';
+import { h, fill, button, field } from './dom.js';
 import { get, post, remove } from './api.js';
 import { list } from './list.js';
 import { change } from './change.js';
 import { command } from './commands.js';
 import { configs } from './configs.js';
+import { rules } from './access.js';
+import { consumers } from './consumers.js';
+import { traffic } from './traffic.js';
 import { records } from './records.js';
 import { oneRecord } from './record.js';
 import { produce } from './produce.js';
@@ -12,11 +15,21 @@ import { tabs } from './tabs.js';
 import { at, go } from './router.js';
 import { bytes, count, counted, rate } from './format.js';
 
-/** One topic: its records, partitions and configuration. */
+/** One topic: its records, charts, partitions, consumers, configuration and ACLs. */
 export async function topic(page) {
     const { name, part = 'records' } = page;
     page.title(name);
     const facts = h('p', { class: 'facts' });
+    const subjects = h('span', { class: 'facts', hidden: true });
+    get(['topics', name, 'subjects'], {}, page.signal).then(
+        ({ key, value }) => {
+            const link = (title, row) => row && h('a', { href: at('schemas', row.subject) }, title);
+            fill(subjects, link('Key schema', key), link('Value schema', value));
+            subjects.hidden = !key && !value;
+        },
+        // The links are a convenience; the Schemas page reports why the registry is unavailable.
+        () => {},
+    );
     const show = (found) =>
         facts.replaceChildren(
             ...[
@@ -27,6 +40,7 @@ export async function topic(page) {
                 `${rate(found.rate)} written`,
             ].map((text) => h('span', null, text)),
             ...health(found),
+            subjects,
         );
     const found = await get(['topics', name], {}, page.signal);
     show(found);
@@ -40,6 +54,9 @@ export async function topic(page) {
     const parts = {
         records: () => (page.offset === undefined ? records(page, name) : oneRecord(page, name)),
         partitions: () => partitions(page, found),
+        charts: () => traffic(page, { topic: name }),
+        consumers: () => consumers(page, name),
+        acls: () => rules(page, name).element,
         config: () => configs(page, 'topics', name),
     };
     if (!parts[part])
@@ -58,15 +75,20 @@ export async function topic(page) {
             h(
                 'div',
                 { class: 'actions' },
-                button('Produce a record', () => produce(name), { class: 'primary' }),
+                button('Produce a record', () => produce(name, null, () => page.produced?.()), {
+                    class: 'primary',
+                }),
                 button('Delete records', () => truncate(found)),
                 button('Delete topic', () => drop(name), { class: 'danger' }),
             ),
         ),
         tabs('Topic', part, [
             ['records', 'Records', at('topics', name)],
+            ['charts', 'Charts', at('topics', name, 'charts')],
             ['partitions', 'Partitions', at('topics', name, 'partitions')],
+            ['consumers', 'Consumers', at('topics', name, 'consumers')],
             ['config', 'Configuration', at('topics', name, 'config')],
+            ['acls', 'ACLs', at('topics', name, 'acls')],
         ]),
         await parts[part](),
     );
@@ -97,7 +119,7 @@ function partitions(page, found) {
                 number: true,
                 cell: (row) => row.leader ?? h('span', { class: 'badge bad' }, 'none'),
             },
-            { title: 'Replicas', wide: true, cell: (row) => replicas(row) },
+            { title: 'Replicas', number: true, rank: 2, cell: (row) => replicas(row) },
             {
                 title: 'Offsets',
                 rank: 2,
@@ -122,6 +144,7 @@ function partitions(page, found) {
             },
             {
                 title: 'Actions',
+                number: true,
                 cell: (row) =>
                     button('Reassign', () => move(name, row), {
                         class: 'quiet',

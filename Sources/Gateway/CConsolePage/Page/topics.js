@@ -3,6 +3,8 @@ import { get, post } from './api.js';
 import { list } from './list.js';
 import { change } from './change.js';
 import { command } from './commands.js';
+import { empty } from './layout.js';
+import { fromUnits } from './units.js';
 import { at, go } from './router.js';
 import { bytes, count, counted, rate } from './format.js';
 
@@ -17,12 +19,17 @@ export async function topics(page) {
             table.refresh();
         },
     });
+    const hidden = h('span', { class: 'hint' });
     const table = list(page, {
         name: 'topics',
         sort: 'name',
         every: 5000,
-        load: (query, signal) =>
-            get(['topics'], { ...query, internal: internal.checked || '' }, signal),
+        async load(query, signal) {
+            const wanted = { ...query, internal: internal.checked || '' };
+            const result = await get(['topics'], wanted, signal);
+            fill(hidden, result.internal > 0 && `(${count(result.internal)})`);
+            return result;
+        },
         columns: [
             {
                 title: 'Topic',
@@ -48,11 +55,14 @@ export async function topics(page) {
             { title: 'Size', sort: 'bytes', number: true, cell: (row) => bytes(row.bytes) },
             { title: 'Write rate', sort: 'rate', number: true, cell: (row) => rate(row.rate) },
         ],
-        empty: () => [
-            h('p', null, 'No topics that you are authorized to describe.'),
-            button('Create a topic', create, { class: 'primary' }),
-        ],
-        tools: [h('label', { class: 'check' }, internal, 'Internal topics')],
+        empty: () =>
+            empty(
+                'topics',
+                'No topics that you are authorized to describe.',
+                'A topic holds the records that producers write and consumers read.',
+                button('Create a topic', create, { class: 'primary' }),
+            ),
+        tools: [h('label', { class: 'check' }, internal, 'Internal topics', hidden)],
     });
     page.show(
         h(
@@ -69,6 +79,7 @@ export async function topics(page) {
 export function health(row) {
     return [
         row.isInternal && h('span', { class: 'badge' }, 'internal'),
+        row.problem && h('span', { class: 'badge warn', title: row.problem }, 'offsets unknown'),
         row.withoutLeader > 0 &&
             h(
                 'span',
@@ -80,7 +91,7 @@ export function health(row) {
     ].filter(Boolean);
 }
 
-function create() {
+export function create() {
     const name = h('input', {
         required: true,
         maxlength: 249,
@@ -95,7 +106,10 @@ function create() {
         placeholder: 'retention.ms=86400000',
         spellcheck: 'false',
     });
-    const settings = () => parse(configs.value);
+    const settings = () =>
+        Object.fromEntries(
+            Object.entries(parse(configs.value)).map(([key, value]) => [key, fromUnits(key, value)]),
+        );
     change({
         title: 'Create a topic',
         action: 'Create',
@@ -108,7 +122,7 @@ function create() {
                 field('Partitions', partitions),
                 field('Replication factor', replicas),
             ),
-            field('Configuration', configs, 'One key=value per line.'),
+            field('Configuration', configs, 'One key=value per line. Units such as 7d or 1GiB work.'),
             keyChoice(configs),
         ],
         command: () =>

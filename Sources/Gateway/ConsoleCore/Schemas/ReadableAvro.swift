@@ -122,8 +122,8 @@ struct ReadableAvro {
                 let converted = try underlying(inner, branch, budget, depth: depth)
                 return .object(JSONObject([(branch.name, converted)]))
             } catch { if reasons.count < 3 { reasons.append("\(error.description.prefix(300))") } }
-            // Throws if the failure was that the budget is spent.
-            try budget.spend()
+            // Pays for the message, and throws if the failure was that the budget is spent.
+            try budget.spend(64)
         }
         if candidates.count == 1 { throw DataError(reasons[0]) }
         throw DataError(

@@ -3,7 +3,7 @@ import KafkaText
 import Logging
 
 extension BrokerConfig {
-    /// Returns the URL of the node's Connect worker, or nil if it has none that its console may use.
+    /// Returns the URL of the node's Connect worker, or nil if its console may not use one.
     ///
     /// - Parameters:
     ///   - gateway: the address on which the console is served.
