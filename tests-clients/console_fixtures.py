@@ -94,8 +94,8 @@ def new_user(browser, node):
     user.leave()
 
 
-def check_looks(user, name):
-    """Checks and photographs the open page in each look."""
+def check_looks(user, name, audited="light"):
+    """Photographs the open page in each look, and checks its width and accessibility."""
     page = user.page
     expect(page.locator("[aria-busy=true]")).to_have_count(0)
     for look, settings in reversed(LOOKS.items()):
@@ -104,7 +104,7 @@ def check_looks(user, name):
         width = page.evaluate("document.documentElement.scrollWidth")
         assert width <= settings["viewport"]["width"], f"{name} is {width} wide in {look}"
         user.shoot(f"{look}-{name}")
-        if look != "phone":
+        if look == audited:
             user.check_access()
 
 

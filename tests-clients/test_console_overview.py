@@ -129,7 +129,7 @@ def test_a_connector_form_validates_and_failed_tasks_are_red(browser, node, tmp_
         worker.wait_for_states("copy", "RUNNING", "FAILED")
         expect(page.locator(".facts .badge.bad")).to_have_text("1 of 1 task failed")
         expect(page.locator("main .badge.good")).to_have_count(0)
-        check_looks(user, "failed-connector")
+        check_looks(user, "failed-connector", audited="dark")
         user.open("connectors", "Connectors")
         expect(page.locator("main .badge.bad")).to_have_text("1 of 1 task failed")
         expect(page.locator("main .badge.good")).to_have_count(0)

@@ -86,7 +86,7 @@ def test_logical_types_are_shown_in_a_collapsible_tree(user, payments):
         value.get_by_text(text, exact=True).evaluate("node => getComputedStyle(node).color")
         for text in ('"amount"', "253.97", '"WINTER"')}
     assert len(colours) == 3
-    check_looks(user, "record-tree")
+    check_looks(user, "record-tree", audited="dark")
     value.locator("summary", has_text="items").last.focus()
     page.keyboard.press("Enter")
     expect(value.get_by_text('"A7"')).to_be_hidden()

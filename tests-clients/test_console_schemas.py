@@ -61,7 +61,7 @@ def test_versions_are_listed_compared_and_deleted(user, node, tmp_path):
     changes = page.get_by_role("group", name="Changes")
     expect(changes.locator("del").first).to_contain_text('"name": "note",')
     expect(changes.locator("ins").first).to_contain_text('"name": "carrier",')
-    check_looks(user, "schema-changes")
+    check_looks(user, "schema-changes", audited="dark")
     user.choose("From", "Version 1")
     expect(page.get_by_text("5 lines added, 0 removed")).to_be_visible()
 

@@ -56,11 +56,9 @@ import Testing
 
     @Test func requestsToALargeClusterDoNotWaitForFigures() async throws {
         try await withClients { clients in
-            let small = ClusterSnapshotCache(
-                clients.admin, isSecured: false, maxAwaitedPartitions: 1)
+            let small = ClusterSnapshotCache(clients, maxAwaitedPartitions: 1)
             #expect(try await small.current().topic("birds")?.records == 10)
-            let large = ClusterSnapshotCache(
-                clients.admin, isSecured: false, maxAwaitedPartitions: 0)
+            let large = ClusterSnapshotCache(clients, maxAwaitedPartitions: 0)
             let first = try #require(try await large.current().topic("birds"))
             #expect(first.records == nil)
             _ = try await large.measuredNow()
@@ -74,7 +72,7 @@ import Testing
     @Test func samplesWritesCommitsAndLag() async throws {
         try await withClients { clients in
             let sampler = TrafficSampler(
-                clients, ClusterSnapshotCache(clients.admin, isSecured: false),
+                clients, ClusterSnapshotCache(clients),
                 isAuthenticated: { true }, log: Logger(label: "console"))
             try await commit(2, clients.admin)
             await sampler.sample()

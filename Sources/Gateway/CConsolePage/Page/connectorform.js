@@ -134,6 +134,9 @@ export async function configure(existing, then) {
     const formPart = h('div', { class: 'listing' });
     const status = h('p', { class: 'hint', role: 'status' });
     const mode = button('Edit as text', toggle, { class: 'quiet' });
+    /** The keys whose values the command does not show. */
+    const secrets = new Set();
+    const masked = () => Object.fromEntries(Object.entries(config).map(([key, value]) => [key, secrets.has(key) && value !== '[hidden]' ? 'SECRET' : value]));
     const name = () => existing?.name ?? config.name ?? 'NAME';
 
     /** @returns {Promise<Entry[]>} */
@@ -145,6 +148,7 @@ export async function configure(existing, then) {
 
     /** @type {(entries: Entry[], showsAll?: boolean) => Entry[]} */
     function show(entries, showsAll = false) {
+        for (const { definition, value } of entries) if (definition?.type === 'PASSWORD') secrets.add(value.name);
         const invalid = entries.filter(({ value }) => value.errors.length);
         const names = invalid.map(({ value }) => (textField.hidden ? value.name : sentence(value.errors[0])));
         if (textField.hidden) fields.update(entries, showsAll);
@@ -194,7 +198,7 @@ export async function configure(existing, then) {
         then: () => then(name()),
         done: () => `${name()} was ${existing ? 'changed' : 'added'}.`,
         fields: [formPart, textField, h('div', { class: 'head' }, status, mode)],
-        command: () => config[classKey] && connectCommand('PUT', `/connectors/${encodeURIComponent(name())}/config`, config),
+        command: () => config[classKey] && connectCommand('PUT', `/connectors/${encodeURIComponent(name())}/config`, masked()),
         async submit() {
             const invalid = show(await validate(), true);
             dialog.querySelector('[aria-invalid=true]')?.focus();

@@ -122,7 +122,8 @@ export function failure(error, retry) {
 
 /** Messages begin with a capital and end with a full stop, as sentences of the page. */
 export function sentence(text) {
-    const whole = text.charAt(0).toUpperCase() + text.slice(1);
+    // A config key keeps its case.
+    const whole = /^\w+\.\w/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
     return /[.!?]$/.test(whole) ? whole : `${whole}.`;
 }
 

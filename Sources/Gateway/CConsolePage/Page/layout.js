@@ -92,23 +92,23 @@ export function table(name, columns, rows) {
  * A part of a page that loads on its own, so that a slow or denied request does not hold up the rest.
  * @param {Page} page
  * @param {string} what
- * @param {number} every the milliseconds between reloads
+ * @param {number} every the milliseconds between reloads, which are rarer if they are slow
  * @param {() => Promise<unknown>} load returns the content
  * @returns {HTMLElement}
  */
 export function section(page, what, every, load) {
     const element = h('div', null, loading(what));
-    let isLoading = false;
+    let [started, due] = [0, 0];
     /** @param {unknown} content */
     function show(content) {
         // Keeping unchanged content keeps the keyboard focus.
         const next = h('div', null, content);
         if (!next.isEqualNode(element)) fill(element, [...next.childNodes]);
-        isLoading = false;
+        due = started + 10 * (performance.now() - started);
     }
     function refresh() {
-        if (isLoading) return;
-        isLoading = true;
+        if (performance.now() < due) return;
+        [started, due] = [performance.now(), Infinity];
         load().then(show, (error) => page.signal.aborted || show(failure(error)));
     }
     page.every(every, refresh);

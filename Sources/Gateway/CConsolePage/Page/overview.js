@@ -134,7 +134,7 @@ export async function overview(page) {
             'div',
             { class: 'cards' },
             card('Busiest topics', section(page, 'topics', 5000, () => busiest(signal))),
-            card('Groups with the most lag', section(page, 'groups', 15000, () => slowest(signal))),
+            card('Groups with the most lag', section(page, 'groups', 5000, () => slowest(signal))),
         ),
     );
 }

@@ -125,7 +125,7 @@ export async function payload({ name, subject: implied, hasSubject, original, ch
         encoded = undefined;
         subjectField.hidden = !hasSchema;
         area.disabled = format.value === 'null';
-        area.rows = (isKey ? 1 : 6) + (hasSchema ? (isKey ? 2 : 6) : 0);
+        area.rows = (isKey ? 1 : 6) + (hasSchema ? (isKey ? 2 : 8) : 0);
         if (!hasSchema && area.value === example) area.value = example = '';
         try {
             if (original?.schema !== undefined && subject.value === implied) Object.assign(schema, first);
@@ -142,6 +142,7 @@ export async function payload({ name, subject: implied, hasSubject, original, ch
         validate();
     });
     await reload();
+    area.setSelectionRange(0, 0);
     const choices = h('div', { class: 'fields' }, field(`${name} format`, format), subjectField, messageField);
     return { element: h('div', { class: 'payload' }, choices, field(name, area), status), known, content };
 }

@@ -71,7 +71,7 @@ const verdict = ({ is_compatible: isCompatible, messages = [] }) =>
  */
 function readable(message) {
     if (/^\{(oldSchema|validateFields|compatibility)/.test(message)) return '';
-    const description = /description: ?(['"])(.*?)['"](?:, additionalInfo.*)?\}$/s.exec(message);
+    const description = /description: ?(['"])(.*?)['"](?:, (?:additionalInfo|path):.*)?\}$/s.exec(message);
     return sentence(description?.[2] ?? message);
 }
 
@@ -129,6 +129,8 @@ export function register(known = '', latest) {
         },
         submit: () => post(['subjects', subject.value, 'versions'], body()),
     });
+    text.setSelectionRange(0, 0);
+    text.scrollTop = 0;
     dialog.addEventListener('input', () => check());
 }
 

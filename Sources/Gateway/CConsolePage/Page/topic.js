@@ -37,8 +37,8 @@ export async function topic(page) {
                     `, ${counted(found.replicas, 'replica')} each`,
                 `${count(found.records)} records`,
                 bytes(found.bytes),
-                `${rate(found.rate)} written`,
-            ].map((text) => h('span', null, text)),
+                found.rate !== null && `${rate(found.rate)} written`,
+            ].filter(Boolean).map((text) => h('span', null, text)),
             ...health(found),
             subjects,
         );

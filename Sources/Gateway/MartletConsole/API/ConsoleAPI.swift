@@ -24,7 +24,7 @@ struct ConsoleAPI: Sendable {
         self.clients = clients
         self.connect = connect
         self.schemas = schemas
-        snapshots = ClusterSnapshotCache(clients.admin, isSecured: clients.isSecured)
+        snapshots = ClusterSnapshotCache(clients)
         rebalance = RebalanceRun(clients.admin, isAuthenticated: isAuthenticated)
         sampler = TrafficSampler(clients, snapshots, isAuthenticated: isAuthenticated, log: log)
         doctor = DoctorRun(clients)

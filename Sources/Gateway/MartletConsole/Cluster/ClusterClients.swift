@@ -10,13 +10,16 @@ final class ClusterClients: Sendable {
 
     let settings: NetworkSettings
     let admin: Admin
+    /// The client for queries of all partitions. A broker responds in order on each connection, so
+    /// on `admin` they would delay the requests of a page.
+    let bulkAdmin: Admin
     /// The fetcher that all live tails of topics share, so that they need not each fetch from the
     /// brokers.
     let fetch: SharedFetch
     private let log: Logger
     private let producer = Mutex<Producer?>(nil)
 
-    /// Creates the admin client. Throws `invalidSetting` if the settings are invalid.
+    /// Creates the admin clients. Throws `invalidSetting` if the settings are invalid.
     init(_ settings: NetworkSettings, log: Logger) throws(ClientError) {
         var settings = settings
         settings.clientID = "martlet-console"
@@ -30,6 +33,7 @@ final class ClusterClients: Sendable {
         administration.apiTimeout = Self.timeout
         administration.endsUnreachable = true
         admin = try Admin(administration, logger: log)
+        bulkAdmin = try Admin(administration, logger: log)
     }
 
     /// The bootstrap servers, as `--bootstrap-server` takes them.
@@ -78,5 +82,6 @@ final class ClusterClients: Sendable {
                 metadata: ["error": "\(error)"])
         }
         await admin.close()
+        await bulkAdmin.close()
     }
 }

@@ -26,8 +26,7 @@ actor ClusterSnapshotCache {
     /// The range of intervals over which rates are computed.
     private static let rateSpan = Duration.seconds(4)...Duration.seconds(600)
 
-    private let admin: Admin
-    private let isSecured: Bool
+    private let clients: ClusterClients
     private let maxAwaitedPartitions: Int
     private var latest: Cached?
     /// The last snapshot whose figures were queried.
@@ -38,10 +37,8 @@ actor ClusterSnapshotCache {
     /// Two samples, taken at least `rateSpan` apart, from which records per second are computed.
     private var marks: (older: LogPositions?, newer: LogPositions?)
 
-    /// - Parameter isSecured: whether the clients authenticate, so that ACLs may hide topics.
-    init(_ admin: Admin, isSecured: Bool, maxAwaitedPartitions: Int = maxAwaitedPartitions) {
-        self.admin = admin
-        self.isSecured = isSecured
+    init(_ clients: ClusterClients, maxAwaitedPartitions: Int = maxAwaitedPartitions) {
+        self.clients = clients
         self.maxAwaitedPartitions = maxAwaitedPartitions
     }
 
@@ -50,7 +47,7 @@ actor ClusterSnapshotCache {
     /// - Throws: `ClientError` if no broker responds.
     func current() async throws -> ClusterSnapshot {
         guard let latest else { return try await next().value }
-        if isSecured, latest.age + latest.took >= Self.maxAuthorizedAge {
+        if clients.isSecured, latest.age + latest.took >= Self.maxAuthorizedAge {
             return try await next().value
         }
         guard latest.isDue else { return latest.snapshot }
@@ -60,7 +57,7 @@ actor ClusterSnapshotCache {
 
     /// Returns a new snapshot with new figures, however long that takes.
     func measuredNow() async throws -> ClusterSnapshot {
-        let layout = try await ClusterSnapshot.layout(admin)
+        let layout = try await ClusterSnapshot.layout(clients.bulkAdmin)
         return await measureOnce(layout).value
     }
 
@@ -82,7 +79,7 @@ actor ClusterSnapshotCache {
     private func take(_ mine: Int) async throws -> ClusterSnapshot {
         let start = ContinuousClock.now
         defer { if running?.number == mine { running = nil } }
-        var snapshot = try await ClusterSnapshot.layout(admin)
+        var snapshot = try await ClusterSnapshot.layout(clients.admin)
         if snapshot.partitionCount <= maxAwaitedPartitions {
             snapshot = await measure(snapshot)
         } else {
@@ -114,7 +111,7 @@ actor ClusterSnapshotCache {
         let mark =
             known.first { Self.rateSpan.contains(start - $0.time) }
             ?? known.first { start - $0.time < Self.rateSpan.lowerBound }
-        let snapshot = await layout.measured(admin, since: mark)
+        let snapshot = await layout.measured(clients.bulkAdmin, since: mark)
         measured = Cached(snapshot: snapshot, took: .now - start)
         if marks.newer.map({ start - $0.time >= Self.rateSpan.lowerBound }) ?? true {
             marks = (marks.newer, LogPositions(snapshot))

@@ -44,7 +44,7 @@ actor DoctorRun {
                 continuation.resume(
                     with: Result {
                         try DoctorReport(
-                            of: AdminSession(clients.admin), connection: connection,
+                            of: AdminSession(clients.bulkAdmin), connection: connection,
                             usesTLS: clients.settings.tls != nil, interval: interval
                         ).json
                     })

@@ -37,7 +37,7 @@ struct LogPositions: Sendable {
     }
 
     let time: ContinuousClock.Instant
-    /// The positions by topic ID and name, since old brokers have no IDs; then by partition.
+    /// The positions by topic and partition. The ID differs if a topic was created again.
     private var topics: [String: (id: KafkaUUID, partitions: [Position?])] = [:]
 
     init(_ snapshot: ClusterSnapshot) {

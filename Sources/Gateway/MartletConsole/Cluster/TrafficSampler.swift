@@ -115,7 +115,7 @@ actor TrafficSampler {
 
     /// Returns the committed offsets of all groups, or nil if some are unknown.
     private func commits() async -> Commits? {
-        let admin = clients.admin
+        let admin = clients.bulkAdmin
         do {
             let found = try await admin.listGroups().concurrentMap { group in
                 (group.id, try await admin.committedIfExists(group))
