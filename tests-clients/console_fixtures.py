@@ -1,7 +1,9 @@
 """The node, gateway and browser that the tests of one module share."""
 
 import json
+import pathlib
 import urllib.request
+from typing import Any
 
 import confluent_kafka
 import pytest
@@ -22,7 +24,7 @@ LOOKS = {
 class ConsoleNode(Server):
     """A node with its own gateway. It can stand in for a `Gateway`."""
 
-    def __init__(self, folder, **settings):
+    def __init__(self, folder: pathlib.Path, settings: dict[str, Any] | None = None) -> None:
         self.url = f"http://localhost:{free_port()}"
         # The overview's checks query the admin listener, so it must not be another node's.
         own = {
@@ -31,13 +33,13 @@ class ConsoleNode(Server):
             "offsets.topic.num.partitions": 1,
             "transaction.state.log.num.partitions": 1,
         }
-        super().__init__(folder, **own | settings)
+        super().__init__(folder, **own | (settings or {}))
 
-    def start(self, seconds=30.0):
+    def start(self, seconds: float = 30.0) -> None:
         super().start(seconds)
         wait_for(lambda: "The REST API is at" in self.output.read_text(), "gateway")
 
-    def call(self, method, path, body=None):
+    def call(self, method: str, path: str, body: object = None) -> Any:
         """Returns the JSON response of the gateway."""
         data = None if body is None else json.dumps(body).encode()
         headers = {"Content-Type": "application/json"}
@@ -45,7 +47,7 @@ class ConsoleNode(Server):
         with urllib.request.urlopen(request, timeout=60) as response:
             return json.load(response)
 
-    def register(self, subject, schema, **more):
+    def register(self, subject: str, schema: object, **more: object) -> Any:
         """Returns the ID of a schema, which is a string or is converted to JSON."""
         text = schema if isinstance(schema, str) else json.dumps(schema)
         return self.call("POST", f"/subjects/{subject}/versions", {"schema": text} | more)["id"]

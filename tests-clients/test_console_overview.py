@@ -142,8 +142,8 @@ def test_a_connector_form_validates_and_failed_tasks_are_red(browser, node, tmp_
 
 def test_history_findings_and_schemas_follow_the_users_acls(browser, tmp_path):
     port = free_port()
-    node = ConsoleNode(tmp_path, port=port, **{
-        "listeners": f"USERS://127.0.0.1:{port}", "inter.broker.listener.name": "USERS",
+    node = ConsoleNode(tmp_path, {
+        "port": port, "listeners": f"USERS://127.0.0.1:{port}", "inter.broker.listener.name": "USERS",
         "listener.security.protocol.map": "USERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
         "sasl.enabled.mechanisms": "PLAIN", "sasl.mechanism.inter.broker.protocol": "PLAIN",
         "listener.name.users.plain.sasl.jaas.config":

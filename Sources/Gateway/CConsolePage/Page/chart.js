@@ -112,7 +112,10 @@ export function chart(title, names, format, short) {
         );
         fill(scale, known.length > 0 && [top, top / 2, 0].map((at) => h('span', null, short(at))));
         const length = end - start < 600000 ? 19 : 16;
-        fill(span, [start, end].map((at) => h('span', null, time(at).slice(11, length))));
+        fill(
+            span,
+            [start, end].map((at) => h('span', null, time(at).slice(11, length))),
+        );
         notice.hidden = known.length > 0;
         if (times.length) fill(notice, missing);
         choose(chosen);

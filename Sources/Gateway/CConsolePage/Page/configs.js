@@ -58,8 +58,8 @@ export async function configs(page, kind, name) {
                           !rows.length
                               ? 'Nothing is set here. Set a default with martlet configs --entity-default, or open a broker to change its own keys.'
                               : own.checked
-                              ? 'No overrides: all values are inherited.'
-                              : 'No matching keys.',
+                                ? 'No overrides: all values are inherited.'
+                                : 'No matching keys.',
                       ),
                   ),
         );

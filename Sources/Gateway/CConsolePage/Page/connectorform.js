@@ -23,7 +23,9 @@ const classKey = 'connector.class';
 const asText = (config) =>
     Object.values(config).some((value) => /\n|^\s|\s$/.test(value))
         ? JSON.stringify(config, null, 2)
-        : Object.entries(config).map(([key, value]) => `${key}=${value}`).join('\n');
+        : Object.entries(config)
+              .map(([key, value]) => `${key}=${value}`)
+              .join('\n');
 
 /**
  * Parses properties, or the JSON that Connect's REST API takes.
@@ -45,11 +47,23 @@ function control({ definition, value: { recommended_values: recommended } }, val
     const fallback = definition?.default_value ?? '';
     const choices = definition?.type === 'BOOLEAN' ? ['true', 'false'] : recommended;
     if (choices.length && definition?.type !== 'LIST' && (!value || choices.includes(value))) {
-        return select([['', fallback ? `Default (${fallback})` : 'Default'], ...choices.map((one) => [one, one])], value);
+        return select(
+            [
+                ['', fallback ? `Default (${fallback})` : 'Default'],
+                ...choices.map((one) => [one, one]),
+            ],
+            value,
+        );
     }
     if (value.includes('\n')) return h('textarea', { value, rows: 4, spellcheck: 'false' });
     const type = definition?.type === 'PASSWORD' ? 'password' : 'text';
-    return h('input', { type, value, placeholder: fallback, spellcheck: 'false', autocomplete: 'off' });
+    return h('input', {
+        type,
+        value,
+        placeholder: fallback,
+        spellcheck: 'false',
+        autocomplete: 'off',
+    });
 }
 
 /**
@@ -70,14 +84,20 @@ function form(config, isNew) {
     /** @param {string} name */
     function group(name) {
         const list = groups.get(name) ?? h('div', { class: 'settings' });
-        if (!groups.has(name)) others.append(h('details', { class: 'help' }, h('summary', null, `${name} settings`), list));
+        if (!groups.has(name))
+            others.append(
+                h('details', { class: 'help' }, h('summary', null, `${name} settings`), list),
+            );
         groups.set(name, list);
         return list;
     }
 
     /** @param {Entry} entry */
     function add(entry) {
-        const { definition, value: { name, errors: found } } = entry;
+        const {
+            definition,
+            value: { name, errors: found },
+        } = entry;
         const input = control(entry, config[name] ?? '');
         input.addEventListener('input', () => {
             touched.add(name);
@@ -90,7 +110,11 @@ function form(config, isNew) {
         input.setAttribute('aria-describedby', `${errors.id} ${input.id}-hint`);
         input.readOnly = name === 'name' && !isNew;
         element.classList.toggle('required', Boolean(definition?.required));
-        const isMain = definition?.required || definition?.importance === 'HIGH' || found.length || name in config;
+        const isMain =
+            definition?.required ||
+            definition?.importance === 'HIGH' ||
+            found.length ||
+            name in config;
         (isMain ? main : group(definition?.group ?? 'Connector')).append(element);
         rows.set(name, { element, input, errors });
     }
@@ -102,7 +126,10 @@ function form(config, isNew) {
     function update(entries, showsAll) {
         const listed = new Map(entries.map((entry) => [entry.value.name, entry]));
         for (const name of Object.keys(config).filter((key) => !listed.has(key))) {
-            listed.set(name, { definition: null, value: { name, errors: [], recommended_values: [], visible: true } });
+            listed.set(name, {
+                definition: null,
+                value: { name, errors: [], recommended_values: [], visible: true },
+            });
         }
         for (const [name, entry] of listed) if (!rows.has(name) && name !== classKey) add(entry);
         for (const [name, { element, input, errors }] of rows) {
@@ -130,40 +157,64 @@ export async function configure(existing, then) {
     let fields = form(config, !existing);
     const plugin = select([], '', { autofocus: true, oninput: choose });
     const text = h('textarea', { rows: 14, spellcheck: 'false' });
-    const textField = field('Configuration', text, 'One key=value per line, or the JSON of Connect’s REST API.');
+    const textField = field(
+        'Configuration',
+        text,
+        'One key=value per line, or the JSON of Connect’s REST API.',
+    );
     const formPart = h('div', { class: 'listing' });
     const status = h('p', { class: 'hint', role: 'status' });
     const mode = button('Edit as text', toggle, { class: 'quiet' });
     /** The keys whose values the command does not show. */
     const secrets = new Set();
-    const masked = () => Object.fromEntries(Object.entries(config).map(([key, value]) => [key, secrets.has(key) && value !== '[hidden]' ? 'SECRET' : value]));
+    const masked = () =>
+        Object.fromEntries(
+            Object.entries(config).map(([key, value]) => [
+                key,
+                secrets.has(key) && value !== '[hidden]' ? 'SECRET' : value,
+            ]),
+        );
     const name = () => existing?.name ?? config.name ?? 'NAME';
 
     /** @returns {Promise<Entry[]>} */
     async function validate() {
         if (!textField.hidden) config = fromText(text.value);
         if (!config[classKey]) throw new Error('choose a connector class');
-        return (await post(['connector-plugins', config[classKey], 'validate'], { config })).configs;
+        return (await post(['connector-plugins', config[classKey], 'validate'], { config }))
+            .configs;
     }
 
     /** @type {(entries: Entry[], showsAll?: boolean) => Entry[]} */
     function show(entries, showsAll = false) {
-        for (const { definition, value } of entries) if (definition?.type === 'PASSWORD') secrets.add(value.name);
+        for (const { definition, value } of entries)
+            if (definition?.type === 'PASSWORD') secrets.add(value.name);
         const invalid = entries.filter(({ value }) => value.errors.length);
-        const names = invalid.map(({ value }) => (textField.hidden ? value.name : sentence(value.errors[0])));
+        const names = invalid.map(({ value }) =>
+            textField.hidden ? value.name : sentence(value.errors[0]),
+        );
         if (textField.hidden) fields.update(entries, showsAll);
         status.className = invalid.length ? 'hint warn' : 'hint good';
-        fill(status, invalid.length ? `Missing or invalid: ${names.join(textField.hidden ? ', ' : ' ')}` : 'The configuration is valid.');
+        fill(
+            status,
+            invalid.length
+                ? `Missing or invalid: ${names.join(textField.hidden ? ', ' : ' ')}`
+                : 'The configuration is valid.',
+        );
         update();
         return invalid;
     }
 
-    const check = whileTyping(validate, show, (error) => fill(status, sentence(error.message)).setAttribute('class', 'hint'));
+    const check = whileTyping(validate, show, (error) =>
+        fill(status, sentence(error.message)).setAttribute('class', 'hint'),
+    );
 
     function drawForm() {
         const current = config[classKey] ?? '';
-        const choices = plugins.map((one) => [one.class, `${one.class.split('.').pop()} (${one.type})`]).sort((a, b) => a[1].localeCompare(b[1]));
-        if (!plugins.some((one) => one.class === current)) choices.unshift([current, current || 'Choose a class']);
+        const choices = plugins
+            .map((one) => [one.class, `${one.class.split('.').pop()} (${one.type})`])
+            .sort((a, b) => a[1].localeCompare(b[1]));
+        if (!plugins.some((one) => one.class === current))
+            choices.unshift([current, current || 'Choose a class']);
         fill(plugin, [...select(choices, current).children]).value = current;
         fields = form(config, !existing);
         fill(formPart, field('Connector class', plugin), fields.element);
@@ -198,13 +249,22 @@ export async function configure(existing, then) {
         then: () => then(name()),
         done: () => `${name()} was ${existing ? 'changed' : 'added'}.`,
         fields: [formPart, textField, h('div', { class: 'head' }, status, mode)],
-        command: () => config[classKey] && connectCommand('PUT', `/connectors/${encodeURIComponent(name())}/config`, masked()),
+        command: () =>
+            config[classKey] &&
+            connectCommand('PUT', `/connectors/${encodeURIComponent(name())}/config`, masked()),
         async submit() {
             const invalid = show(await validate(), true);
             dialog.querySelector('[aria-invalid=true]')?.focus();
-            if (invalid.length) throw new Error(`correct ${counted(invalid.length, 'setting')} first`);
-            return post(existing ? ['connectors', name(), 'config'] : ['connectors'], { name: name(), config });
+            if (invalid.length)
+                throw new Error(`correct ${counted(invalid.length, 'setting')} first`);
+            return post(existing ? ['connectors', name(), 'config'] : ['connectors'], {
+                name: name(),
+                config,
+            });
         },
     });
-    dialog.addEventListener('input', (/** @type {Event} */ event) => event.target !== plugin && check());
+    dialog.addEventListener(
+        'input',
+        (/** @type {Event} */ event) => event.target !== plugin && check(),
+    );
 }

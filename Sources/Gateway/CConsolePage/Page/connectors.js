@@ -50,10 +50,7 @@ export async function connectors(page) {
                 button('Add a connector', create, { class: 'primary' }),
             ),
     });
-    page.show(
-        h('div', { class: 'head' }, h('h1', null, 'Connectors'), add),
-        table.element,
-    );
+    page.show(h('div', { class: 'head' }, h('h1', null, 'Connectors'), add), table.element);
 }
 
 /** One connector: its tasks with what stopped them, and its configuration. */

@@ -13,8 +13,17 @@ import { count, duration } from './format.js';
 
 /** @type {import('./list.js').Column<Row>[]} */
 const columns = [
-    { title: 'Group', sort: 'id', wide: true, cell: (row) => h('a', { href: at('groups', row.id) }, row.id) },
-    { title: 'Type', rank: 3, cell: (row) => row.type.replace(/^./, (letter) => letter.toUpperCase()) },
+    {
+        title: 'Group',
+        sort: 'id',
+        wide: true,
+        cell: (row) => h('a', { href: at('groups', row.id) }, row.id),
+    },
+    {
+        title: 'Type',
+        rank: 3,
+        cell: (row) => row.type.replace(/^./, (letter) => letter.toUpperCase()),
+    },
     { title: 'State', rank: 2, cell: (row) => state(row.state) },
     { title: 'Members', number: true, rank: 2, cell: (row) => count(row.members) },
     { title: 'Lag', sort: 'lag', number: true, cell: lag },
@@ -39,6 +48,14 @@ export const consumers = (page, topic) =>
                 'groups',
                 'No group consumes this topic.',
                 'Start a consumer with a group.id, for example:',
-                h('p', null, h('code', null, command('console-consumer', '--topic', topic, '--group', 'my-group'))),
+                h(
+                    'p',
+                    null,
+                    h(
+                        'code',
+                        null,
+                        command('console-consumer', '--topic', topic, '--group', 'my-group'),
+                    ),
+                ),
             ),
     }).element;

@@ -20,7 +20,8 @@ function compare(old, now) {
     const shorter = Math.min(old.length, now.length);
     let [start, end] = [0, 0];
     while (start < shorter && old[start] === now[start]) start += 1;
-    while (start + end < shorter && old[old.length - 1 - end] === now[now.length - 1 - end]) end += 1;
+    while (start + end < shorter && old[old.length - 1 - end] === now[now.length - 1 - end])
+        end += 1;
     const [rows, columns] = [old.length - end - start, now.length - end - start];
     const isSmall = rows * columns <= maxPairs;
     const lengths = new Uint16Array(isSmall ? (rows + 1) * (columns + 1) : 0);
@@ -41,7 +42,10 @@ function compare(old, now) {
         const isOutside = row < 0 || (row >= rows && column >= columns);
         if (isOutside || (row < rows && column < columns && old[before] === now[after])) {
             lines.push({ sign: '', text: old[before], before: ++before, after: ++after });
-        } else if (column >= columns || (row < rows && common(row + 1, column) >= common(row, column + 1))) {
+        } else if (
+            column >= columns ||
+            (row < rows && common(row + 1, column) >= common(row, column + 1))
+        ) {
             lines.push({ sign: '−', text: old[before], before: ++before });
         } else {
             lines.push({ sign: '+', text: now[after], after: ++after });
@@ -77,7 +81,9 @@ export function diff(old, now, colour) {
         if (run.isNear || run.lines.length < context) return run.lines.map(draw);
         const expand = () => fold.replaceWith(...run.lines.map(draw));
         /** @type {HTMLElement} */
-        const fold = button(`Show ${counted(run.lines.length, 'unchanged line')}`, expand, { class: 'fold' });
+        const fold = button(`Show ${counted(run.lines.length, 'unchanged line')}`, expand, {
+            class: 'fold',
+        });
         return fold;
     });
     return {

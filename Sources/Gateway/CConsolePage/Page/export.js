@@ -111,8 +111,21 @@ async function* found(topic, search, limit, signal) {
  * @param {{keyFormat: string, valueFormat: string}} search the body of a search request
  */
 export function exportRecords(topic, search) {
-    const format = select([['jsonl', 'JSON Lines'], ['csv', 'CSV']], 'jsonl', { autofocus: true });
-    const limit = h('input', { type: 'number', min: 1, max: maxRecords, value: 1000, required: true });
+    const format = select(
+        [
+            ['jsonl', 'JSON Lines'],
+            ['csv', 'CSV'],
+        ],
+        'jsonl',
+        { autofocus: true },
+    );
+    const limit = h('input', {
+        type: 'number',
+        min: 1,
+        max: maxRecords,
+        value: 1000,
+        required: true,
+    });
     const progress = h('p', { class: 'hint', role: 'status' });
     const cancel = new AbortController();
 
@@ -124,7 +137,9 @@ export function exportRecords(topic, search) {
             lines.push(line(record));
             length += lines[lines.length - 1].length;
             if (length > maxLength) {
-                throw new Error(`only ${count(lines.length - 1)} records fit into a file of 256 MiB`);
+                throw new Error(
+                    `only ${count(lines.length - 1)} records fit into a file of 256 MiB`,
+                );
             }
             if (lines.length % 500 === 0) fill(progress, `${count(lines.length)} records so far…`);
         }
@@ -139,11 +154,19 @@ export function exportRecords(topic, search) {
         action: 'Export',
         done: (/** @type {number} */ total) => `Exported ${counted(total, 'record')}.`,
         fields: [
-            h('p', null, 'Saves the records that match the current position, partition and filter.'),
+            h(
+                'p',
+                null,
+                'Saves the records that match the current position, partition and filter.',
+            ),
             h(
                 'div',
                 { class: 'fields' },
-                field('Format', format, 'CSV puts an apostrophe before text that looks like a formula.'),
+                field(
+                    'Format',
+                    format,
+                    'CSV puts an apostrophe before text that looks like a formula.',
+                ),
                 field('Maximum records', limit),
             ),
             progress,

@@ -68,7 +68,12 @@ function content({ total, findings, notChecked }) {
         total ? list : h('p', { class: 'verdict good' }, icon('good'), 'No problems found.'),
         findings.length > shown && h('div', null, more),
         total > findings.length &&
-            h('p', { class: 'hint' }, 'To list all: ', h('code', null, command('doctor', '--json'))),
+            h(
+                'p',
+                { class: 'hint' },
+                'To list all: ',
+                h('code', null, command('doctor', '--json')),
+            ),
         skipped.length > 0 && h('details', { class: 'help' }, summary, h('ul', null, skipped)),
     ];
 }
@@ -86,7 +91,10 @@ export function findings(page) {
         try {
             /** @type {Report} */
             const report = await get(['findings'], { fresh: isFresh || '' }, page.signal);
-            fill(status, `${counted(report.total, 'finding')} at ${time(report.time).slice(11, 19)}`);
+            fill(
+                status,
+                `${counted(report.total, 'finding')} at ${time(report.time).slice(11, 19)}`,
+            );
             fill(body, content(report));
         } catch (error) {
             fill(status);

@@ -44,6 +44,7 @@ export const parseHeaders = (text) =>
                 /^("[^"\\]*(?:\\.[^"\\]*)*"|[^:]*)\s*(?::(.*))?$/s.exec(line.trim()) ?? [];
             const [key, value] = [unquoted(name.trim()), rest?.trim()];
             if (value === undefined) return { key, value: null };
-            if (value.startsWith(prefix)) return { key, value: { base64: value.slice(prefix.length) } };
+            if (value.startsWith(prefix))
+                return { key, value: { base64: value.slice(prefix.length) } };
             return { key, value: { text: unquoted(value) } };
         });

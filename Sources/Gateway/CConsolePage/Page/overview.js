@@ -44,7 +44,13 @@ async function connectorTile(signal) {
         return tile('Connectors', count(total), href, `${failing || 'none'} failed`, failing > 0);
     } catch (error) {
         const isDenied = /** @type {{status?: number}} */ (error).status === 403;
-        return tile('Connectors', '–', href, isDenied ? 'not authorized' : 'unreachable', !isDenied);
+        return tile(
+            'Connectors',
+            '–',
+            href,
+            isDenied ? 'not authorized' : 'unreachable',
+            !isDenied,
+        );
     }
 }
 
@@ -124,7 +130,8 @@ export async function overview(page) {
     const { signal } = page;
     page.title('Overview');
     /** @type {(title: string, body: Node) => Node} */
-    const card = (title, body) => h('section', { class: 'result card' }, h('h2', null, title), body);
+    const card = (title, body) =>
+        h('section', { class: 'result card' }, h('h2', null, title), body);
     page.show(
         h('div', { class: 'head' }, h('h1', null, 'Overview')),
         section(page, 'the cluster', 5000, () => health(signal)),
@@ -133,8 +140,14 @@ export async function overview(page) {
         h(
             'div',
             { class: 'cards' },
-            card('Busiest topics', section(page, 'topics', 5000, () => busiest(signal))),
-            card('Groups with the most lag', section(page, 'groups', 5000, () => slowest(signal))),
+            card(
+                'Busiest topics',
+                section(page, 'topics', 5000, () => busiest(signal)),
+            ),
+            card(
+                'Groups with the most lag',
+                section(page, 'groups', 5000, () => slowest(signal)),
+            ),
         ),
     );
 }

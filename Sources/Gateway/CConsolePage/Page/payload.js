@@ -45,13 +45,17 @@ function editable(content) {
  */
 export async function payload({ name, subject: implied, hasSubject, original, changed }) {
     const isKey = name === 'Key';
-    const fresh = original === null && !isKey ? 'null' : hasSubject && original !== null ? 'schema' : 'text';
+    const fresh =
+        original === null && !isKey ? 'null' : hasSubject && original !== null ? 'schema' : 'text';
     const [firstFormat, firstText] = original ? editable(original) : [fresh, ''];
     const area = h('textarea', { spellcheck: 'false', value: firstText, autofocus: !isKey });
     const format = select(formats, firstFormat, { onchange: reload });
     const subject = h('input', { value: implied, spellcheck: 'false', onchange: reload });
     const message = select([], '', { onchange: reload });
-    const [subjectField, messageField] = [field(`${name} subject`, subject), field(`${name} message`, message)];
+    const [subjectField, messageField] = [
+        field(`${name} subject`, subject),
+        field(`${name} message`, message),
+    ];
     const status = h('p', { class: 'hint', role: 'status' });
     const first = { id: original?.schema, type: original?.format, subject: implied };
     /** The schema to encode with; that of the original until another subject is chosen. */
@@ -61,14 +65,20 @@ export async function payload({ name, subject: implied, hasSubject, original, ch
     let encoded;
 
     const isUnchanged = () =>
-        original && format.value === firstFormat && area.value === firstText && subject.value === implied;
+        original &&
+        format.value === firstFormat &&
+        area.value === firstText &&
+        subject.value === implied;
 
     /** @returns {Content | null | undefined} the bytes; undefined while they are not encoded */
     function known() {
         if (original && isUnchanged()) {
-            return original.text === undefined ? { base64: original.base64 } : { text: original.text };
+            return original.text === undefined
+                ? { base64: original.base64 }
+                : { text: original.text };
         }
-        if (format.value === 'null' || (isKey && format.value === 'text' && !area.value)) return null;
+        if (format.value === 'null' || (isKey && format.value === 'text' && !area.value))
+            return null;
         if (format.value === 'base64') return { base64: area.value.replace(/\s/g, '') };
         return format.value === 'text' ? { text: area.value } : encoded;
     }
@@ -84,7 +94,8 @@ export async function payload({ name, subject: implied, hasSubject, original, ch
             id: isSame ? schema.id : null,
             message: isSame ? message.value || original?.message : null,
         });
-        if (result.problem) throw new Error(`the ${name.toLowerCase()} is invalid: ${result.problem}`);
+        if (result.problem)
+            throw new Error(`the ${name.toLowerCase()} is invalid: ${result.problem}`);
         return result;
     }
 
@@ -95,9 +106,12 @@ export async function payload({ name, subject: implied, hasSubject, original, ch
     function accept(result) {
         encoded = result ?? undefined;
         if (isUnchanged()) report('', 'Unchanged: the original bytes are sent.');
-        else if (format.value === 'schema') report('good', `Valid for ${schema.type} schema ${schema.id}.`);
-        else if (format.value === 'null') report('', isKey ? '' : 'A tombstone, which deletes the key in a compacted topic.');
-        else if (hasSubject && result) report('warn', `Consumers that use the schema of ${implied} may fail to read this.`);
+        else if (format.value === 'schema')
+            report('good', `Valid for ${schema.type} schema ${schema.id}.`);
+        else if (format.value === 'null')
+            report('', isKey ? '' : 'A tombstone, which deletes the key in a compacted topic.');
+        else if (hasSubject && result)
+            report('warn', `Consumers that use the schema of ${implied} may fail to read this.`);
         else report('', isKey && format.value === 'text' ? 'Leave empty for a null key.' : '');
         changed();
     }
@@ -114,7 +128,12 @@ export async function payload({ name, subject: implied, hasSubject, original, ch
         if (wanted !== subject.value) return;
         Object.assign(schema, { id: latest.id, type: latest.type, subject: wanted });
         const chosen = query.message || latest.messages[0];
-        fill(message, latest.messages.map((/** @type {string} */ text) => h('option', { selected: text === chosen }, text)));
+        fill(
+            message,
+            latest.messages.map((/** @type {string} */ text) =>
+                h('option', { selected: text === chosen }, text),
+            ),
+        );
         const isUntouched = area.value === example;
         example = json(latest.example) ?? latest.example;
         if (isUntouched) area.value = example;
@@ -128,7 +147,8 @@ export async function payload({ name, subject: implied, hasSubject, original, ch
         area.rows = (isKey ? 1 : 6) + (hasSchema ? (isKey ? 2 : 8) : 0);
         if (!hasSchema && area.value === example) area.value = example = '';
         try {
-            if (original?.schema !== undefined && subject.value === implied) Object.assign(schema, first);
+            if (original?.schema !== undefined && subject.value === implied)
+                Object.assign(schema, first);
             else if (hasSchema) await loadSchema();
             validate(0);
         } catch (error) {
@@ -143,6 +163,16 @@ export async function payload({ name, subject: implied, hasSubject, original, ch
     });
     await reload();
     area.setSelectionRange(0, 0);
-    const choices = h('div', { class: 'fields' }, field(`${name} format`, format), subjectField, messageField);
-    return { element: h('div', { class: 'payload' }, choices, field(name, area), status), known, content };
+    const choices = h(
+        'div',
+        { class: 'fields' },
+        field(`${name} format`, format),
+        subjectField,
+        messageField,
+    );
+    return {
+        element: h('div', { class: 'payload' }, choices, field(name, area), status),
+        known,
+        content,
+    };
 }

@@ -1,4 +1,4 @@
-import { h, field } from './dom.js';
+import { h, field, notify, sentence } from './dom.js';
 import { get, post } from './api.js';
 import { change } from './change.js';
 import { clusterID, command, gatewayCommand, quote } from './commands.js';
@@ -8,7 +8,10 @@ import { payload } from './payload.js';
 
 /** Asks for a record and sends it. `like` is one that is to be sent again, changed or not. */
 export async function produce(topic, like, then) {
-    const subjects = await get(['topics', topic, 'subjects']);
+    const subjects = await get(['topics', topic, 'subjects']).catch((error) => {
+        notify(sentence(`cannot look up the topic's schemas: ${error.message}`));
+        return {};
+    });
     let dialog;
     const [key, value] = await Promise.all(
         ['Key', 'Value'].map((name) =>

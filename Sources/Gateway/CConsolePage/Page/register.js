@@ -25,9 +25,11 @@ const templates = {
 
 /** @type {Record<string, string>} */
 export const levels = {
-    BACKWARD: 'A new schema can read data written with the previous version. Upgrade consumers first.',
+    BACKWARD:
+        'A new schema can read data written with the previous version. Upgrade consumers first.',
     BACKWARD_TRANSITIVE: 'A new schema can read data written with all earlier versions.',
-    FORWARD: 'The previous version can read data written with a new schema. Upgrade producers first.',
+    FORWARD:
+        'The previous version can read data written with a new schema. Upgrade producers first.',
     FORWARD_TRANSITIVE: 'All earlier versions can read data written with a new schema.',
     FULL: 'A new schema is backward and forward compatible with the previous version.',
     FULL_TRANSITIVE: 'A new schema is backward and forward compatible with all earlier versions.',
@@ -50,7 +52,10 @@ const parseReferences = (text) =>
         .filter((line) => line.trim())
         .map((line) => {
             const [, name, subject, version] = /^([^=]+)=(.+):(-?\d+)$/.exec(line.trim()) ?? [];
-            if (!name) throw new Error(`the reference '${line}' does not have the form name=subject:version`);
+            if (!name)
+                throw new Error(
+                    `the reference '${line}' does not have the form name=subject:version`,
+                );
             return { name: name.trim(), subject: subject.trim(), version: Number(version) };
         });
 
@@ -62,7 +67,13 @@ const verdict = ({ is_compatible: isCompatible, messages = [] }) =>
               'div',
               { class: 'failed' },
               h('p', null, 'The registry would reject this schema:'),
-              h('ul', { tabindex: 0 }, messages.map((message) => h('li', null, readable(message))).filter((item) => item.textContent)),
+              h(
+                  'ul',
+                  { tabindex: 0 },
+                  messages
+                      .map((message) => h('li', null, readable(message)))
+                      .filter((item) => item.textContent),
+              ),
           );
 
 /**
@@ -71,7 +82,9 @@ const verdict = ({ is_compatible: isCompatible, messages = [] }) =>
  */
 function readable(message) {
     if (/^\{(oldSchema|validateFields|compatibility)/.test(message)) return '';
-    const description = /description: ?(['"])(.*?)['"](?:, (?:additionalInfo|path):.*)?\}$/s.exec(message);
+    const description = /description: ?(['"])(.*?)['"](?:, (?:additionalInfo|path):.*)?\}$/s.exec(
+        message,
+    );
     return sentence(description?.[2] ?? message);
 }
 
@@ -81,19 +94,38 @@ function readable(message) {
  * @param {Schema} [latest] its latest version, to start from
  */
 export function register(known = '', latest) {
-    const subject = h('input', { value: known, required: true, readonly: Boolean(latest), autofocus: !known, placeholder: 'orders-value' });
+    const subject = h('input', {
+        value: known,
+        required: true,
+        readonly: Boolean(latest),
+        autofocus: !known,
+        placeholder: 'orders-value',
+    });
     const type = select(Object.entries(languages), latest?.schemaType ?? 'AVRO');
     let template = indented(latest?.schema ?? templates.AVRO);
-    const text = h('textarea', { rows: 14, spellcheck: 'false', required: true, value: template, autofocus: Boolean(known) });
+    const text = h('textarea', {
+        rows: 14,
+        spellcheck: 'false',
+        required: true,
+        value: template,
+        autofocus: Boolean(known),
+    });
     const references = h('textarea', {
         rows: 2,
         spellcheck: 'false',
-        value: (latest?.references ?? []).map((one) => `${one.name}=${one.subject}:${one.version}`).join('\n'),
+        value: (latest?.references ?? [])
+            .map((one) => `${one.name}=${one.subject}:${one.version}`)
+            .join('\n'),
     });
     const status = h('div', { role: 'status', 'aria-label': 'Compatibility' });
-    const body = () => ({ schemaType: type.value, schema: text.value, references: parseReferences(references.value) });
+    const body = () => ({
+        schemaType: type.value,
+        schema: text.value,
+        references: parseReferences(references.value),
+    });
     const check = whileTyping(
-        async () => subject.value && verdict(await post(['subjects', subject.value, 'check'], body())),
+        async () =>
+            subject.value && verdict(await post(['subjects', subject.value, 'check'], body())),
         (result) => fill(status, result),
         (error) => fill(status, h('p', { class: 'failed' }, sentence(error.message))),
     );
@@ -111,7 +143,11 @@ export function register(known = '', latest) {
             h(
                 'div',
                 { class: 'fields' },
-                field('Subject', subject, !latest && 'Serializers use TOPIC-value and TOPIC-key by default.'),
+                field(
+                    'Subject',
+                    subject,
+                    !latest && 'Serializers use TOPIC-value and TOPIC-key by default.',
+                ),
                 field('Type', type),
             ),
             field('Schema', text),
@@ -120,8 +156,13 @@ export function register(known = '', latest) {
         ],
         command() {
             try {
-                const schema = type.value === 'PROTOBUF' ? text.value : text.value.replace(/\n\s*/g, '');
-                return gatewayCommand('POST', ['subjects', subject.value || 'SUBJECT', 'versions'], { ...body(), schema });
+                const schema =
+                    type.value === 'PROTOBUF' ? text.value : text.value.replace(/\n\s*/g, '');
+                return gatewayCommand(
+                    'POST',
+                    ['subjects', subject.value || 'SUBJECT', 'versions'],
+                    { ...body(), schema },
+                );
             } catch {
                 // The status line reports the malformed reference.
                 return null;
@@ -142,19 +183,26 @@ export function register(known = '', latest) {
 export function setLevel(subject, current, then) {
     const choices = Object.keys(levels).map((name) => [name, name]);
     const meaning = h('p', { class: 'hint', role: 'status' }, levels[current]);
-    const level = select(subject === null ? choices : [['', 'Use the global level'], ...choices], current, {
-        autofocus: true,
-        onchange: () => fill(meaning, levels[level.value]),
-    });
+    const level = select(
+        subject === null ? choices : [['', 'Use the global level'], ...choices],
+        current,
+        {
+            autofocus: true,
+            onchange: () => fill(meaning, levels[level.value]),
+        },
+    );
     const path = subject === null ? ['config'] : ['config', subject];
     const { confirm } = change({
-        title: subject === null ? 'Global compatibility level' : `Compatibility level of ${subject}`,
+        title:
+            subject === null ? 'Global compatibility level' : `Compatibility level of ${subject}`,
         action: 'Save',
         done: 'The compatibility level was changed.',
         then,
         fields: [field('Level', level), meaning],
         command: () =>
-            level.value ? gatewayCommand('PUT', path, { compatibility: level.value }) : gatewayCommand('DELETE', path),
+            level.value
+                ? gatewayCommand('PUT', path, { compatibility: level.value })
+                : gatewayCommand('DELETE', path),
         submit: () => post(['compatibility'], { subject, level: level.value || null }),
     });
     confirm.disabled = true;
@@ -168,7 +216,8 @@ export function setLevel(subject, current, then) {
  * @param {() => void} then
  */
 export function deleteSchema(subject, version, then) {
-    const path = version === null ? ['subjects', subject] : ['subjects', subject, 'versions', version];
+    const path =
+        version === null ? ['subjects', subject] : ['subjects', subject, 'versions', version];
     const name = version === null ? `subject ${subject}` : `version ${version} of ${subject}`;
     change({
         title: `Delete ${name}`,
@@ -176,7 +225,13 @@ export function deleteSchema(subject, version, then) {
         isDangerous: true,
         done: `Deleted ${name}.`,
         then,
-        fields: [h('p', null, 'This is a soft delete: records that were written with it can still be read.')],
+        fields: [
+            h(
+                'p',
+                null,
+                'This is a soft delete: records that were written with it can still be read.',
+            ),
+        ],
         command: () => gatewayCommand('DELETE', path),
         submit: () => remove(path),
     });

@@ -69,7 +69,12 @@ export async function schemas(page) {
             ),
     });
     page.show(
-        h('div', { class: 'head' }, h('h1', null, 'Schemas'), h('div', { class: 'actions' }, global, add())),
+        h(
+            'div',
+            { class: 'head' },
+            h('h1', null, 'Schemas'),
+            h('div', { class: 'actions' }, global, add()),
+        ),
         subjects.element,
     );
 }
@@ -84,7 +89,9 @@ export async function schemaByID(page) {
     const { rows } = await get(['schema-ids', page.name], { subject }, page.signal);
     const found = rows.find((row) => row.subject === subject) ?? rows[0];
     if (!found) {
-        throw Object.assign(new Error(`all versions with schema ID ${page.name} are deleted`), { status: 404 });
+        throw Object.assign(new Error(`all versions with schema ID ${page.name} are deleted`), {
+            status: 404,
+        });
     }
     history.replaceState(null, '', `${at('schemas', found.subject)}?version=${found.version}`);
     page.again();

@@ -47,7 +47,10 @@ const load = (page, number) => get(['subjects', page.name, 'versions', number], 
 function versionField(page, subject, [label, parameter, chosen]) {
     const id = `choose-${parameter}`;
     const choices = subject.numbers
-        .map((number) => [number, `Version ${number}${number === subject.version ? ' (latest)' : ''}`])
+        .map((number) => [
+            number,
+            `Version ${number}${number === subject.version ? ' (latest)' : ''}`,
+        ])
         .reverse();
     const control = select(choices, chosen, {
         id,
@@ -74,21 +77,34 @@ function definition(page, subject, version) {
             copyButton(text),
             button('Delete this version', drop, { class: 'quiet danger' }),
         ),
-        h('pre', { class: 'code result', tabindex: 0, role: 'group', 'aria-label': 'Definition' }, colour(text, version)),
+        h(
+            'pre',
+            { class: 'code result', tabindex: 0, role: 'group', 'aria-label': 'Definition' },
+            colour(text, version),
+        ),
     ];
 }
 
 /** @type {(page: Page, subject: Subject, version: Version) => Promise<unknown>} */
 async function changes(page, subject, version) {
     if (subject.versions < 2) {
-        return h('p', { class: 'result state' }, 'The subject has one version. Register another to compare them.');
+        return h(
+            'p',
+            { class: 'result state' },
+            'The subject has one version. Register another to compare them.',
+        );
     }
     const previous = subject.numbers[Math.max(0, subject.numbers.indexOf(version.version) - 1)];
     const old = await load(page, page.query.get('from') ?? previous);
     /** @param {Version} one */
     const text = ({ schema, references = [] }) =>
-        [indented(schema), ...references.map((one) => `${one.name} → ${one.subject} version ${one.version}`)].join('\n');
-    const { element, added, removed } = diff(text(old), text(version), (line) => colour(line, version));
+        [
+            indented(schema),
+            ...references.map((one) => `${one.name} → ${one.subject} version ${one.version}`),
+        ].join('\n');
+    const { element, added, removed } = diff(text(old), text(version), (line) =>
+        colour(line, version),
+    );
     return [
         h(
             'div',
@@ -104,7 +120,8 @@ async function changes(page, subject, version) {
 /** @type {(page: Page, subject: Subject, version: Version) => unknown} */
 function references(page, subject, version) {
     /** @param {Location} row */
-    const link = (row) => h('a', { href: `${at('schemas', row.subject)}?version=${row.version}` }, row.subject);
+    const link = (row) =>
+        h('a', { href: `${at('schemas', row.subject)}?version=${row.version}` }, row.subject);
     /** @type {(title: string, rows: (Location & {name?: string})[], none: string) => unknown} */
     const card = (title, rows, none) =>
         h(
@@ -115,7 +132,14 @@ function references(page, subject, version) {
                 ? table(
                       title,
                       [
-                          ['Subject', (row) => [link(row), row.name && h('span', { class: 'hint' }, ` as ${row.name}`)], 'wide'],
+                          [
+                              'Subject',
+                              (row) => [
+                                  link(row),
+                                  row.name && h('span', { class: 'hint' }, ` as ${row.name}`),
+                              ],
+                              'wide',
+                          ],
                           ['Version', (row) => row.version, 'number'],
                       ],
                       rows,
@@ -123,11 +147,19 @@ function references(page, subject, version) {
                 : h('p', { class: 'state' }, none),
         );
     return [
-        h('div', { class: 'tools' }, versionField(page, subject, ['Version', 'version', version.version])),
+        h(
+            'div',
+            { class: 'tools' },
+            versionField(page, subject, ['Version', 'version', version.version]),
+        ),
         h(
             'div',
             { class: 'cards' },
-            card('References', version.references ?? [], 'This version references no other schema.'),
+            card(
+                'References',
+                version.references ?? [],
+                'This version references no other schema.',
+            ),
             card('Referenced by', version.referencedBy, 'No schema references this version.'),
         ),
     ];
@@ -138,7 +170,8 @@ export async function subject(page) {
     const { name, part = 'definition' } = page;
     page.title(name);
     const view = new Map(Object.entries({ definition, changes, references })).get(part);
-    if (!view) throw Object.assign(new Error(`A subject has no page named '${part}'`), { status: 404 });
+    if (!view)
+        throw Object.assign(new Error(`A subject has no page named '${part}'`), { status: 404 });
     /** @type {Subject} */
     const found = await get(['subjects', name], {}, page.signal);
     const latest = await load(page, found.version);
@@ -150,7 +183,11 @@ export async function subject(page) {
         { class: 'facts' },
         h('span', { class: 'badge' }, languages[found.type]),
         h('span', null, counted(found.versions, 'version')),
-        h('span', { title: levels[found.level] }, `compatibility ${found.level}${found.isOwnLevel ? '' : ' (global)'}`),
+        h(
+            'span',
+            { title: levels[found.level] },
+            `compatibility ${found.level}${found.isOwnLevel ? '' : ' (global)'}`,
+        ),
         found.mode !== 'READWRITE' && h('span', { class: 'badge warn' }, found.mode),
     );
     const trail = h('p', { class: 'trail' }, h('a', { href: at('schemas') }, 'Schemas'));
@@ -158,8 +195,12 @@ export async function subject(page) {
         'div',
         { class: 'actions' },
         button('New version', () => register(name, latest), { class: 'primary' }),
-        button('Change compatibility', () => setLevel(name, found.isOwnLevel ? found.level : '', page.again)),
-        button('Delete subject', () => deleteSchema(name, null, () => go(at('schemas'))), { class: 'danger' }),
+        button('Change compatibility', () =>
+            setLevel(name, found.isOwnLevel ? found.level : '', page.again),
+        ),
+        button('Delete subject', () => deleteSchema(name, null, () => go(at('schemas'))), {
+            class: 'danger',
+        }),
     );
     page.show(
         h('div', { class: 'head' }, h('div', null, trail, h('h1', null, name), facts), actions),

@@ -38,7 +38,9 @@ export async function topic(page) {
                 `${count(found.records)} records`,
                 bytes(found.bytes),
                 found.rate !== null && `${rate(found.rate)} written`,
-            ].filter(Boolean).map((text) => h('span', null, text)),
+            ]
+                .filter(Boolean)
+                .map((text) => h('span', null, text)),
             ...health(found),
             subjects,
         );

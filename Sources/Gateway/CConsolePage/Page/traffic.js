@@ -15,7 +15,12 @@ const compact = new Intl.NumberFormat('en', options).format;
  */
 export function traffic(page, scope) {
     const isGroup = scope.group !== undefined;
-    const records = chart('Records', isGroup ? ['consumed'] : ['written', 'consumed'], rate, compact);
+    const records = chart(
+        'Records',
+        isGroup ? ['consumed'] : ['written', 'consumed'],
+        rate,
+        compact,
+    );
     const volume = chart('Bytes', ['written'], (value) => `${bytes(value)}/s`, bytes);
     const lag = chart('Consumer lag', ['records'], count, compact);
     const note = h('p', { class: 'hint' }, '\u00a0');

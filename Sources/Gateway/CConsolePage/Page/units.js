@@ -32,9 +32,11 @@ const decimalSizes = ['t', 'g', 'm', 'k'].map((letter, index) => [
  */
 function unitsOf(key) {
     const time = times.find(([name]) => key.endsWith(name === 'ms' ? '.ms' : `.${name}s`));
-    if (/bytes\.per\.second$|throttled\.rate$/.test(key)) return { units: sizes, own: BigInt(1), suffix: '/s' };
+    if (/bytes\.per\.second$|throttled\.rate$/.test(key))
+        return { units: sizes, own: BigInt(1), suffix: '/s' };
     if (time) return { units: times, own: time[1], suffix: '' };
-    if (/\.bytes(\.|$)|buffer\.size$|memory\.max$/.test(key)) return { units: sizes, own: BigInt(1), suffix: '' };
+    if (/\.bytes(\.|$)|buffer\.size$|memory\.max$/.test(key))
+        return { units: sizes, own: BigInt(1), suffix: '' };
     return undefined;
 }
 
@@ -46,7 +48,8 @@ function unitsOf(key) {
 export function inUnits(key, value) {
     const kind = unitsOf(key);
     if (!kind || !/^-?\d+$/.test(value ?? '')) return null;
-    if (value === '9223372036854775807' || (value === '-1' && key.includes('retention'))) return 'unlimited';
+    if (value === '9223372036854775807' || (value === '-1' && key.includes('retention')))
+        return 'unlimited';
     const amount = BigInt(value ?? 0) * kind.own;
     const unit = kind.units.find(([, size]) => size <= amount);
     if (!unit) return null;
@@ -65,11 +68,17 @@ export function inUnits(key, value) {
  */
 export function fromUnits(key, text) {
     const kind = unitsOf(key);
-    const [, whole, fraction = '', name] = /^(\d+)(?:\.(\d+))?\s*([a-z]+)$/.exec(text.trim().toLowerCase()) ?? [];
+    const [, whole, fraction = '', name] =
+        /^(\d+)(?:\.(\d+))?\s*([a-z]+)$/.exec(text.trim().toLowerCase()) ?? [];
     if (!kind || !name) return text;
-    const unit = [...kind.units, ...(kind.units === sizes ? decimalSizes : [])].find(([, , pattern]) => pattern.test(name));
+    const unit = [...kind.units, ...(kind.units === sizes ? decimalSizes : [])].find(
+        ([, , pattern]) => pattern.test(name),
+    );
     if (!unit) return text;
-    const [amount, divisor] = [BigInt(whole + fraction) * unit[1], BigInt(`1${'0'.repeat(fraction.length)}`) * kind.own];
+    const [amount, divisor] = [
+        BigInt(whole + fraction) * unit[1],
+        BigInt(`1${'0'.repeat(fraction.length)}`) * kind.own,
+    ];
     return amount % divisor === BigInt(0) ? String(amount / divisor) : text;
 }
 
@@ -80,5 +89,7 @@ export function fromUnits(key, text) {
 export function unitExamples(key) {
     const kind = unitsOf(key);
     if (!kind) return '';
-    return kind.units === times ? 'Accepts units, such as 12h or 7d.' : 'Accepts units, such as 500 MB or 1 GiB.';
+    return kind.units === times
+        ? 'Accepts units, such as 12h or 7d.'
+        : 'Accepts units, such as 500 MB or 1 GiB.';
 }

@@ -1,8 +1,7 @@
 // Control and direction characters change how the text around them is displayed, or are invisible.
 
 // Joiners are ordinary after a letter of a joining script or an emoji.
-const hidden =
-    /(?![\t\n\u200c\u200d])[\p{Cc}\p{Cf}\u2028\u2029]|(?<!\P{ASCII})[\u200c\u200d]/gu;
+const hidden = /(?![\t\n\u200c\u200d])[\p{Cc}\p{Cf}\u2028\u2029]|(?<!\P{ASCII})[\u200c\u200d]/gu;
 /** The maximum number of marker elements in one string. Further markers are plain text. */
 const maxMarkers = 500;
 

@@ -57,7 +57,9 @@ struct FilterParser {
         _ subject: Subject, _ relation: FilterTerm.Relation
     ) throws(FilterError) -> FilterTerm {
         if let next = rest.first, relation != .contains, "<>=~".unicodeScalars.contains(next) {
-            throw invalid("has an unknown operator", "Use =, !=, <, <=, >, >= or :.")
+            throw invalid(
+                "has an unknown operator",
+                "Use =, !=, <, <=, >, >= or :, and quote a value that starts with one.")
         }
         if rest.first == "'" {
             throw invalid("has a single quote", "Put the text in double quotes.")

@@ -41,6 +41,7 @@ extension ConsoleAPI {
         guard let schemas else {
             throw ConsoleError(501, "no schema registry is configured for the console")
         }
+        if let existing = try await existingRegistry() { return existing }
         return try await schemas()
     }
 
