@@ -39,6 +39,10 @@ class ConsoleNode(Server):
         super().start(seconds)
         wait_for(lambda: "The REST API is at" in self.output.read_text(), "gateway")
 
+    def close(self) -> None:
+        """Stops the node and its gateway."""
+        self.stop()
+
     def call(self, method: str, path: str, body: object = None) -> Any:
         """Returns the JSON response of the gateway."""
         data = None if body is None else json.dumps(body).encode()
@@ -78,7 +82,7 @@ def shared_node(tmp_path_factory):
         node.start()
         yield node
     finally:
-        node.stop()
+        node.close()
 
 
 @pytest.fixture(scope="module", name="browser")

@@ -5,6 +5,9 @@ CONSOLE_TOPICS changes the number of topics and subjects; each topic has 100 par
 """
 
 import os
+import pathlib
+import re
+import tempfile
 import time
 
 import confluent_kafka
@@ -12,7 +15,7 @@ import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from console_browser import User
-from console_fixtures import shared_browser, shared_node  # noqa: F401
+from console_fixtures import ConsoleNode, shared_browser  # noqa: F401
 from martlet_server import children, cpu_seconds, wait_for
 
 TOPICS = int(os.environ.get("CONSOLE_TOPICS", "1000"))
@@ -32,17 +35,31 @@ PAGES = {
 }
 
 
+@pytest.fixture
+def node():
+    """On a disk, creating the partitions' directories would take minutes."""
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:
+        node = ConsoleNode(pathlib.Path(folder))
+        try:
+            node.start()
+            yield node
+        finally:
+            node.kill()
+
+
 def fill(node):
-    admin = AdminClient({"bootstrap.servers": node.bootstrap})
     names = [f"topic-{number}" for number in range(TOPICS)]
-    for start in range(0, TOPICS, 50):
-        batch = [NewTopic(name, PARTITIONS, 1) for name in names[start:start + 50]]
-        for created in admin.create_topics(batch, request_timeout=120, operation_timeout=120).values():
-            created.result(120)
     fields = [{"name": f"field{number}", "type": "string", "default": ""} for number in range(20)]
     for number, name in enumerate(names):
         node.register(f"{name}-value", {"type": "record", "name": f"R{number}", "fields": fields})
     node.register("topic-0-value", {"type": "record", "name": "R0", "fields": fields[1:]})
+    admin = AdminClient({"bootstrap.servers": node.bootstrap})
+    for start in range(0, TOPICS, 50):
+        batch = [NewTopic(name, PARTITIONS, 1) for name in names[start:start + 50]]
+        for created in admin.create_topics(batch, request_timeout=120, operation_timeout=120).values():
+            created.result(120)
+    last = [node.folder / "data" / f"{names[-1]}-{partition}" for partition in range(PARTITIONS)]
+    wait_for(lambda: all(path.exists() for path in last), "last topic", 120)
     node.produce("topic-0", *[{"value": f'{{"n": {n}}}', "partition": n % PARTITIONS} for n in range(10_000)])
     for number, name in enumerate(names[:GROUPS]):
         consumer = confluent_kafka.Consumer({"bootstrap.servers": node.bootstrap, "group.id": f"group-{number}"})
@@ -50,6 +67,7 @@ def fill(node):
         consumer.commit(offsets=offsets, asynchronous=False)
         consumer.close()
     wait_for(lambda: node.call("GET", f"/console/api/topics/{names[-1]}")["records"] == 0, "offsets", 90, 0.5)
+    wait_for(lambda: node.call("GET", "/console/api/topics/topic-0")["records"] == 10_000, "records", 90, 0.5)
 
 
 @pytest.mark.timing
@@ -74,4 +92,6 @@ def test_every_page_is_usable_within_a_second(browser, node):
         times[path] = time.monotonic() - started
         print(f"{times[path] * 1000:6.0f} ms  /console/{path}")
     user.leave()
+    peak = re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{processes['gateway']}/status").read_text())
+    print(f"gateway's peak memory: {int(peak[1]) // 1024} MiB")
     assert {path: seconds for path, seconds in times.items() if seconds > 1} == {}
