@@ -142,7 +142,9 @@ extension ConsoleAPI {
         let ages = UTF8Dictionary(
             try await Array(behind.prefix(Self.maxTimeLags)).concurrentMap { consumer in
                 let worst = consumer.rows.sorted { $0.lag ?? 0 > $1.lag ?? 0 }.prefix(8)
-                return (consumer.group.id, try await lag.ages(worst).values.max())
+                let bytes = Self.readerBytes / Self.maxTimeLags
+                let ages = try await lag.ages(worst, bufferBytes: bytes)
+                return (consumer.group.id, ages.values.max())
             })
         return .object(
             page.responseBody(rows, of: found.count) { row in

@@ -44,13 +44,15 @@ final class ClusterClients: Sendable {
 
     /// Creates a consumer without a group. The caller must close it.
     ///
-    /// - Parameter bufferBytes: the maximum number of fetched bytes to buffer.
-    func consumer(
-        bufferBytes: Int, isolation: IsolationLevel = .readUncommitted
-    ) throws(ClientError) -> Consumer {
+    /// - Parameters:
+    ///   - bufferBytes: the maximum number of fetched bytes to buffer.
+    ///   - follows: whether it waits for new records. Otherwise a fetch at the end of a partition
+    ///     must return soon, because the next seek and `close` wait for it.
+    func consumer(bufferBytes: Int, follows: Bool = false) throws(ClientError) -> Consumer {
         var settings = ConsumerSettings(network: self.settings)
         settings.bufferBytes = bufferBytes
-        settings.isolation = isolation
+        settings.isolation = .readUncommitted
+        if !follows { settings.fetchMaxWait = .milliseconds(10) }
         settings.offsetReset = .earliest
         settings.apiTimeout = Self.timeout
         return try Consumer(settings, logger: log)

@@ -112,7 +112,9 @@ struct GroupLag: Sendable {
 
     /// Returns the age in milliseconds of each partition's oldest unread record, by fetching that
     /// record and reading its timestamp.
-    func ages(_ rows: some Sequence<Row>) async throws(ClientError) -> [TopicPartition: Int64] {
+    func ages(
+        _ rows: some Sequence<Row>, bufferBytes: Int = 8 << 20
+    ) async throws(ClientError) -> [TopicPartition: Int64] {
         var ranges: [TopicPartition: Range<Int64>] = [:]
         for row in rows {
             guard let committed = row.committed, let end = row.end else { continue }
@@ -121,7 +123,7 @@ struct GroupLag: Sendable {
         }
         guard !ranges.isEmpty else { return [:] }
         let now = Int64(Date().timeIntervalSince1970 * 1000)
-        let consumer = try clients.consumer(bufferBytes: 8 << 20)
+        let consumer = try clients.consumer(bufferBytes: bufferBytes)
         var ages: [TopicPartition: Int64] = [:]
         do throws(ClientError) {
             try await RangeReader(consumer: consumer).read(ranges, until: .now + .seconds(3)) {

@@ -33,7 +33,7 @@ struct RecordFollower: Sendable {
         }
         defer { Self.count.subtract(1, ordering: .relaxed) }
         let consumer = SharingConsumer(
-            try clients.consumer(bufferBytes: Self.bufferBytes), clients.fetch)
+            try clients.consumer(bufferBytes: Self.bufferBytes, follows: true), clients.fetch)
         do {
             try consumer.assign(from: starts.mapValues { Offset($0) })
             try await follow(consumer, send)
