@@ -46,10 +46,10 @@ function unitsOf(key) {
  * @param {string | null} value
  */
 export function inUnits(key, value) {
+    if (value === '9223372036854775807') return 'unlimited';
     const kind = unitsOf(key);
     if (!kind || !/^-?\d+$/.test(value ?? '')) return null;
-    if (value === '9223372036854775807' || (value === '-1' && key.includes('retention')))
-        return 'unlimited';
+    if (value === '-1' && key.includes('retention')) return 'unlimited';
     const amount = BigInt(value ?? 0) * kind.own;
     const unit = kind.units.find(([, size]) => size <= amount);
     if (!unit) return null;
