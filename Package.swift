@@ -70,11 +70,18 @@ let swiftTargets: [Target] = [
             "Replication", "SimpleHTTP",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
+    shell("Client/BlockingAdmin", ["KafkaTLS", "MartletClient"]),
     core(
         "Client/ClientCore",
         [
             "KafkaConfig", "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSASL",
             "KafkaText", "KafkaWire",
+        ]),
+    shell(
+        "Client/ClusterDiagnosis",
+        [
+            "BlockingAdmin", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
+            "MartletClient", "NIOCore", "NIOPosix", "NIOSSL", "SimpleHTTP",
         ]),
     shell(
         "Client/MartletClient",
@@ -84,6 +91,7 @@ let swiftTargets: [Target] = [
             "NIOSSL", "NIOTLS", "ServiceLifecycle", "Tracing",
         ]),
     shell("Client/Rebalancing", ["KafkaWire", "MartletClient"]),
+    shell("Client/RecordDecoding", ["BlockingAdmin", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Client/SharedFetching", ["KafkaWire", "Logging", "MartletClient"]),
     shell("Streams/DiskStates", ["CLMDB", "StreamsCore"]),
     shell(
@@ -150,12 +158,14 @@ let swiftTargets: [Target] = [
     shell(
         "Connectors/S3Connector",
         ["Crypto", "KafkaRecords", "KafkaText", "MartletConnect", "Parquet", "SchemaLanguages"]),
+    core("Gateway/ConsoleCore", ["ClientCore", "ConnectCore", "KafkaText", "SchemaLanguages"]),
     shell(
         "Gateway/MartletConsole",
         [
-            "CConsolePage", "Hummingbird", "KafkaConfig", "KafkaTLS", "KafkaText", "KafkaWire",
-            "Logging", "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "SharedFetching",
-            "SimpleHTTP",
+            "BlockingAdmin", "CConsolePage", "ClusterDiagnosis", "ConsoleCore", "Hummingbird",
+            "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
+            "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "RecordDecoding",
+            "RegistryService", "SchemaLanguages", "SchemaRegistry", "SharedFetching", "SimpleHTTP",
         ]),
     shell(
         "Gateway/MartletGateway",
@@ -185,9 +195,9 @@ let swiftTargets: [Target] = [
         "Simulation/FuzzTargets",
         [
             "AMQPWire", "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore",
-            "ClusterController", "ConnectCore", "Coordinators", "KafkaConfig", "KafkaProtocol",
-            "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
-            "MetadataQuorum", "RESTCore", "Replication", "SchemaLanguages",
+            "ClusterController", "ConnectCore", "ConsoleCore", "Coordinators", "KafkaConfig",
+            "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire",
+            "LogStorage", "MetadataQuorum", "RESTCore", "Replication", "SchemaLanguages",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(
@@ -202,12 +212,7 @@ let swiftTargets: [Target] = [
             "FileTools", "KafkaConfig", "KafkaText", "KafkaWire", "LogStorage", "PosixFiles",
             "ToolSupport",
         ]),
-    shell(
-        "Tools/Doctor",
-        [
-            "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire", "MartletClient",
-            "NIOCore", "NIOPosix", "NIOSSL", "SimpleHTTP", "ToolSupport",
-        ]),
+    shell("Tools/Doctor", ["ClusterDiagnosis", "MartletClient", "ToolSupport"]),
     shell(
         "Tools/FileTools",
         [
@@ -216,12 +221,12 @@ let swiftTargets: [Target] = [
             "LogStorage", "MetadataQuorum", "PosixFiles", "RecordDecoding", "SwiftASN1",
             "ToolSupport", "X509",
         ]),
-    shell("Tools/RecordDecoding", ["KafkaRecords", "KafkaText", "KafkaWire", "ToolSupport"]),
     shell(
         "Tools/RecordTools",
         [
-            "ClientCore", "Coordinators", "Doctor", "KafkaProtocol", "KafkaRecords", "KafkaText",
-            "KafkaWire", "MartletClient", "RecordDecoding", "ToolSupport",
+            "ClientCore", "ClusterDiagnosis", "Coordinators", "Doctor", "KafkaProtocol",
+            "KafkaRecords", "KafkaText", "KafkaWire", "MartletClient", "RecordDecoding",
+            "ToolSupport",
         ]),
     shell(
         "Tools/Supervision",
@@ -229,7 +234,7 @@ let swiftTargets: [Target] = [
             "CProcessCalls", "CThreadCalls", "ConnectWorkerCore", "HTTPServer", "KafkaConfig",
             "KafkaTLS", "KafkaText", "Logging", "NIOCore", "ProcessSignals", "ToolSupport",
         ]),
-    shell("Tools/ToolSupport", ["KafkaConfig", "KafkaTLS", "KafkaText", "MartletClient"]),
+    shell("Tools/ToolSupport", ["BlockingAdmin", "KafkaConfig", "KafkaText", "MartletClient"]),
     executable(
         "Tools/martlet",
         [
@@ -339,6 +344,7 @@ let testTargets: [Target] = [
     tests(
         "Client/ClientCore",
         ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire"]),
+    tests("Client/ClusterDiagnosis", ["BlockingAdmin", "ClusterDiagnosis", "KafkaWire"]),
     tests(
         "Client/MartletClient",
         [
@@ -347,6 +353,7 @@ let testTargets: [Target] = [
             "NIOPosix", "NIOSSL", "ServiceLifecycle", "TestSupport", "Tracing",
         ]),
     tests("Client/Rebalancing", ["KafkaWire", "Rebalancing"]),
+    tests("Client/RecordDecoding", ["RecordDecoding", "TestSupport"]),
     tests(
         "Client/SharedFetching",
         ["KafkaWire", "Logging", "MartletClient", "MartletTesting", "SharedFetching"]),
@@ -391,10 +398,11 @@ let testTargets: [Target] = [
         ]),
     tests("Connectors/PostgresWire", ["KafkaSecurity", "PostgresWire"]),
     tests("Connectors/S3Connector", ["MartletConnect", "Parquet", "S3Connector"]),
+    tests("Gateway/ConsoleCore", ["ConsoleCore", "KafkaText", "SchemaLanguages"]),
     tests(
         "Gateway/MartletConsole",
         [
-            "HTTPServer", "KafkaText", "Logging", "MartletClient", "MartletConsole",
+            "ConsoleCore", "HTTPServer", "KafkaText", "Logging", "MartletClient", "MartletConsole",
             "MartletTesting", "TestSupport",
         ]),
     tests(
@@ -430,14 +438,12 @@ let testTargets: [Target] = [
     tests(
         "Tools/ContainerImages",
         ["ContainerImages", "KafkaText", "TestSupport", "ToolSupport", "ToolTestSupport"]),
-    tests("Tools/Doctor", ["Doctor", "KafkaWire", "ToolSupport"]),
     tests(
         "Tools/FileTools",
         [
             "ClusterController", "FileTools", "KafkaProtocol", "KafkaRecords", "KafkaText",
             "KafkaWire", "MetadataQuorum", "TestSupport", "ToolSupport", "ToolTestSupport",
         ]),
-    tests("Tools/RecordDecoding", ["RecordDecoding", "TestSupport"]),
     tests(
         "Tools/RecordTools",
         [
@@ -453,9 +459,9 @@ let testTargets: [Target] = [
     tests(
         "Tools/martlet",
         [
-            "BrokerCore", "ClientCore", "Doctor", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
-            "KafkaText", "Logging", "MartletClient", "MartletServer", "MartletStreams",
-            "TestSupport", "ToolSupport", "ToolTestSupport", "martlet",
+            "BrokerCore", "ClientCore", "ClusterDiagnosis", "KafkaConfig", "KafkaProtocol",
+            "KafkaRecords", "KafkaText", "Logging", "MartletClient", "MartletServer",
+            "MartletStreams", "TestSupport", "ToolSupport", "ToolTestSupport", "martlet",
         ]),
     tests("Tools/protocolgen", ["protocolgen"]),
     tests(

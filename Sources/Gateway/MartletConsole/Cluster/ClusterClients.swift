@@ -10,13 +10,16 @@ final class ClusterClients: Sendable {
 
     let settings: NetworkSettings
     let admin: Admin
+    /// The client for queries of all partitions. A broker responds in order on each connection, so
+    /// on `admin` they would delay the requests of a page.
+    let bulkAdmin: Admin
     /// The fetcher that all live tails of topics share, so that they need not each fetch from the
     /// brokers.
     let fetch: SharedFetch
     private let log: Logger
     private let producer = Mutex<Producer?>(nil)
 
-    /// Creates the admin client. Throws `invalidSetting` if the settings are invalid.
+    /// Creates the admin clients. Throws `invalidSetting` if the settings are invalid.
     init(_ settings: NetworkSettings, log: Logger) throws(ClientError) {
         var settings = settings
         settings.clientID = "martlet-console"
@@ -30,20 +33,26 @@ final class ClusterClients: Sendable {
         administration.apiTimeout = Self.timeout
         administration.endsUnreachable = true
         admin = try Admin(administration, logger: log)
+        bulkAdmin = try Admin(administration, logger: log)
     }
+
+    /// The bootstrap servers, as `--bootstrap-server` takes them.
+    var bootstrap: String { settings.bootstrap.map(\.description).joined(separator: ",") }
 
     /// Whether the clients connect with TLS or SASL.
     var isSecured: Bool { settings.tls != nil || settings.sasl != nil }
 
     /// Creates a consumer without a group. The caller must close it.
     ///
-    /// - Parameter bufferBytes: the maximum number of fetched bytes to buffer.
-    func consumer(
-        bufferBytes: Int, isolation: IsolationLevel = .readUncommitted
-    ) throws(ClientError) -> Consumer {
+    /// - Parameters:
+    ///   - bufferBytes: the maximum number of fetched bytes to buffer.
+    ///   - follows: whether it waits for new records. Otherwise a fetch at the end of a partition
+    ///     must return soon, because the next seek and `close` wait for it.
+    func consumer(bufferBytes: Int, follows: Bool = false) throws(ClientError) -> Consumer {
         var settings = ConsumerSettings(network: self.settings)
         settings.bufferBytes = bufferBytes
-        settings.isolation = isolation
+        settings.isolation = .readUncommitted
+        if !follows { settings.fetchMaxWait = .milliseconds(10) }
         settings.offsetReset = .earliest
         settings.apiTimeout = Self.timeout
         return try Consumer(settings, logger: log)
@@ -75,5 +84,6 @@ final class ClusterClients: Sendable {
                 metadata: ["error": "\(error)"])
         }
         await admin.close()
+        await bulkAdmin.close()
     }
 }

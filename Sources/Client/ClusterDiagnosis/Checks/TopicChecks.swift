@@ -1,0 +1,126 @@
+import KafkaText
+import KafkaWire
+import BlockingAdmin
+
+/// Checks of topics and their replicas.
+extension ClusterSnapshot {
+    /// The partitions of each topic, in order.
+    private var partitionsByTopic: [(topic: String, partitions: [(number: Int32, Partition)])] {
+        Dictionary(grouping: now.partitions, by: \.key.topic).sorted { $0.key < $1.key }.map {
+            ($0.key, $0.value.map { ($0.key.partition, $0.value) }.sorted { $0.0 < $1.0 })
+        }
+    }
+
+    func leaderlessPartitions() -> [Finding] {
+        partitionsByTopic.compactMap { topic, partitions in
+            let orphans = partitions.filter { $0.1.leader == nil }
+            guard let first = orphans.first else { return nil }
+            let holders = Set(orphans.flatMap(\.1.replicas)).sorted()
+            return Finding(
+                subject: "topic \(topic)",
+                cause: "no leader for \(Formatting.count(orphans.count, "partition")) of "
+                    + "\(partitions.count), starting with partition \(first.number)",
+                effect: "clients cannot produce to or consume from them",
+                remedy: "start the brokers that hold their replicas: \(Formatting.list(holders))",
+                command: "martlet topics --describe --unavailable-partitions \(connection)")
+        }
+    }
+
+    func unreachableMinISR() -> [Finding] {
+        partitionsByTopic.compactMap { name, partitions in
+            let minimum = topics[name]?.minInSyncReplicas ?? 1
+            let fewest = partitions.map(\.1.replicas.count).min() ?? 0
+            guard fewest > 0, minimum > fewest else { return nil }
+            return Finding(
+                subject: "topic \(name)",
+                cause: "min.insync.replicas is \(minimum), but the topic has only "
+                    + Formatting.count(fewest, "replica"),
+                effect: "writes with acks=all are rejected (NOT_ENOUGH_REPLICAS)",
+                remedy: "lower min.insync.replicas, or increase the replication factor",
+                command: alter("topics", name, "min.insync.replicas=\(max(1, fewest - 1))"))
+        }
+    }
+
+    func singleReplicas() -> [Finding] {
+        guard brokers.count > 1 else { return [] }
+        return partitionsByTopic.compactMap { name, partitions in
+            let single = partitions.filter { $0.1.replicas.count == 1 }
+            guard !single.isEmpty else { return nil }
+            return Finding(
+                subject: "topic \(name)",
+                cause:
+                    "\(Formatting.count(single.count, "partition")) of \(partitions.count) with "
+                    + "one replica",
+                effect: Self.lossEffect(name),
+                remedy: "increase the replication factor",
+                command: moreReplicas(name, single))
+        }
+    }
+
+    private static func lossEffect(_ topic: String) -> String {
+        switch topic {
+        case "__consumer_offsets":
+            "while one broker is down, some groups cannot rebalance or commit; if its disk "
+                + "fails, their offsets are lost"
+        case "__transaction_state":
+            "while one broker is down, some transactional producers are blocked"
+        default:
+            "while one broker is down, its partitions are unavailable; if its disk fails, "
+                + "their records are lost"
+        }
+    }
+
+    /// Returns a reassignment command that gives each of these single-replica partitions up to two
+    /// more replicas on other brokers.
+    private func moreReplicas(_ topic: String, _ partitions: [(number: Int32, Partition)]) -> String
+    {
+        let ids = brokers.filter { $0.reachability != .isOffline }.map(\.id)
+        let moved = partitions.map { number, partition in
+            let first = partition.replicas[0]
+            let place = ids.firstIndex(of: first) ?? 0
+            let others = (ids[place...] + ids[..<place]).filter { $0 != first }
+            // Rotate by partition number, to spread the new replicas over all other brokers.
+            let turn = others.isEmpty ? 0 : Int(number) % others.count
+            let replicas = [first] + (others[turn...] + others[..<turn]).prefix(2)
+            return JSONValue.members([
+                "topic": .string(topic), "partition": .integer(number),
+                "replicas": .array(replicas.map { .integer($0) }),
+            ])
+        }
+        let plan = JSONValue.members(["version": .integer(1), "partitions": .array(moved)])
+        return "echo '\(plan)' | martlet reassign-partitions --execute "
+            + "--reassignment-json-file /dev/stdin \(connection)"
+    }
+
+    func uncleanElections() -> [Finding] {
+        let key = "unclean.leader.election.enable"
+        let effect =
+            "if no in-sync replica is available, an out-of-sync replica becomes leader and "
+            + "acknowledged records are lost"
+        let remedy = "disable it, and trigger unclean elections manually when necessary"
+        let allowing = reachableBrokers.filter { $0.settings[key] == "true" }.map(\.id)
+        var findings: [Finding] = []
+        if !allowing.isEmpty {
+            findings.append(
+                Finding(
+                    subject: "cluster", cause: "\(key) is true on \(Formatting.brokers(allowing))",
+                    effect: effect, remedy: remedy,
+                    command: "martlet configs --alter --entity-type brokers --entity-default "
+                        + "--add-config \(key)=false \(connection)"))
+        }
+        for (name, topic) in topics.sorted(by: { $0.key < $1.key })
+        where topic.allowsUncleanElections {
+            findings.append(
+                Finding(
+                    subject: "topic \(name)", cause: "\(key) is true", effect: effect,
+                    remedy: remedy, command: alter("topics", name, "\(key)=false")))
+        }
+        return findings
+    }
+
+    /// Returns the command that sets a config.
+    func alter(_ type: String, _ name: String, _ config: String) -> String {
+        "martlet configs --alter --entity-type \(type) --entity-name \(Formatting.quoted(name)) "
+            + "--add-config \(config) \(connection)"
+    }
+}

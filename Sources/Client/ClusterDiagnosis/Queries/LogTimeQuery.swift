@@ -1,0 +1,39 @@
+import KafkaText
+import MartletClient
+import BlockingAdmin
+
+/// Queries the brokers' HTTP listeners for the time at which a partition's high watermark passed an
+/// offset.
+package enum LogTimeQuery {
+    /// Returns when the high watermark passed `offset`, in milliseconds since 1970, if any broker
+    /// knows.
+    ///
+    /// - Parameters:
+    ///   - listeners: HTTP addresses by broker ID, which override the configured ones.
+    ///   - failed: called with the ID of each broker that cannot be queried, and the reason.
+    package static func readableSince(
+        _ partition: TopicPartition, offset: Int64, cluster: AdminSession,
+        listeners: [Int32: BrokerAddress], failed: (Int32, String) -> Void
+    ) -> Int64? {
+        guard let found = try? cluster.call({ try await $0.describeCluster() }) else { return nil }
+        let brokers = BrokerQueries(
+            session: TolerantSession(cluster), clusterID: found.clusterID
+        ).brokers(found.nodes)
+        let path = "/log-time/\(partition.topic)/\(partition.partition)/\(offset)"
+        for broker in brokers where broker.reachability == .reachable {
+            do throws(QueryError) {
+                let address =
+                    if let known = listeners[broker.id] { known } else {
+                        try NodeMetrics.listener(of: broker)
+                    }
+                let response = try? JSONValue(parsingDocument: try MetricsQuery.text(address, path))
+                // The port may belong to another node on the same machine.
+                guard response?["clusterId"]?.string == found.clusterID else { continue }
+                if let time = response?["readableSinceMs"]?.int64 { return time }
+            } catch {
+                failed(broker.id, error.reason)
+            }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,116 @@
+import KafkaText
+import MartletClient
+import BlockingAdmin
+
+/// Samples the cluster's changing state: partitions, disks, groups and voters.
+struct SampleQueries {
+    let session: TolerantSession
+
+    /// - Parameter brokers: updated with their current log directories.
+    /// - Throws: if the cluster's topics cannot be described.
+    func takeSample(_ brokers: inout [ClusterSnapshot.Broker]) throws -> ClusterSnapshot.Sample {
+        var sample = ClusterSnapshot.Sample(time: Clocks.wall)
+        // Without a controller, the request would only time out again.
+        let contacts = brokers.compactMap(\.reachesController)
+        if contacts.isEmpty || contacts.contains(true) { sample.voters = voters() }
+        for (id, partition) in try session.cluster.partitions() {
+            sample.partitions[id] = .init(
+                leader: partition.leader?.rawValue, replicas: partition.replicas.map(\.rawValue),
+                inSync: partition.inSyncReplicas.map(\.rawValue))
+        }
+        let reachableBrokers = Set(brokers.filter { $0.reachability == .reachable }.map(\.id))
+        // Read committed offsets before log end offsets, so that no group appears to be past the
+        // end.
+        sample.groups = groups()
+        let reachable = sample.partitions.filter {
+            $0.value.leader.map(reachableBrokers.contains) == true
+        }
+        for (id, offset) in offsets(.earliest, reachable.keys) {
+            sample.partitions[id]?.start = offset
+        }
+        for (id, offset) in offsets(.latest, reachable.keys) {
+            sample.partitions[id]?.end = offset
+        }
+        takeSample(atDisksOf: &brokers, &sample)
+        return sample
+    }
+
+    private func offsets(
+        _ spec: OffsetSpec, _ partitions: some Collection<TopicPartition>
+    ) -> [TopicPartition: Int64] {
+        guard !partitions.isEmpty else { return [:] }
+        let specs = Dictionary(uniqueKeysWithValues: partitions.map { ($0, spec) })
+        let results = session.call(.offsets) { try await $0.listOffsets(specs) }
+        return session.found(.offsets, results, { "partition \($0)" })
+            .compactMapValues { $0.offset?.rawValue }
+    }
+
+    private func takeSample(
+        atDisksOf brokers: inout [ClusterSnapshot.Broker], _ sample: inout ClusterSnapshot.Sample
+    ) {
+        let ids = brokers.filter { $0.reachability == .reachable }.map { BrokerID($0.id) }
+        let results = session.call(.directories) { try await $0.describeLogDirs(of: ids) }
+        let found = session.found(.directories, results, { "broker \($0)" })
+        for index in brokers.indices {
+            let directories = found[BrokerID(brokers[index].id)] ?? [:]
+            brokers[index].directories = directories.mapValues { directory in
+                .init(
+                    hasFailed: directory.error != nil, totalBytes: directory.totalBytes,
+                    freeBytes: directory.usableBytes,
+                    replicas: directory.replicas.filter { !$0.value.isFuture }.mapValues(\.size))
+            }
+        }
+        for (id, partition) in sample.partitions {
+            func bytes(_ broker: Int32) -> Int64? {
+                brokers.first { $0.id == broker }?.directories.values
+                    .compactMap { $0.replicas[id] }.first
+            }
+            let late = partition.replicas.filter { !partition.inSync.contains($0) }
+            guard !late.isEmpty, let whole = partition.leader.flatMap(bytes) else { continue }
+            for broker in late {
+                sample.partitions[id]?.missing[broker] = bytes(broker).map { max(0, whole - $0) }
+            }
+        }
+    }
+
+    // MARK: Groups
+
+    private func groups() -> [ClusterSnapshot.Group] {
+        let listings = session.call(.groups) { try await $0.listGroups() } ?? []
+        let ids = listings.filter(\.isConsumerGroup).map(\.id)
+        let results = session.call(.groups) { admin in
+            Dictionary(
+                uniqueKeysWithValues: await admin.describeGroups(exactIDs: ids).map {
+                    (UTF8Key($0.key), $0.value)
+                })
+        }
+        let descriptions = session.found(.groups, results, { "group \($0)" })
+        return ids.compactMap { id in
+            guard let description = descriptions[UTF8Key(id)],
+                let committed = session.call(
+                    .groups, "group \(id)", { try await $0.listGroupOffsets(id) })
+            else { return nil }
+            return .init(
+                id: id, assigned: description.members.flatMap(\.assignment),
+                hasMembers: !description.members.isEmpty,
+                committed: committed.mapValues(\.offset.rawValue))
+        }
+    }
+
+    // MARK: Voters
+
+    private func voters() -> [ClusterSnapshot.Voter] {
+        guard let quorum = session.call(.quorum, "", { try await $0.describeQuorum() }) else {
+            return []
+        }
+        // The leader reports its current time as its own last caught-up timestamp.
+        let now = quorum.voters.first { $0.id == quorum.leader }?.lastCaughtUpTimestamp
+        return quorum.voters.map { voter in
+            let silence = now.flatMap { now in voter.lastFetchTimestamp.map { max(0, now - $0) } }
+            return .init(
+                id: voter.id.rawValue,
+                directoryID: voter.directoryID == .zero ? nil : "\(voter.directoryID)",
+                silentMs: voter.id == quorum.leader ? 0 : silence)
+        }
+    }
+}

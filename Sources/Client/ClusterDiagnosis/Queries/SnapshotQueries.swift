@@ -1,0 +1,165 @@
+import MartletClient
+import BlockingAdmin
+
+/// Collects the `ClusterSnapshot` that the checks inspect.
+struct SnapshotQueries {
+    let session: TolerantSession
+    /// The connection options to include in suggested commands.
+    let connection: String
+    /// HTTP addresses that override the brokers' configured listeners.
+    let metrics: [Int32: BrokerAddress]
+    /// Whether the connection is encrypted.
+    let usesTLS: Bool
+    /// The delay between the two readings of the cluster's state that show a trend, in
+    /// milliseconds.
+    let interval: Int
+
+    /// - Parameter waiting: called before a second sample is taken.
+    /// - Throws: if the cluster does not respond at all.
+    func snapshot(_ waiting: () -> Void) throws -> ClusterSnapshot {
+        let cluster = try session.cluster.call {
+            try await $0.describeCluster(includingFenced: true)
+        }
+        var snapshot = ClusterSnapshot()
+        snapshot.connection = connection
+        snapshot.brokers = BrokerQueries(session: session, clusterID: cluster.clusterID)
+            .brokers(cluster.nodes)
+        ControllerQueries(session: session).probe(&snapshot)
+        let samples = SampleQueries(session: session)
+        snapshot.now = try samples.takeSample(&snapshot.brokers)
+        snapshot.topics = topics(Set(snapshot.now.partitions.keys.map(\.topic)))
+        if Self.needsSecondSample(snapshot) {
+            waiting()
+            snapshot.before = snapshot.now
+            Clocks.pause(milliseconds: interval)
+            snapshot.now = try samples.takeSample(&snapshot.brokers)
+        }
+        snapshot.ages = ages(snapshot)
+        snapshot.transactions = transactions(snapshot)
+        fetchMetrics(&snapshot.brokers)
+        snapshot.certificates = CertificateQueries(session: session, usesTLS: usesTLS)
+            .certificates(snapshot)
+        snapshot.gaps = session.gaps
+        return snapshot
+    }
+
+    /// Returns whether the cluster's state must be read a second time to see a trend: a group lags
+    /// or has not committed, a replica is out of sync, or a voter has not fetched.
+    static func needsSecondSample(_ snapshot: ClusterSnapshot) -> Bool {
+        let now = snapshot.now
+        let away = Set(snapshot.brokers.filter { $0.reachability == .isOffline }.map(\.id))
+        return now.voters.contains { $0.silentMs == nil }
+            || now.partitions.values.contains { partition in
+                partition.replicas.contains {
+                    !partition.inSync.contains($0) && !away.contains($0)
+                }
+            }
+            || now.groups.contains { group in
+                (group.hasMembers && group.committed.isEmpty)
+                    || group.committed.contains { $0.value < now.partitions[$0.key]?.end ?? 0 }
+            }
+    }
+
+    // MARK: Topics
+
+    private static let topicKeys = [
+        "min.insync.replicas", "unclean.leader.election.enable", "retention.ms", "retention.bytes",
+        "cleanup.policy",
+    ]
+
+    private func topics(_ names: Set<String>) -> [String: ClusterSnapshot.Topic] {
+        guard !names.isEmpty else { return [:] }
+        let internals = Set(
+            (session.call(.settings) { try await $0.listTopics(includingInternal: true) } ?? [])
+                .filter(\.isInternal).map(\.name))
+        let resources = names.sorted().map { ConfigResource.topic($0) }
+        let results = session.call(.settings) {
+            try await $0.describeConfigs(resources, names: Self.topicKeys)
+        }
+        var topics: [String: ClusterSnapshot.Topic] = [:]
+        for (resource, entries) in session.found(.settings, results, { "topic \($0.name)" }) {
+            topics[resource.name] = Self.topic(
+                entries, isInternal: internals.contains(resource.name))
+        }
+        return topics
+    }
+
+    private static func topic(
+        _ entries: [ConfigEntry], isInternal: Bool
+    ) -> ClusterSnapshot.Topic {
+        func entry(_ name: String) -> ConfigEntry? { entries.first { $0.name == name } }
+        func number(_ name: String) -> Int64? { entry(name)?.value.flatMap { Int64($0) } }
+        var topic = ClusterSnapshot.Topic(isInternal: isInternal)
+        topic.minInSyncReplicas = number("min.insync.replicas") ?? 1
+        let unclean = entry("unclean.leader.election.enable")
+        topic.allowsUncleanElections = unclean?.value == "true" && unclean?.source == .topic
+        if entry("cleanup.policy")?.value?.contains("delete") == true {
+            topic.retentionMs = number("retention.ms").flatMap { $0 > 0 ? $0 : nil }
+            topic.retentionBytes = number("retention.bytes").flatMap { $0 > 0 ? $0 : nil }
+        }
+        return topic
+    }
+
+    /// Returns the record ages of the partitions that some group has not fully read.
+    private func ages(_ snapshot: ClusterSnapshot) -> [TopicPartition: ClusterSnapshot.Ages] {
+        var ends: [TopicPartition: Int64] = [:]
+        for (id, committed) in snapshot.now.groups.flatMap(\.committed) {
+            if let end = snapshot.now.partitions[id]?.end, committed < end { ends[id] = end }
+        }
+        let now = snapshot.now.time
+        let minute = ends.mapValues { _ in now - 60_000 }
+        let limits = ends.keys.compactMap { id in
+            snapshot.topics[id.topic]?.retentionMs.map { (id, now - $0 / 5 * 4) }
+        }
+        let safe = offsets(Dictionary(uniqueKeysWithValues: limits))
+        return offsets(minute).mapValues { $0 }.reduce(into: [:]) { ages, found in
+            guard let end = ends[found.key] else { return }
+            ages[found.key] = .init(
+                lastMinute: found.value ?? end, safe: safe[found.key].map { $0 ?? end })
+        }
+    }
+
+    /// Returns each partition's first offset at or after the given time; the value is `nil` if
+    /// there is none.
+    private func offsets(_ times: [TopicPartition: Int64]) -> [TopicPartition: Int64?] {
+        guard !times.isEmpty else { return [:] }
+        let specs = times.mapValues { OffsetSpec.timestamp(max(0, $0)) }
+        let results = session.call(.offsets) { try await $0.listOffsets(specs) }
+        return session.found(.offsets, results, { "partition \($0)" })
+            .mapValues { $0.offset?.rawValue }
+    }
+
+    // MARK: Transactions and metrics
+
+    private func transactions(
+        _ snapshot: ClusterSnapshot
+    ) -> [ClusterSnapshot.HangingTransactionInfo] {
+        let limits = snapshot.reachableBrokers.compactMap {
+            $0.settings["transaction.max.timeout.ms"].flatMap { Int64($0) }
+        }
+        let partitions = snapshot.now.partitions.filter { $0.value.end != nil }.keys.sorted()
+        do {
+            return try HangingSearch(age: limits.max() ?? 900_000)
+                .run(in: partitions, session.cluster).map {
+                    .init(
+                        partition: $0.partition, producerID: $0.producer.producerID.rawValue,
+                        start: $0.producer.transactionStart?.rawValue ?? 0,
+                        lastTimestamp: $0.producer.lastTimestamp)
+                }
+        } catch {
+            session.recordGap(.transactions, "", error.cause)
+            return []
+        }
+    }
+
+    private func fetchMetrics(_ brokers: inout [ClusterSnapshot.Broker]) {
+        for index in brokers.indices where brokers[index].reachability == .reachable {
+            do throws(QueryError) {
+                brokers[index].metrics = try NodeMetrics.fetch(
+                    brokers[index], at: metrics[brokers[index].id])
+            } catch {
+                session.recordGap(.metrics, "broker \(brokers[index].id)", error.reason)
+            }
+        }
+    }
+}
