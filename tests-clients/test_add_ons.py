@@ -19,7 +19,7 @@ import readers
 from certificates import Authority
 from confluent_kafka.admin import AdminClient, NewTopic
 from connect_worker import ConnectWorker, source
-from martlet_server import children, free_port, wait_for
+from martlet_server import BINARY, children, free_port, wait_for
 
 KILLS = int(os.environ.get("KILLS", "4"))
 
@@ -206,6 +206,35 @@ def test_https_gateway_keeps_the_nodes_tls_settings(new_server, tmp_path):
         return subprocess.run(command, input=b"", capture_output=True, timeout=60, check=False).returncode == 0
 
     assert (connects("-tls1_3"), connects("-tls1_2")) == (True, False)
+    node.stop()
+
+
+def test_gateway_follows_a_rotated_trust_store(new_server, tmp_path):
+    old, new = Authority(tmp_path / "old"), Authority(tmp_path / "new")
+    for authority in (old, new):
+        authority.sign("node")
+    port, encrypted, rest = free_port(), free_port(), free_port()
+    # The gateway connects to the first listener.
+    node = new_server(
+        port=port, listeners=f"SSL://127.0.0.1:{encrypted},PLAINTEXT://127.0.0.1:{port}",
+        martlet_gateway_listener=f"http://127.0.0.1:{rest}", ssl_keystore_location=old.path("node.store.pem"),
+        ssl_truststore_location=old.path("ca.pem"))
+    node.start()
+    wait_for(lambda: "The REST API is at" in node.tail(), "gateway port")
+    assert request(rest, "GET", "/topics")[0] == 200
+    first = only_child(node)
+    prefix = "listener.name.ssl.ssl"
+    subprocess.run(
+        [BINARY, "configs", "--bootstrap-server", node.bootstrap, "--alter", "--entity-type", "brokers",
+         "--entity-name", "1", "--add-config",
+         f"{prefix}.keystore.location={new.path('node.store.pem')},{prefix}.truststore.location={new.path('ca.pem')}"],
+        check=True, capture_output=True)
+    only_child(node, other_than=first)
+    assert request(rest, "GET", "/topics")[0] == 200
+    node.stop()
+    node.start()
+    wait_for(lambda: node.output.read_text().count("The REST API is at") == 2, "gateway port")
+    assert request(rest, "GET", "/topics")[0] == 200
     node.stop()
 
 

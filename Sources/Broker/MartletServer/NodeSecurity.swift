@@ -20,6 +20,7 @@ final class NodeSecurity: Sendable {
 
     private struct State {
         var logins: SaslOptions
+        var config: BrokerConfig?
         /// The dynamic TLS and SASL configs that were last tried, and the error if they could not
         /// be applied.
         var attempted = DynamicSecurityConfigs()
@@ -46,11 +47,14 @@ final class NodeSecurity: Sendable {
         isAlone = configuration.node.isAlone
         self.log = log
         state = Mutex(
-            State(logins: configuration.logins, isCurrent: !configuration.node.isBroker))
+            State(logins: configuration.logins, config: configuration.source, isCurrent: !configuration.node.isBroker))
     }
 
     /// The SASL settings in effect.
     var logins: SaslOptions { state.withLock { $0.logins } }
+
+    /// The node's file, overridden by the dynamic TLS and SASL configs in effect.
+    var config: BrokerConfig? { state.withLock { $0.config } }
 
     /// Applies the dynamic TLS and SASL configs stored in the local metadata log. Call it before
     /// any connection is accepted or opened.
@@ -125,6 +129,7 @@ final class NodeSecurity: Sendable {
             try checks.update(settings.logins)
             certificates.install(stores)
             state.logins = settings.logins
+            state.config = settings.source
             state.failure = nil
             let names = configs.names.filter(BrokerConfigs.isDynamicSecurityKey)
             log.report(.connection(.securityConfigsApplied(names)))

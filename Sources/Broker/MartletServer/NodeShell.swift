@@ -31,6 +31,8 @@ final class NodeShell: @unchecked Sendable {
     private var limits = LoopLimits()
     let memory: MemoryGate
     var logins: CredentialVerifiers { security.checks }
+    /// The node's file, overridden by the dynamic TLS and SASL configs in effect.
+    var securityConfig: BrokerConfig? { security.config }
     /// The metrics that the node's threads report.
     let fold = MetricsAggregator()
     /// Called at most once, when the node is ready to accept clients.

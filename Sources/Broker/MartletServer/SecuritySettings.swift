@@ -4,6 +4,8 @@ import KafkaConfig
 /// The validated TLS and SASL settings of a configuration, before any key store or trust store has
 /// been read.
 struct SecuritySettings {
+    /// The configuration that they were read from.
+    let source: BrokerConfig
     let tls: [TLSOptions]
     let logins: SaslOptions
 
@@ -26,6 +28,7 @@ struct SecuritySettings {
         // Ignore dynamic changes to the listeners when reading the TLS and SASL settings: a
         // listener that only the dynamic configs add is not bound, so its keys do not matter.
         let served = try overridden(by: dynamic.withoutListeners)
+        source = served
         tls = try TLSOptions.all(served)
         logins = try SaslOptions(served, isAlone: isAlone)
     }

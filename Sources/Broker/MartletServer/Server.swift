@@ -162,6 +162,10 @@ public final class Server: Sendable {
     /// The port of the admin HTTP listener; `nil` if there is none.
     public var httpPort: Int? { monitoring.listener?.port }
 
+    /// The node's file, overridden by the dynamic TLS and SASL configs in effect; `nil` for a node
+    /// that was configured in code.
+    package var securityConfig: BrokerConfig? { shell.securityConfig }
+
     private func awaitService() throws {
         do throws(NodeError) {
             try clients.waitUntilOpen()

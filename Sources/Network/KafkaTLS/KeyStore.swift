@@ -18,7 +18,7 @@ public struct KeyStore: Sendable {
     public enum KeyManager: Sendable {
         /// In an order that depends only on the aliases.
         case sunX509
-        /// In the store's order, but valid certificates that allow the use come first.
+        /// In the store's order, preferring valid certificates that allow the use.
         case pkix
 
         /// - Parameter algorithm: the value of `ssl.keymanager.algorithm`; `nil` for the default.

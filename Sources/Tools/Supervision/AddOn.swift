@@ -20,6 +20,8 @@ package protocol AddOn: Codable, Sendable {
     static var label: String { get }
     /// A child that has run this long resets the restart backoff.
     static var stableAfter: Duration { get }
+    /// How the add-on's clients connect to the node.
+    var clientProperties: [String: String] { get set }
 
     /// Runs in the child. Starts the service, and returns the function that stops it.
     func start() throws -> @Sendable () async -> Void
@@ -39,16 +41,24 @@ extension AddOn {
 
     /// Runs in the node. Starts supervising a child with these settings.
     ///
-    /// - Parameter listener: a socket for the child to accept connections from.
-    package func supervise(_ config: BrokerConfig, listener: BoundSocket? = nil) throws
-        -> Supervisor
-    {
+    /// - Parameters:
+    ///   - listener: a socket for the child to accept connections from.
+    ///   - clientProperties: returns the current client properties. A change restarts the child.
+    package func supervise(
+        _ config: BrokerConfig, listener: BoundSocket? = nil,
+        clientProperties: @escaping @Sendable () -> [String: String]
+    ) throws -> Supervisor {
         let input = ChildInput(
             settings: self, parent: getpid(), memoryMax: Int(config.number(Self.memoryKey)),
             logFormat: config.text("martlet.log.format"))
         let job = Supervisor.Job(
             name: Self.name, command: Self.command,
-            input: { Array(try JSONEncoder().encode(input)) },
+            clientProperties: clientProperties,
+            input: { properties in
+                var input = input
+                input.settings.clientProperties = properties
+                return Array(try JSONEncoder().encode(input))
+            },
             listener: listener, memoryMax: input.memoryMax, memoryKey: Self.memoryKey,
             stableAfter: Self.stableAfter)
         return try Supervisor(job, log: Logger(label: Self.label))

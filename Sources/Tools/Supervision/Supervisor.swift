@@ -14,8 +14,10 @@ package final class Supervisor: Sendable {
         var name: String
         /// The subcommand that runs it.
         var command: String
-        /// Returns the child's input. It is called for each start.
-        var input: @Sendable () throws -> [UInt8]
+        /// Returns how the child's clients connect to the node. A change restarts the child.
+        var clientProperties: @Sendable () -> [String: String]
+        /// Returns the child's input for these client properties. It is called for each start.
+        var input: @Sendable ([String: String]) throws -> [UInt8]
         /// A socket that the child accepts connections from. The first child starts only once a
         /// client has connected, and clients wait in the socket's backlog during a restart.
         var listener: BoundSocket?
@@ -73,7 +75,12 @@ package final class Supervisor: Sendable {
         var random = SystemRandomNumberGenerator()
         while true {
             let start = ContinuousClock.now
-            guard let problem = runChild() else { return }
+            let problem: String
+            switch runChild() {
+            case .stopped: return
+            case .outdated: continue
+            case .failed(let reason): problem = reason
+            }
             if start.duration(to: .now) >= job.stableAfter { delays.reset() }
             let delay = delays.delay(using: &random)
             log.error("\(job.name) \(problem); restarting it in \(delay) ms")
@@ -81,27 +88,42 @@ package final class Supervisor: Sendable {
         }
     }
 
-    /// Runs one child to its end. Returns why it ended, or nil if the node is stopping.
-    private func runChild() -> String? {
+    /// Why a child has ended.
+    private enum End {
+        /// The node is stopping.
+        case stopped
+        /// It was stopped because its client properties have changed.
+        case outdated
+        case failed(String)
+    }
+
+    /// Runs one child to its end.
+    private func runChild() -> End {
+        let properties = job.clientProperties()
         let child: ChildProcess
         do {
             child = try ChildProcess(
-                command: job.command, input: try job.input(), listener: job.listener?.descriptor)
-        } catch { return "could not be started: \(error.reason)" }
+                command: job.command, input: try job.input(properties),
+                listener: job.listener?.descriptor)
+        } catch { return .failed("could not be started: \(error.reason)") }
         log.info("started \(job.name) as process \(child.pid)")
         while true {
             switch wait(for: child.channel, 0, timeoutMs: Self.memoryCheckIntervalMs) {
             case .ready:
-                return "\(child.wait())"
+                return .failed("\(child.wait())")
             case .stopRequested:
                 stop(child)
-                return nil
+                return .stopped
+            case .timedOut where job.clientProperties() != properties:
+                log.info("restarting \(job.name), because its listener's configs have changed")
+                stop(child)
+                return .outdated
             case .timedOut:
                 guard let memory = child.memory, memory > job.memoryMax else { continue }
                 child.send(signal: SIGKILL)
                 _ = child.wait()
-                return "was killed because it used \(memory) bytes of memory, more than "
-                    + "\(job.memoryKey)=\(job.memoryMax)"
+                return .failed("was killed because it used \(memory) bytes of memory, more than "
+                    + "\(job.memoryKey)=\(job.memoryMax)")
             }
         }
     }

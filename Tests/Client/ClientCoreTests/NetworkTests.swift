@@ -119,6 +119,28 @@ import Testing
         #expect(try partitions(of: "t", driver) == .success([0]))
     }
 
+    /// A SASL listener drops requests just as a failing broker does.
+    @Test(arguments: [KafkaError.unsupportedSaslMechanism, .illegalSaslState])
+    func probesForSASLAfterDroppedRequests(response: KafkaError) throws {
+        let cluster = ScriptedCluster()
+        cluster.add("t", leaders: [0])
+        cluster.on(SaslHandshakeRequest.self) { _, _ in
+            SaslHandshakeResponse(errorCode: response.rawValue, mechanisms: ["PLAIN"])
+        }
+        let driver = ConsumerDriver(cluster)
+        cluster.on(MetadataRequest.self) { [unowned cluster, unowned driver] _, call in
+            guard cluster.count(.saslHandshake) == 0 else { return cluster.metadata }
+            driver.drop(call.node)
+            return nil
+        }
+        let end = try partitions(of: "t", driver)
+        if response == .illegalSaslState {
+            #expect(end == .success([0]) && cluster.count(.saslHandshake) == 1)
+        } else {
+            #expect("\(end)".contains("requires SASL") && cluster.count(.metadata) >= 3)
+        }
+    }
+
     /// Socket events may arrive after the client has discarded the connection.
     @Test func ignoresEventsOfClosedConnections() throws {
         let cluster = ScriptedCluster()

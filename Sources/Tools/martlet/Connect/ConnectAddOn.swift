@@ -18,7 +18,7 @@ struct ConnectAddOn: AddOn {
     /// The node's keys that begin with `martlet.connect.`.
     private var properties: [String: String]
     /// How the worker's clients connect to the node.
-    private var clientProperties: [String: String] = [:]
+    var clientProperties: [String: String] = [:]
 
     /// Returns nil for a node without a worker.
     ///
@@ -41,15 +41,17 @@ struct ConnectAddOn: AddOn {
     /// Starts the Connect worker in a supervised child process. If that fails, it logs the reason
     /// and returns nil, and the node keeps running.
     ///
-    /// - Parameter listeners: the node's listeners, with their ports.
-    func launch(_ config: BrokerConfig, listeners: [NodeOptions.Listener]) -> Supervisor? {
+    /// - Parameters:
+    ///   - listeners: the node's listeners, with their ports.
+    ///   - current: returns `config` with the dynamic TLS and SASL configs in effect.
+    func launch(_ config: BrokerConfig, listeners: [NodeOptions.Listener], current: @escaping @Sendable () -> BrokerConfig? = { nil }) -> Supervisor? {
         // Prefer a listener without SASL: the worker has no credentials unless the config file
         // gives it some.
         guard let listener = listeners.first(where: { !config.usesSASL($0) }) ?? listeners.first
         else { return nil }
-        var addOn = self
-        addOn.clientProperties = config.clientProperties(listener)
-        do { return try addOn.supervise(config) } catch {
+        do {
+            return try supervise(config) { (current() ?? config).clientProperties(listener) }
+        } catch {
             Logger(label: Self.label).error("cannot start \(Self.name): \(error.reason)")
             return nil
         }

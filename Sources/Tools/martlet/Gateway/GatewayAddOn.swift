@@ -29,7 +29,7 @@ struct GatewayAddOn: AddOn {
     /// The `ssl.*` keys of an https listener.
     private var tlsProperties: [String: String] = [:]
     /// How the gateway's clients connect to the node.
-    private var clientProperties: [String: String] = [:]
+    var clientProperties: [String: String] = [:]
 
     /// Returns nil for a node without a gateway.
     ///
@@ -60,9 +60,12 @@ struct GatewayAddOn: AddOn {
     /// Checks the settings, binds the port and starts supervising. If any of that fails, it logs
     /// the reason and returns nil, and the node keeps running.
     ///
-    /// - Parameter listeners: the node's listeners, with their ports.
+    /// - Parameters:
+    ///   - listeners: the node's listeners, with their ports.
+    ///   - current: returns `config` with the dynamic TLS and SASL configs in effect.
     func launch(
-        _ config: BrokerConfig, listeners: [NodeOptions.Listener], _ console: Console
+        _ config: BrokerConfig, listeners: [NodeOptions.Listener], _ console: Console,
+        current: @escaping @Sendable () -> BrokerConfig? = { nil }
     ) -> Supervisor? {
         // Prefer a SASL listener, so that the gateway's users authenticate to Kafka as themselves.
         guard let listener = listeners.first(where: config.usesSASL) ?? listeners.first else {
@@ -70,7 +73,10 @@ struct GatewayAddOn: AddOn {
         }
         let log = Logger(label: Self.label)
         var addOn = self
-        addOn.clientProperties = config.clientProperties(listener)
+        let clients: @Sendable () -> [String: String] = {
+            (current() ?? config).clientProperties(listener)
+        }
+        addOn.clientProperties = clients()
         if addOn.isEncrypted {
             // Give the HTTPS listener the node's `ssl.*` configs, except `ssl.client.auth`: the
             // gateway's users authenticate with a password, not a certificate.
@@ -82,7 +88,7 @@ struct GatewayAddOn: AddOn {
             try Gateway.validate(try addOn.settings(), log: log)
             let socket = try Gateway.bind(addOn.address, fallsBack: addOn.acceptsAnyPort)
             addOn.port = socket.port
-            let supervisor = try addOn.supervise(config, listener: socket)
+            let supervisor = try addOn.supervise(config, listener: socket, clientProperties: clients)
             console.print("The REST API is at \(addOn.address.url)")
             return supervisor
         } catch {

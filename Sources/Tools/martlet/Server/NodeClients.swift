@@ -25,6 +25,13 @@ extension BrokerConfig {
             let key = "ssl.truststore.\(key)"
             properties[key] = values.text(key)
         }
+        // As for the listener itself, its own file overrides inline certificates without a prefix.
+        let inline = "ssl.truststore.certificates"
+        if values.ownValue("ssl.truststore.location")?.text?.isEmpty == false,
+            values.ownValue(inline) == nil
+        {
+            properties[inline] = nil
+        }
         return properties
     }
 }
