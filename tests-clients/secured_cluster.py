@@ -29,7 +29,7 @@ class SecuredNode(Node):
         for port in (self.port, self.controller_port):
             wire.TLS_CONTEXTS[port] = cluster.context
 
-    def write_config(self, settings={}):
+    def write_config(self, settings=None):
         ports = {"SSL": self.port, "SASL_SSL": self.sasl_port} if self.is_broker else {}
         ports |= {"CONTROLLER": self.controller_port} if self.is_controller else {}
         listeners = ",".join(f"{name}://127.0.0.1:{port}" for name, port in ports.items())
@@ -47,7 +47,7 @@ class SecuredNode(Node):
             f"listener.name.sasl_ssl.{MECHANISM.lower()}.sasl.jaas.config": jaas_config("node"),
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "super.users": "User:node",
-        } | settings)
+        } | (settings or {}))
 
     def format_flags(self):
         users = USERS if self.is_controller else []
@@ -97,9 +97,8 @@ class SecuredCluster(Cluster):
         admin = self.admin("node")
         for created in admin.create_acls(acls, request_timeout=seconds).values():
             created.result()
-        for node in self.nodes:
-            if node.is_broker:
-                wait_for(lambda: wire.acl_count(node.port) == len(acls), "ACLs on every broker", seconds)
+        ports = [node.port for node in self.nodes if node.is_broker]
+        wait_for(lambda: all(wire.acl_count(port) == len(acls) for port in ports), "ACLs on every broker", seconds)
 
     def close(self):
         super().close()

@@ -82,7 +82,8 @@ class Matrix:
         files = [write_properties(self.node.folder / f"{port}.properties", side.properties(self.stores))
                  for (side, _), port in self.ports.items()]
         results = java("Handshakes", *files, timeout=600).split()
-        self.ports = {key: port for (key, port), result in zip(self.ports.items(), results) if result != UNUSABLE}
+        self.ports = {
+            key: port for (key, port), result in zip(self.ports.items(), results, strict=True) if result != UNUSABLE}
         self.write_config()
         self.node.format()
         self.node.start(600)
