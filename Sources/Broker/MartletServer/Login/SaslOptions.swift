@@ -26,7 +26,7 @@ public struct SaslOptions: Sendable {
     init() {}
 
     /// - Parameters:
-    ///   - isAlone: whether there are no other nodes to authenticate to.
+    ///   - isAlone: whether the node starts without other nodes, and so may lack credentials.
     ///   - properties: the system properties, which may name a JAAS file.
     /// - Throws: `NodeError` for an invalid or unsupported setting, with the key, its value and the
     ///   remedy.
@@ -36,16 +36,16 @@ public struct SaslOptions: Sendable {
         for listener in config.listeners where listener.securityProtocol.usesSASL {
             try add(listener.name, config, properties)
         }
-        guard !isAlone else { return }
         do throws(NodeError) {
             broker = try Self.credentials(
                 config.interBrokerListenerName, "sasl.mechanism.inter.broker.protocol", config,
                 properties)
         } catch {
             // As in Kafka, a dedicated controller needs none: it only probes the brokers' ports.
-            if config.isBroker { throw error }
+            // A node that starts alone needs none until another broker joins it.
+            if config.isBroker && !isAlone { throw error }
         }
-        if let name = config.controllerListenerNames.first {
+        if !isAlone, let name = config.controllerListenerNames.first {
             controller = try Self.credentials(
                 name, "sasl.mechanism.controller.protocol", config, properties)
         }
