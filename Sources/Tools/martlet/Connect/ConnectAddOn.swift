@@ -3,6 +3,7 @@ import HTTPServer
 import KafkaConfig
 import Logging
 import MartletConnect
+import MartletServer
 import Supervision
 import ToolSupport
 
@@ -40,17 +41,14 @@ struct ConnectAddOn: AddOn {
 
     /// Starts the Connect worker in a supervised child process. If that fails, it logs the reason
     /// and returns nil, and the node keeps running.
-    ///
-    /// - Parameters:
-    ///   - listeners: the node's listeners, with their ports.
-    ///   - current: returns `config` with the dynamic TLS and SASL configs in effect.
-    func launch(_ config: BrokerConfig, listeners: [NodeOptions.Listener], current: @escaping @Sendable () -> BrokerConfig? = { nil }) -> Supervisor? {
+    func launch(_ config: BrokerConfig, on server: Server) -> Supervisor? {
+        let listeners = server.listeners
         // Prefer a listener without SASL: the worker has no credentials unless the config file
         // gives it some.
         guard let listener = listeners.first(where: { !config.usesSASL($0) }) ?? listeners.first
         else { return nil }
         do {
-            return try supervise(config) { (current() ?? config).clientProperties(listener) }
+            return try supervise(config) { (server.securityConfig ?? config).clientProperties(listener) }
         } catch {
             Logger(label: Self.label).error("cannot start \(Self.name): \(error.reason)")
             return nil

@@ -7,6 +7,7 @@ import KafkaTLS
 import Logging
 import MartletGateway
 import RESTCore
+import MartletServer
 import Supervision
 import ToolSupport
 
@@ -59,14 +60,10 @@ struct GatewayAddOn: AddOn {
 
     /// Checks the settings, binds the port and starts supervising. If any of that fails, it logs
     /// the reason and returns nil, and the node keeps running.
-    ///
-    /// - Parameters:
-    ///   - listeners: the node's listeners, with their ports.
-    ///   - current: returns `config` with the dynamic TLS and SASL configs in effect.
     func launch(
-        _ config: BrokerConfig, listeners: [NodeOptions.Listener], _ console: Console,
-        current: @escaping @Sendable () -> BrokerConfig? = { nil }
+        _ config: BrokerConfig, on server: Server, _ console: Console
     ) -> Supervisor? {
+        let listeners = server.listeners
         // Prefer a SASL listener, so that the gateway's users authenticate to Kafka as themselves.
         guard let listener = listeners.first(where: config.usesSASL) ?? listeners.first else {
             return nil
@@ -74,7 +71,7 @@ struct GatewayAddOn: AddOn {
         let log = Logger(label: Self.label)
         var addOn = self
         let clients: @Sendable () -> [String: String] = {
-            (current() ?? config).clientProperties(listener)
+            (server.securityConfig ?? config).clientProperties(listener)
         }
         addOn.clientProperties = clients()
         if addOn.isEncrypted {

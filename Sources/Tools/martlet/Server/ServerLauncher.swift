@@ -53,9 +53,9 @@ enum ServerLauncher {
         let failure = signals.wait {
             console.print("Martlet is ready: \(readyMessage(to: server))")
             if container != nil { console.print(ContainerSetup.readyLine) }
-            let rest = gateway?.launch(settings, listeners: server.listeners, console)
+            let rest = gateway?.launch(settings, on: server, console)
             console.flush()
-            addOns = [rest, connect?.launch(settings, listeners: server.listeners)].compactMap {
+            addOns = [rest, connect?.launch(settings, on: server)].compactMap {
                 $0
             }
         }
