@@ -260,6 +260,8 @@ def test_transactions_and_groups_across_brokers(cluster):
             positions, consumer.consumer_group_metadata(), 60)
         producer.commit_transaction(60)
         consumer.close()
+    # A commit returns before its markers are written.
+    wait_for(lambda: len(values(cluster, "to", 3)) >= 300, "records of the last transaction", 60)
     assert sorted(values(cluster, "to", 3)) == sorted(b"%d" % number for number in range(300))
 
 

@@ -47,7 +47,9 @@ final class NodeSecurity: Sendable {
         isAlone = configuration.node.isAlone
         self.log = log
         state = Mutex(
-            State(logins: configuration.logins, config: configuration.source, isCurrent: !configuration.node.isBroker))
+            State(
+                logins: configuration.logins, config: configuration.source,
+                isCurrent: !configuration.node.isBroker))
     }
 
     /// The SASL settings in effect.

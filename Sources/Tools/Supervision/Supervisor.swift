@@ -122,8 +122,9 @@ package final class Supervisor: Sendable {
                 guard let memory = child.memory, memory > job.memoryMax else { continue }
                 child.send(signal: SIGKILL)
                 _ = child.wait()
-                return .failed("was killed because it used \(memory) bytes of memory, more than "
-                    + "\(job.memoryKey)=\(job.memoryMax)")
+                return .failed(
+                    "was killed because it used \(memory) bytes of memory, more than "
+                        + "\(job.memoryKey)=\(job.memoryMax)")
             }
         }
     }

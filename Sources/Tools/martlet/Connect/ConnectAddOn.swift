@@ -48,7 +48,9 @@ struct ConnectAddOn: AddOn {
         guard let listener = listeners.first(where: { !config.usesSASL($0) }) ?? listeners.first
         else { return nil }
         do {
-            return try supervise(config) { (server.securityConfig ?? config).clientProperties(listener) }
+            return try supervise(config) {
+                (server.securityConfig ?? config).clientProperties(listener)
+            }
         } catch {
             Logger(label: Self.label).error("cannot start \(Self.name): \(error.reason)")
             return nil

@@ -85,7 +85,8 @@ struct GatewayAddOn: AddOn {
             try Gateway.validate(try addOn.settings(), log: log)
             let socket = try Gateway.bind(addOn.address, fallsBack: addOn.acceptsAnyPort)
             addOn.port = socket.port
-            let supervisor = try addOn.supervise(config, listener: socket, clientProperties: clients)
+            let supervisor = try addOn.supervise(
+                config, listener: socket, clientProperties: clients)
             console.print("The REST API is at \(addOn.address.url)")
             return supervisor
         } catch {
