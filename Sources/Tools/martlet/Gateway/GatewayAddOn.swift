@@ -7,6 +7,7 @@ import KafkaTLS
 import Logging
 import MartletGateway
 import RESTCore
+import MartletServer
 import Supervision
 import ToolSupport
 
@@ -29,7 +30,7 @@ struct GatewayAddOn: AddOn {
     /// The `ssl.*` keys of an https listener.
     private var tlsProperties: [String: String] = [:]
     /// How the gateway's clients connect to the node.
-    private var clientProperties: [String: String] = [:]
+    var clientProperties: [String: String] = [:]
 
     /// Returns nil for a node without a gateway.
     ///
@@ -59,18 +60,20 @@ struct GatewayAddOn: AddOn {
 
     /// Checks the settings, binds the port and starts supervising. If any of that fails, it logs
     /// the reason and returns nil, and the node keeps running.
-    ///
-    /// - Parameter listeners: the node's listeners, with their ports.
     func launch(
-        _ config: BrokerConfig, listeners: [NodeOptions.Listener], _ console: Console
+        _ config: BrokerConfig, on server: Server, _ console: Console
     ) -> Supervisor? {
+        let listeners = server.listeners
         // Prefer a SASL listener, so that the gateway's users authenticate to Kafka as themselves.
         guard let listener = listeners.first(where: config.usesSASL) ?? listeners.first else {
             return nil
         }
         let log = Logger(label: Self.label)
         var addOn = self
-        addOn.clientProperties = config.clientProperties(listener)
+        let clients: @Sendable () -> [String: String] = {
+            (server.securityConfig ?? config).clientProperties(listener)
+        }
+        addOn.clientProperties = clients()
         if addOn.isEncrypted {
             // Give the HTTPS listener the node's `ssl.*` configs, except `ssl.client.auth`: the
             // gateway's users authenticate with a password, not a certificate.
@@ -82,7 +85,8 @@ struct GatewayAddOn: AddOn {
             try Gateway.validate(try addOn.settings(), log: log)
             let socket = try Gateway.bind(addOn.address, fallsBack: addOn.acceptsAnyPort)
             addOn.port = socket.port
-            let supervisor = try addOn.supervise(config, listener: socket)
+            let supervisor = try addOn.supervise(
+                config, listener: socket, clientProperties: clients)
             console.print("The REST API is at \(addOn.address.url)")
             return supervisor
         } catch {
