@@ -69,12 +69,13 @@ def reader(bootstrap: str) -> Consumer:
                      "isolation.level": "read_committed", "queued.min.messages": 1_000_000})
 
 
-def run(job: Job, bootstrap: str, folder: pathlib.Path, java: subprocess.Popen | None = None) -> Run:
+def run(job: Job, bootstrap: str, folder: pathlib.Path, java: subprocess.Popen[str] | None = None) -> Run:
     """Runs a job in the given JVM, or else in MartletStreams."""
     output = f"out-{next(OUTPUT_NUMBERS)}"
     create(bootstrap, [output], PARTITIONS)
     words = [job.name, bootstrap, str(job.records), job.topic, output, str(folder / output)]
     if java:
+        assert java.stdin and java.stdout
         print(*words, file=java.stdin, flush=True)
         line = next(line for line in java.stdout if line.startswith("result "))
     else:
@@ -89,7 +90,8 @@ def run(job: Job, bootstrap: str, folder: pathlib.Path, java: subprocess.Popen |
 def compare(job: Job, bootstrap: str, folder: pathlib.Path, class_path: str, rounds: int) -> None:
     deadline = time.monotonic() + JOB_SECONDS
     command = ["java", "-cp", f"{class_path}:{folder}", "StreamsJobs"]
-    ours, theirs = [], []
+    ours: list[Run] = []
+    theirs: list[Run] = []
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as java:
         run(job, bootstrap, folder, java)
         while not ours or (len(ours) < rounds and time.monotonic() < deadline):
@@ -108,13 +110,13 @@ def compare(job: Job, bootstrap: str, folder: pathlib.Path, class_path: str, rou
 def check_key_order(bootstrap: str, topic: str, count: int) -> None:
     consumer = reader(bootstrap)
     consumer.assign([TopicPartition(topic, one, OFFSET_BEGINNING) for one in range(PARTITIONS)])
-    latest = {}
+    latest: dict[bytes | None, int] = {}
     while count > 0:
         messages = consumer.consume(min(count, 10_000), 30)
         assert messages, f"{count} results are missing"
         for message in messages:
-            number = int(message.value()[1:])
-            assert number > latest.get(message.key(), -1), f"{message.key()} is out of order"
+            number = int((message.value() or b"")[1:])
+            assert number > latest.get(message.key(), -1), f"{message.key()!r} is out of order"
             latest[message.key()] = number
         count -= len(messages)
     consumer.close()
@@ -142,7 +144,7 @@ def measure(bootstrap: str, folder: pathlib.Path, options: argparse.Namespace) -
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("--records", type=int, default=1_000_000, help="for each job; the filter gets three times as many")
+    parser.add_argument("--records", type=int, default=1_000_000, help="for each job; tripled for the filter")
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="streams-comparison-") as name:

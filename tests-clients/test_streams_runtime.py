@@ -124,7 +124,8 @@ def test_stops_while_the_cluster_is_down(new_server, tmp_path):
         write(server, "lines", [(None, b"uncommitted")])
         consumer = confluent_kafka.Consumer({"bootstrap.servers": server.bootstrap, "group.id": "check"})
         consumer.assign([
-            confluent_kafka.TopicPartition("counts", one, confluent_kafka.OFFSET_BEGINNING) for one in range(PARTITIONS)])
+            confluent_kafka.TopicPartition("counts", one, confluent_kafka.OFFSET_BEGINNING)
+            for one in range(PARTITIONS)])
         assert consumer.poll(120).key() == b"uncommitted"
         consumer.close()
         server.kill()

@@ -131,7 +131,7 @@ extension TimeOrderedStore {
     @inlinable func removeOldSegments(_ keyspace: StoreKeyspace) {
         guard let last = segments.last?.number else { return }
         // A standby has no stream time, but the start of the last segment is a lower bound.
-        let time = max(lastSweep, last * segmentLength)
+        let time = max(lastSweep, last * segmentLength - restoreMargin)
         let oldest = max(0, firstKept(time).time) / segmentLength
         while let segment = segments.first?.number, segment < oldest {
             keyspace.removeAll(segment.bigEndianBytes)

@@ -57,6 +57,8 @@ import KafkaWire
     @usableFromInline let suffix: WindowKeySuffix
     /// The retention period in milliseconds of event time.
     @usableFromInline let retention: Int64
+    /// How much longer restored entries are kept, in ms, until the operator expires them itself.
+    @usableFromInline var restoreMargin: Int64 = 0
     @usableFromInline var series: StoreCache<Series>
     @usableFromInline var changed: [(series: Series, at: TimeAndRank)] = []
     @usableFromInline var removed: [(key: Key, at: TimeAndRank, timestamp: Int64)] = []
@@ -251,6 +253,6 @@ import KafkaWire
             Entry(at: moment, value: try values.value(value), timestamp: timestamp), at: index)
         added += 1
         // Expire old entries here, because a standby processes no input records that would do so.
-        expire(moment.time)
+        expire(moment.time.saturatingDifference(restoreMargin))
     }
 }

@@ -41,6 +41,9 @@ import KafkaWire
         self.next = next
         self.onClose = onClose
         self.context = context
+        // Kafka Streams emits final results at most once a second, so its changelog may end with
+        // windows that have expired but are still to be emitted.
+        if onClose { state.restoreMargin = 60_000 }
         context.atCommit { [unowned self, unowned context] in
             if streamTime > .min { context.marks[name] = closeTime }
         }

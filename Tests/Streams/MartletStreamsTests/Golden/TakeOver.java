@@ -113,6 +113,9 @@ public class TakeOver {
         settings.put("default.key.serde", Serdes.StringSerde.class);
         settings.put("default.value.serde", Serdes.StringSerde.class);
         settings.put("statestore.cache.max.bytes", 0);
+        // These are the defaults of an application, which the test driver would replace with 0.
+        settings.put(StreamsConfig.InternalConfig.EMIT_INTERVAL_MS_KSTREAMS_WINDOWED_AGGREGATION, 1000L);
+        settings.put(StreamsConfig.InternalConfig.EMIT_INTERVAL_MS_KSTREAMS_OUTER_JOIN_SPURIOUS_RESULTS_FIX, 1000L);
         return settings;
     }
 
@@ -195,7 +198,7 @@ public class TakeOver {
                 List<Input> inputs = inputs(name, seed);
                 System.out.println("case " + name + " " + seed);
                 for (Input input : inputs) System.out.println("input " + input.topic + " " + input.key + " " + input.value + " " + input.time);
-                drive(name, inputs.subList(0, inputs.size() / 2), seed >= 3 ? 4 : 0, driver -> {
+                drive(name, inputs.subList(0, inputs.size() / 2), seed == 4 ? 19 : seed == 3 ? 4 : 0, driver -> {
                     printState(name, driver);
                     printOutput("first", name, driver);
                 });

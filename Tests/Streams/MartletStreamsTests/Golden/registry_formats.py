@@ -6,7 +6,13 @@ from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.json_schema import JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
-from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, text_format, timestamp_pb2
+from google.protobuf import (  # type: ignore[import-untyped]
+    descriptor_pb2,
+    descriptor_pool,
+    message_factory,
+    text_format,
+    timestamp_pb2,
+)
 
 FILE = """
 name: "shop.proto" package: "shop" syntax: "proto3" dependency: "google/protobuf/timestamp.proto"
@@ -26,7 +32,8 @@ message_type {
 """
 
 client = SchemaRegistryClient.new_client({"url": "mock://"})
-descriptor_pool.Default().AddSerializedFile(text_format.Parse(FILE, descriptor_pb2.FileDescriptorProto()).SerializeToString())
+file = text_format.Parse(FILE, descriptor_pb2.FileDescriptorProto())
+descriptor_pool.Default().AddSerializedFile(file.SerializeToString())
 
 
 def protobuf(name: str, kind: str, **fields: object) -> None:
