@@ -75,7 +75,7 @@ struct FilterParser {
         return FilterTerm(subject.part, path: subject.path, relation, operand)
     }
 
-    /// Parses text to search for anywhere, and rejects what was probably meant as a condition.
+    /// Parses text to search for anywhere, and rejects a malformed condition.
     private mutating func plainText() throws(FilterError) -> FilterTerm? {
         let bare = rest.prefix { $0 != "\"" && !$0.properties.isWhitespace }
         let (text, isQuoted) = try word()

@@ -19,7 +19,7 @@ struct FilterTerm: Sendable, Equatable {
         case index(Int)
     }
 
-    /// How a value is compared with the operand. Longer spellings come first.
+    /// How a value is compared with the operand. Longer spellings are listed first.
     enum Relation: String, Sendable, CaseIterable {
         case atLeast = ">="
         case atMost = "<="

@@ -35,7 +35,7 @@ enum AvroLogicalType: Equatable {
     ]
 
     /// Returns nil if the attributes name no logical type that is valid for `type`, which Avro's
-    /// specification says to ignore.
+    /// specification requires readers to ignore.
     init?(_ attributes: JSONObject, on type: String, size: Int? = nil) {
         guard let name = (attributes["logicalType"] ?? attributes["connect.name"])?.string else {
             return nil
