@@ -211,3 +211,16 @@ def check_acls(node, admin, bob):
     admin.button("Delete the ACL of User:bob")
     admin.confirm("Delete")
     wait_for(lambda: not has_traffic(bob) and "lent" not in findings(bob), "hidden topic", interval=0.5)
+
+
+def test_a_node_shows_the_connectors_of_its_own_worker(browser, tmp_path):
+    node = ConsoleNode(tmp_path, {
+        "martlet.connect.enabled": "true", "martlet.connect.listeners": f"http://127.0.0.1:{free_port()}"})
+    try:
+        node.start()
+        wait_for(lambda: "Martlet Connect is at" in node.output.read_text(), "worker", 60)
+        user = User(browser, node)
+        expect(user.open("connectors", "Connectors").get_by_text("No connectors yet.")).to_be_visible()
+        user.leave()
+    finally:
+        node.close()

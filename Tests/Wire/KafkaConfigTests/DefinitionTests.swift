@@ -13,7 +13,7 @@ import Testing
                 "martlet.flush.interval.ms", "martlet.gateway.allowed.origins",
                 "martlet.gateway.listener", "martlet.gateway.memory.max",
                 "martlet.internal.topics", "martlet.log.format", "martlet.memory.max",
-                "martlet.otlp.endpoint",
+                "martlet.otlp.endpoint", "martlet.schema.compatibility.level",
                 "martlet.otlp.interval.ms", "martlet.unauthenticated.connections.max",
                 "martlet.dynamic.configs.ignored",
             ])

@@ -31,6 +31,8 @@ struct GatewayAddOn: AddOn {
     private var tlsProperties: [String: String] = [:]
     /// How the gateway's clients connect to the node.
     var clientProperties: [String: String] = [:]
+    /// The URL of the node's Connect worker, for the console.
+    private var connect: String?
 
     /// Returns nil for a node without a gateway.
     ///
@@ -71,9 +73,14 @@ struct GatewayAddOn: AddOn {
         let log = Logger(label: Self.label)
         var addOn = self
         let clients: @Sendable () -> [String: String] = {
-            (server.securityConfig ?? config).clientProperties(listener)
+            var properties = (server.securityConfig ?? config).clientProperties(listener)
+            let level = "schema.compatibility.level"
+            properties[level] = config.text("martlet.\(level)")
+            return properties
         }
         addOn.clientProperties = clients()
+        addOn.connect = config.workerURL(
+            forConsoleAt: address, authenticatesUsers: config.usesSASL(listener), log)
         if addOn.isEncrypted {
             // Give the HTTPS listener the node's `ssl.*` configs, except `ssl.client.auth`: the
             // gateway's users authenticate with a password, not a certificate.
@@ -99,6 +106,7 @@ struct GatewayAddOn: AddOn {
         var settings = GatewaySettings(address, properties: clientProperties)
         settings.allowedOrigins = allowedOrigins
         settings.version = Version.text
+        settings.connect = connect
         if isEncrypted { settings.tls = try ListenerTLS { tlsProperties[$0] } }
         return settings
     }

@@ -80,6 +80,14 @@ extension BrokerConfigs {
             "martlet.otlp.interval.ms", .long, "60000", .between(1000, 3_600_000), .low, .readOnly,
             "Milliseconds between exports of metrics to `martlet.otlp.endpoint`."),
         implemented(
+            "martlet.schema.compatibility.level", .string, "BACKWARD",
+            .oneOf([
+                "NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL",
+                "FULL_TRANSITIVE",
+            ]), .medium, .readOnly,
+            "Compatibility level of the subjects in the gateway's schema registry for which none "
+                + "is configured."),
+        implemented(
             "martlet.unauthenticated.connections.max", .int, "1000", .atLeast(1), .medium,
             .readOnly,
             "Maximum number of connections to SASL listeners that have not authenticated yet. "
