@@ -38,7 +38,7 @@ RELEASE_BUILD := SWIFT_EXEC=$(CURDIR)/$(WRAPPER) SWIFT_EXEC_MANIFEST=$(SWIFT_BIN
     $(call precompiled,2)
 UNIT_TESTS := $(if $(TARGET),$(DEBUG)/debug,.build/release)/martletPackageTests.xctest --testing-library swift-testing
 # The examples that client tests run.
-PROGRAMS := exactly-once-copy record-pipe word-count order-totals
+PROGRAMS := exactly-once-copy record-pipe word-count order-totals order-quotes
 
 SWIFT_SOURCES = $(shell git ls-files 'Package.swift' 'Sources/*.swift' 'Tests/*.swift' \
     'Examples/*.swift' 'bench/*.swift' | grep -v /Generated/)
@@ -259,6 +259,7 @@ soak: programs clients test-debug fuzz-smoke .build/seaweedfs
 	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...20000
 	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/test_streams.py
+	$(VENV)/bin/python -m pytest -s -m slow tests-clients/test_{streams_runtime,tls_stores,deployments}.py
 	RECORDS=1000000 SECONDS=600 $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/test_{connector_soak,jms_amqp,connect_distributed,odd_text,frames}.py
 
@@ -281,7 +282,7 @@ install: build
 
 ## package: a tarball, a Debian package and a container image in .build/package (docs/getting-started/install.md)
 package: build
-	scripts/install-packages busybox-static
+	scripts/install-packages busybox-static ca-certificates
 	scripts/package
 
 ## package-test: install and run them on bare Debian 12 and 13, as root; PREVIOUS=older.deb
