@@ -1,7 +1,7 @@
 """Derives the server.properties and the options of `storage format` that the start scripts of apache/kafka,
 confluentinc/cp-kafka and bitnami/kafka derive, so that Apache Kafka can run a compose file without a container."""
 
-from published_servers import config_key
+from server_deployments import config_key
 
 DEFAULT_CLUSTER_ID = "5L6g3nShT-eMCtK--X86sw"
 MODULES = "org.apache.kafka.common.security"

@@ -22,7 +22,7 @@ LONGEST = [
     "operator_tools", "swift_client", "compaction_kill", "dashboards", "failover", "add_ons",
 ]  # fmt: skip
 # Files whose module fixtures are too expensive to set up in more than one worker.
-UNDIVIDED = {"test_hostile_broker.py", "test_jms.py", "test_jms_amqp.py", "test_published_servers.py"}
+UNDIVIDED = {"test_hostile_broker.py", "test_jms.py", "test_jms_amqp.py", "test_deployments.py"}
 PARTS_PER_FILE = 3
 
 

@@ -1,6 +1,6 @@
-"""Published compose files and server configs accept and reject the same credentials as on Apache Kafka.
+"""Container variables and server configs accept and reject the same credentials as on Apache Kafka.
 
-published/servers/verdicts.json holds the results of Apache Kafka 4.4. With KAFKA_HOME set, a test checks them
+deployments/verdicts.json holds the results of Apache Kafka 4.4. With KAFKA_HOME set, a test checks them
 against that Kafka; with RECORD=1 as well, it rewrites them."""
 
 import contextlib
@@ -16,10 +16,9 @@ from cluster import KAFKA_HOME
 from identity_provider import Provider, encode
 from java_programs import OPTIONS
 from martlet_server import BINARY, ROOT, wait_for
-from published_servers import DEPLOYMENTS, FOLDER, MOUNTED_CONFIG, Deployment, properties_text
+from server_deployments import DEFAULT_FOLDER, DEPLOYMENTS, FOLDER, MOUNTED_CONFIG, Deployment, properties_text
 
 VERDICTS = FOLDER / "verdicts.json"
-ACCEPTS_UNSIGNED_TOKENS = "platformatic-sasl"
 MODULES = {
     "PLAIN": "plain.PlainLoginModule", "SCRAM-SHA-256": "scram.ScramLoginModule",
     "SCRAM-SHA-512": "scram.ScramLoginModule", "OAUTHBEARER": "oauthbearer.OAuthBearerLoginModule"}
@@ -83,7 +82,7 @@ class Clients:
         found = {
             f"{mechanism} {label}": sasl(mechanism, f'username="{user}" password="{password}"')
             for mechanism in list(MODULES)[:3] for label, user, password in passwords}
-        if "OAUTHBEARER" in str(deployment.published):
+        if "OAUTHBEARER" in str(deployment.settings):
             handler = {"sasl.login.callback.handler.class": "Authentications$TokenOption"}
             for label, token in self.tokens().items():
                 found[label] = sasl("OAUTHBEARER", f'token="{token}"') | handler
@@ -107,8 +106,8 @@ class Clients:
                         found[f"{label} with {other}"] = configs | certificates[other]
         return found
 
-    def deployment(self, name, folder):
-        deployment = Deployment(name, folder, self.provider.address)
+    def deployment(self, settings, folder):
+        deployment = Deployment(settings, folder, self.provider.address)
         self.run(deployment.store_tasks(self.authority))
         return deployment
 
@@ -162,17 +161,25 @@ def martlet(deployment, node):
 
 def test_unsigned_tokens_are_rejected_at_startup(clients, tmp_path):
     """Without a validator, Kafka accepts any unsigned token. Martlet does not run such a listener."""
-    deployment = clients.deployment(ACCEPTS_UNSIGNED_TOKENS, tmp_path)
+    environment = {
+        "KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_NODE_ID": "5", "KAFKA_CONTROLLER_QUORUM_VOTERS": "5@jay:3",
+        "KAFKA_LISTENERS": "TOKENS://:1,MESH://:2,QUORUM://:3",
+        "KAFKA_ADVERTISED_LISTENERS": "TOKENS://jay:1,MESH://jay:2",
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "TOKENS:SASL_PLAINTEXT,MESH:PLAINTEXT,QUORUM:PLAINTEXT",
+        "KAFKA_INTER_BROKER_LISTENER_NAME": "MESH", "KAFKA_CONTROLLER_LISTENER_NAMES": "QUORUM",
+        "KAFKA_SASL_ENABLED_MECHANISMS": "OAUTHBEARER",
+        "KAFKA_LISTENER_NAME_TOKENS_OAUTHBEARER_SASL_JAAS_CONFIG": sasl("OAUTHBEARER", "")["sasl.jaas.config"]}
+    deployment = clients.deployment({"image": "apache/kafka", "environment": environment}, tmp_path)
     with martlet(deployment, deployment.nodes[0]) as process:
         assert process.wait(60) == 1
     assert "enables OAUTHBEARER but has no keys to verify tokens" in (deployment.nodes[0].root / "output").read_text()
 
 
 @pytest.mark.parametrize("name", [
-    pytest.param(name, marks=[pytest.mark.slow] if len(published.get("nodes", [])) > 2 else [])
-    for name, published in DEPLOYMENTS.items() if name != ACCEPTS_UNSIGNED_TOKENS])
+    pytest.param(name, marks=[pytest.mark.slow] if len(settings.get("nodes", [])) > 2 else [])
+    for name, settings in DEPLOYMENTS.items()])
 def test_martlet_gives_kafkas_verdicts(clients, tmp_path, name):
-    deployment = clients.deployment(name, tmp_path)
+    deployment = clients.deployment(DEPLOYMENTS[name], tmp_path)
     with contextlib.ExitStack() as stack:
         processes = [stack.enter_context(martlet(deployment, node)) for node in deployment.nodes]
 
@@ -190,11 +197,11 @@ def apache_kafka(tmp_path_factory):
         pytest.skip("KAFKA_HOME is not set")
     # All nodes share one JVM, so it gets the variables that config providers read.
     variables = {
-        name: value for published in DEPLOYMENTS.values() if "image" not in published
-        for name, value in published.get("environment", {}).items() if not name.startswith("KAFKA_")}
+        name: value for settings in DEPLOYMENTS.values() if "image" not in settings
+        for name, value in settings.get("environment", {}).items() if not name.startswith("KAFKA_")}
     command = [
         "java", *OPTIONS, "-Xmx2g", f"-Dlog4j2.configurationFile={KAFKA_HOME}/config/tools-log4j2.yaml",
-        "-cp", f"{KAFKA_HOME}/libs/*", FOLDER / "KafkaNodes.java"]
+        "-cp", f"{KAFKA_HOME}/libs/*", DEFAULT_FOLDER / "KafkaNodes.java"]
     with line_server(command, tmp_path_factory.mktemp("kafka") / "log", os.environ | variables) as process:
         yield process
 
@@ -202,7 +209,7 @@ def apache_kafka(tmp_path_factory):
 @pytest.mark.slow
 @pytest.mark.parametrize("name", DEPLOYMENTS)
 def test_recorded_verdicts_are_kafkas(apache_kafka, clients, tmp_path, name):
-    deployment = clients.deployment(name, tmp_path)
+    deployment = clients.deployment(DEPLOYMENTS[name], tmp_path)
     scripts = image_scripts.bitnami if deployment.image == "bitnami/kafka" else image_scripts.apache
     nodes = []
     for node in deployment.nodes:

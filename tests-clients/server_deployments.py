@@ -1,5 +1,8 @@
-"""The deployments of published/servers/deployments.yaml, moved to free loopback ports and a test's directory."""
+"""The deployments of deployments.yaml, moved to free loopback ports and a test's directory.
 
+The variable DEPLOYMENTS names the directory of that file and of verdicts.json. The default is `deployments`."""
+
+import os
 import pathlib
 import re
 
@@ -7,9 +10,10 @@ import yaml
 
 from martlet_server import free_port
 
-FOLDER = pathlib.Path(__file__).parent / "published/servers"
+DEFAULT_FOLDER = pathlib.Path(__file__).parent / "deployments"
+FOLDER = pathlib.Path(os.environ.get("DEPLOYMENTS", DEFAULT_FOLDER))
 DEPLOYMENTS = yaml.safe_load((FOLDER / "deployments.yaml").read_text())
-ABSOLUTE_PATH = re.compile(r"(?<![\w:/.])/(?=(etc|opt|var|tmp|mnt|bitnami)/)")
+ABSOLUTE_PATH = re.compile(r"(?<![\w/.])/(?=(etc|opt|var|tmp|mnt|bitnami)/)")
 LISTENER = re.compile(r"([\w-]+)://[^,]*:\d+")
 MOUNTED_CONFIG = "/mnt/shared/config/server.properties"
 
@@ -66,21 +70,21 @@ class Node:
 
 
 class Deployment:
-    """The nodes of one published deployment, with their files."""
+    """The nodes of one deployment, with their files."""
 
-    def __init__(self, name, folder, provider):
-        self.published = DEPLOYMENTS[name]
-        self.image = self.published.get("image")
-        self.users = self.published.get("users", {})
-        owns = self.published.get("nodes", [{}])
-        self.nodes = [Node(self.published, own, folder / str(index)) for index, own in enumerate(owns)]
+    def __init__(self, settings, folder, provider):
+        self.settings = settings
+        self.image = self.settings.get("image")
+        self.users = self.settings.get("users", {})
+        owns = self.settings.get("nodes", [{}])
+        self.nodes = [Node(self.settings, own, folder / str(index)) for index, own in enumerate(owns)]
         controllers = {
             node["node.id"] or node["broker.id"]: node.ports.get(node["controller.listener.names"])
             for node in self.nodes}
         for node in self.nodes:
             node.root.mkdir(parents=True)
             node.relocate(controllers, provider)
-            for path, text in self.published.get("files", {}).items():
+            for path, text in self.settings.get("files", {}).items():
                 node.write(path, text + "\n")
             if node.file:
                 node.write(MOUNTED_CONFIG, properties_text(node.file))
@@ -88,15 +92,15 @@ class Deployment:
     def store_tasks(self, authority):
         """Returns the tasks with which the program Authentications writes the nodes' stores."""
         return [
-            {"store": str(node.path(path)), "password": self.published["store-password"]}
+            {"store": str(node.path(path)), "password": self.settings["store-password"]}
             | ({"certificate": authority.path("ca.pem")} if "trust" in path else {"key": authority.path("node.p12")})
-            for node in self.nodes for path in self.published.get("stores", [])]
+            for node in self.nodes for path in self.settings.get("stores", [])]
 
     def scram_options(self):
-        """Returns the options of `storage format` for the users that the source's own scripts create."""
+        """Returns the options of `storage format` that create the SCRAM users."""
         return [
             f"--add-scram={mechanism}=[name={user},password={password}]"
-            for mechanism in self.published.get("scram", []) for user, password in self.users.items()]
+            for mechanism in self.settings.get("scram", []) for user, password in self.users.items()]
 
     def listeners(self):
         """Returns the protocol and port of each listener name, on the first node that has it."""
