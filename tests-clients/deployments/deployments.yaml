@@ -25,7 +25,7 @@ apache-plaintext:
     KAFKA_NUM_PARTITIONS: '4'
   healthcheck: /opt/kafka/bin/kafka-topics.sh --bootstrap-server localhost:7410 --list
 
-# The variable for super.users overrides the file's entry.
+# The variable for super.users overrides the file's entry. The health check does not read the file, and uses port 9092.
 apache-mounted-file:
   image: apache/kafka
   environment:
@@ -33,8 +33,8 @@ apache-mounted-file:
   file:
     process.roles: broker,controller
     node.id: '23'
-    listeners: DESK://:7420,MESH://:7421,QUORUM://:7422
-    advertised.listeners: DESK://localhost:7420,MESH://egret:7421
+    listeners: DESK://:9092,MESH://:7421,QUORUM://:7422
+    advertised.listeners: DESK://localhost:9092,MESH://egret:7421
     listener.security.protocol.map: DESK:SASL_PLAINTEXT,MESH:PLAINTEXT,QUORUM:PLAINTEXT
     inter.broker.listener.name: MESH
     controller.listener.names: QUORUM
