@@ -278,7 +278,7 @@ let testTargets: [Target] = [
     tests("Wire/KafkaProtocol", ["KafkaProtocol", "KafkaWire"], data: ["Golden"]),
     tests("Wire/KafkaRecords", ["KafkaRecords", "KafkaWire", "TestSupport"]),
     tests("Formats/Parquet", ["KafkaText", "Parquet"]),
-    tests("Formats/SchemaLanguages", ["KafkaText", "SchemaLanguages"]),
+    tests("Formats/SchemaLanguages", ["KafkaText", "SchemaLanguages"], data: ["Golden"]),
     tests(
         "Network/KafkaConnection",
         ["KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaWire"]),
@@ -400,7 +400,7 @@ let testTargets: [Target] = [
             "HTTPServer", "Logging", "MartletClient", "MartletTesting", "RegistryService",
             "TestSupport",
         ]),
-    tests("Gateway/SchemaRegistry", ["KafkaText", "SchemaRegistry"]),
+    tests("Gateway/SchemaRegistry", ["KafkaText", "SchemaLanguages", "SchemaRegistry"]),
     tests("Simulation/ClusterSimulator", ["ClusterSimulator", "KafkaWire"], data: ["Transcripts"]),
     tests(
         "Simulation/FuzzTargets",

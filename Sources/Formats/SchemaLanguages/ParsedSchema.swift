@@ -15,8 +15,9 @@ package enum ParsedSchema: Sendable {
         _ language: SchemaLanguage, _ text: String, imports: [SchemaImport] = [],
         checks: SchemaChecks = .all, budget: SchemaBudget = SchemaBudget()
     ) throws(DataError) {
-        guard text.utf8.count <= SchemaLimits.length else {
-            throw DataError("the schema is larger than the limit of \(SchemaLimits.length) bytes")
+        let limit = language == .protobuf ? SchemaLimits.protobufLength : SchemaLimits.length
+        guard text.utf8.count <= limit else {
+            throw DataError("the schema is larger than the limit of \(limit) bytes")
         }
         switch language {
         case .avro:
@@ -52,6 +53,29 @@ package enum ParsedSchema: Sendable {
         case .avro(let schema): .avro(schema.normalized)
         case .json(let schema): .json(schema.normalized)
         case .protobuf(let schema): .protobuf(schema.normalized)
+        }
+    }
+
+    /// The name that the record name strategies use as a subject: the full name of an Avro type or
+    /// of the first Protobuf message, or the `title` of a JSON Schema.
+    package var recordName: String? {
+        switch self {
+        case .avro(let schema): if case .named(let name) = schema.root { name } else { nil }
+        case .json(let schema): schema.json["title"]?.string
+        case .protobuf(let schema): schema.message(at: [0])
+        }
+    }
+
+    /// The field names of the top-level record or object, or of all top-level messages.
+    package var topLevelFields: [String] {
+        switch self {
+        case .avro(let schema):
+            guard case .named(let name) = schema.root,
+                case .record(let fields, _)? = schema.definitions[name]?.kind
+            else { return [] }
+            return fields.map(\.name)
+        case .json(let schema): return schema.json["properties"]?.object?.members.map(\.name) ?? []
+        case .protobuf(let schema): return schema.file.messages.flatMap(\.allFields).map(\.name)
         }
     }
 

@@ -17,6 +17,8 @@ package final class SchemaBudget {
     private(set) var steps: Int
     /// The bytes used so far, as an estimate of the memory that the results hold.
     package private(set) var allocatedBytes = 0
+    /// The steps used so far.
+    package private(set) var spentSteps = 0
     private var grantedSteps: Int
     private var memory: Int
     private var memoryLimit: Int
@@ -54,6 +56,7 @@ package final class SchemaBudget {
             throw exceeded("step limit of \(grantedSteps)")
         }
         steps -= count
+        spentSteps += count
     }
 
     /// Deducts the work of copying, hashing or comparing a string, or throws at the step limit.

@@ -2,6 +2,8 @@
 package enum SchemaLimits {
     /// Maximum size of a schema in bytes, excluding the schemas that it references.
     package static let length = 2 << 20
+    /// Maximum size of a `.proto` file in bytes. Large ones consist mostly of comments.
+    package static let protobufLength = 6 << 20
     /// Maximum nesting of types in a schema's text, and of Protobuf messages in a record.
     package static let depth = 100
     /// Maximum recursion of an operation that follows references between types. A comparison of

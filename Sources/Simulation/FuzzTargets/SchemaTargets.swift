@@ -85,6 +85,7 @@ private func fuzzSchemas(
     guard let schema = parsed else { return }
     _ = schema.normalized.canonicalText
     for format in ["resolved", "serialized"] { _ = try? schema.text(format: format) }
+    if let tags = try? schema.tags() { _ = try? schema.text(adding: tags, removing: tags) }
     for other in texts {
         guard
             let old = try? ParsedSchema(language, other, checks: .structure, budget: smallBudget())

@@ -19,6 +19,13 @@ import Testing
             "new field without default", record(""), field(#""int""#),
             "READER_FIELD_MISSING_DEFAULT_VALUE", mentions: "field x of air.Bird"),
         SchemaPair("new field with default", record(""), field(#""int""#, #","default":1"#)),
+        SchemaPair(
+            "new field whose enum has a default symbol", record(""),
+            field(enumeration(#""A""#, #","default":"A""#)), "READER_FIELD_MISSING_DEFAULT_VALUE"),
+        SchemaPair(
+            "alias matches a second field",
+            record(#"{"name":"x","type":"int"},{"name":"y","type":"int"}"#),
+            field(#""int""#, #","aliases":["y"]"#), "READER_FIELD_AMBIGUOUS"),
         SchemaPair("field removed", field(#""int""#), record("")),
         SchemaPair("int becomes long", field(#""int""#), field(#""long""#)),
         SchemaPair("int becomes double", field(#""int""#), field(#""double""#)),
@@ -79,6 +86,7 @@ import Testing
 
     @Test(arguments: [
         BadSchema("{", "invalid JSON at byte 1"),
+        BadSchema(#""int" /* open"#, "invalid JSON at byte 6"),
         BadSchema(#""strin""#, "unknown type \"strin\""),
         BadSchema(field(#""Nest""#), "at /fields/0/type: unknown type \"Nest\""),
         BadSchema(#"{"type":"record","fields":[]}"#, "must have a \"name\""),
@@ -103,6 +111,15 @@ import Testing
     @Test(arguments: [
         (#" { "type" : "string" } "#, #""string""#),
         ("int", #""int""#),
+        (
+            "// licence\n" + #"{"type": /* "a" */ "int", "url": "http://a/*b*/\"//"} /**/"#,
+            #"{"type":"int","url":"http://a/*b*/\"//"}"#
+        ),
+        (
+            #"{"type":"record","name":"l.int","fields":[{"name":"n","type":["null","l.int"]}]}"#,
+            #"{"type":"record","name":"int","namespace":"l","fields":["#
+                + #"{"name":"n","type":["null","l.int"]}]}"#
+        ),
         (
             #"""
             {"namespace": "air", "name": "Bird", "type": "record", "doc": "d", "x": [1, 2.0],

@@ -22,7 +22,7 @@ struct AvroParser {
     /// Parses a schema, given as JSON or as a bare type name.
     mutating func parse(_ text: String) throws(DataError) -> AvroType {
         let json: JSONValue
-        do throws(DataError) { json = try budget.parseJSON(text) } catch {
+        do throws(DataError) { json = try budget.parseJSON(text.withoutJSONComments) } catch {
             guard !budget.isExceeded else { throw error }
             let name = text.javaTrimmed
             guard AvroPrimitive(rawValue: name) != nil || definitions[name] != nil else {
@@ -139,6 +139,9 @@ struct AvroParser {
         let aliases = try texts(object["aliases"], "aliases", at: location)
         for alias in aliases { try allocate(alias, in: name.namespace) }
         guard definitions[name.full] == nil, AvroPrimitive(rawValue: name.full) == nil else {
+            if try repeats(definitions[name.full], kind, object, at: location) {
+                return .named(name.full)
+            }
             throw error(location, "the type \(name.full) is defined twice")
         }
         var definition = AvroDefinition(
@@ -168,6 +171,18 @@ struct AvroParser {
         definitions[name.full] = definition
         if checks == .all { try checkDefaults(of: definition, at: location) }
         return .named(name.full)
+    }
+
+    /// Returns whether an enum or fixed type repeats an earlier definition, which Avro 1.12 allows.
+    private func repeats(
+        _ earlier: AvroDefinition?, _ kind: String, _ object: JSONObject, at location: String
+    ) throws(DataError) -> Bool {
+        switch earlier?.kind {
+        case .fixed(let size)?: return kind == "fixed" && object["size"]?.integer == size
+        case .enumeration(let known, _)? where kind == "enum":
+            return try symbols(object, at: location).symbols.hasSameBytes(as: known)
+        default: return false
+        }
     }
 
     private func symbols(
@@ -279,7 +294,7 @@ struct AvroParser {
         of definition: AvroDefinition, at location: String
     ) throws(DataError) {
         guard case .record(let fields, _) = definition.kind else { return }
-        let matcher = AvroValueMatcher(definitions: definitions, budget: budget)
+        let matcher = AvroValueMatcher(definitions: definitions, budget: budget, isDefault: true)
         for (index, field) in fields.enumerated() {
             guard let value = field.defaultValue, try !matcher.accepts(value, as: field.type) else {
                 continue
@@ -292,5 +307,36 @@ struct AvroParser {
 
     private func error(_ location: String, _ reason: String) -> DataError {
         DataError("at \(location.isEmpty ? "the top level" : location): \(reason)")
+    }
+}
+
+extension String {
+    /// The JSON text with spaces in place of `//` and `/* */` comments, which Avro's Java parser
+    /// allows. An unclosed comment remains, so that parsing fails at its position.
+    fileprivate var withoutJSONComments: String {
+        let (slash, star) = (UInt8(ascii: "/"), UInt8(ascii: "*"))
+        guard utf8.contains(slash) else { return self }
+        var bytes = Array(utf8)
+        var index = 0
+        var isInString = false
+        while index + 1 < bytes.count {
+            let (byte, next) = (bytes[index], bytes[index + 1])
+            var end = index + (isInString && byte == UInt8(ascii: "\\") ? 2 : 1)
+            if byte == UInt8(ascii: "\"") { isInString.toggle() }
+            if !isInString, byte == slash, next == slash || next == star {
+                if next == slash {
+                    end = bytes[index...].firstIndex { $0 == 0x0a || $0 == 0x0d } ?? bytes.count
+                } else {
+                    let close = bytes.indices.dropFirst(index + 3).first {
+                        bytes[$0 - 1] == star && bytes[$0] == slash
+                    }
+                    guard let close else { break }
+                    end = close + 1
+                }
+                for position in index..<end { bytes[position] = 0x20 }
+            }
+            index = end
+        }
+        return String(decoding: bytes, as: UTF8.self)
     }
 }

@@ -26,6 +26,10 @@ private struct AvroComparison {
         let writer: UTF8Key
     }
 
+    /// The maximum number of missing branches reported for one union. Each may have been compared
+    /// with all of the reader's branches.
+    private static let maxMissingBranches = 10
+
     let reader: AvroSchema
     let writer: AvroSchema
     let roles: SchemaRoles
@@ -49,19 +53,14 @@ private struct AvroComparison {
         try budget.enter()
         defer { budget.leave() }
         try budget.spend(location.utf8.count / 256)
+        if case .union(let branches) = read { return try compare(branches, written, at: location) }
         if case .union(let branches) = written {
             var found: [SchemaDifference] = []
             for (index, branch) in branches.enumerated() {
-                let location = Self.join(location, "\(index)")
-                if case .union(let readable) = read {
-                    found += try compare(readable, branch, at: location)
-                } else {
-                    found += try compare(read, branch, at: location)
-                }
+                found += try compare(read, branch, at: Self.join(location, "\(index)"))
             }
             return found
         }
-        if case .union(let branches) = read { return try compare(branches, written, at: location) }
         switch (read, written) {
         case (.array(let read, _), .array(let written, _)):
             return try compare(read, written, at: Self.join(location, "items"))
@@ -81,31 +80,36 @@ private struct AvroComparison {
         }
     }
 
-    /// Returns no differences if at least one branch of the reader's union can read the writer's
-    /// type, otherwise MISSING_UNION_BRANCH.
+    /// Returns MISSING_UNION_BRANCH for the writer's type, or for each branch of it, that no branch
+    /// of the reader's union can read.
     private mutating func compare(
         _ branches: [AvroType], _ written: AvroType, at location: String
     ) throws(DataError) -> [SchemaDifference] {
-        for branch in branches where try !hasOtherName(branch, than: written) {
-            if try compare(branch, written, at: location).isEmpty { return [] }
+        let union = try AvroUnionIndex(branches, reader.definitions, budget: budget)
+        var types = [(type: written, location: location)]
+        if case .union(let branches) = written {
+            try budget.spend(branches.count * location.utf8.count / 256)
+            types = branches.enumerated().map { ($1, Self.join(location, "\($0)")) }
         }
-        return [
-            try budget.difference(
-                "MISSING_UNION_BRANCH", location,
-                "the union in the \(roles.reader) schema has no branch that can read type "
-                    + "\(written.name) of the \(roles.writer) schema")
-        ]
+        var found: [SchemaDifference] = []
+        for (type, location) in types where try !reads(union, type, at: location) {
+            found.append(
+                try budget.difference(
+                    "MISSING_UNION_BRANCH", location,
+                    "the union in the \(roles.reader) schema has no branch that can read type "
+                        + "\(type.name) of the \(roles.writer) schema"))
+            if found.count == Self.maxMissingBranches { break }
+        }
+        return found
     }
 
-    /// Returns whether both types are named and their names rule out a match. Skipping such pairs
-    /// keeps a union of hundreds of records cheap.
-    private func hasOtherName(_ read: AvroType, than written: AvroType) throws(DataError) -> Bool {
-        guard case .named(let read) = read, case .named(let written) = written else { return false }
-        try budget.spend(1 + (read.utf8.count + written.utf8.count) / 128)
-        guard let read = reader.definitions[read], let written = writer.definitions[written] else {
-            return false
-        }
-        return try !matches(read, written.name)
+    private mutating func reads(
+        _ union: AvroUnionIndex, _ written: AvroType, at location: String
+    ) throws(DataError) -> Bool {
+        try budget.spend(on: written.name)
+        for branch in union.candidates(for: written).joined()
+        where try compare(branch, written, at: location).isEmpty { return true }
+        return false
     }
 
     private func matches(_ read: AvroDefinition, _ written: AvroName) throws(DataError) -> Bool {
@@ -160,8 +164,8 @@ private struct AvroComparison {
                 try budget.difference(
                     "MISSING_ENUM_SYMBOLS", Self.join(location, "symbols"),
                     "enum \(read.name.full) of the \(roles.reader) schema lacks the symbols "
-                        + "\(missing.joined(separator: ", ")) of the \(roles.writer) schema, and "
-                        + "has no default symbol")
+                        + "\(missing.joined(separator: ", ").abbreviated) of the \(roles.writer) "
+                        + "schema, and has no default symbol")
             ]
         case (.fixed(let readSize), .fixed(let size)):
             guard readSize != size else { return [] }
@@ -190,9 +194,18 @@ private struct AvroComparison {
             let location = Self.join(location, "fields/\(index)")
             let names = [field.name] + field.aliases
             for name in names { try budget.spend(on: name) }
-            if let source = names.compactMap({ indexes[$0] }).first {
+            let sources = names.compactMap { indexes[$0] }
+            if let source = sources.first {
                 found += try compare(field.type, written[source].type, at: location + "/type")
-            } else if field.defaultValue == nil, try !hasDefaultSymbol(field.type) {
+            }
+            if sources.count > 1 {
+                found.append(
+                    try budget.difference(
+                        "READER_FIELD_AMBIGUOUS", location,
+                        "the name and aliases of field \(field.name) of \(record.name.full) in the "
+                            + "\(roles.reader) schema match the \(roles.writer) schema more than "
+                            + "once; remove an alias"))
+            } else if sources.isEmpty, field.defaultValue == nil {
                 found.append(
                     try budget.difference(
                         "READER_FIELD_MISSING_DEFAULT_VALUE", location,
@@ -202,13 +215,37 @@ private struct AvroComparison {
         }
         return found
     }
+}
 
-    private func hasDefaultSymbol(_ type: AvroType) throws(DataError) -> Bool {
-        try budget.spend(on: type.name)
-        guard case .named(let name) = type,
-            case .enumeration(_, _?) = reader.definitions[name]?.kind
-        else { return false }
-        return true
+/// The branches of a reader's union, indexed by the names of the types that they may read.
+private struct AvroUnionIndex {
+    private var unnamed: [AvroType] = []
+    /// The named branches by full name and by alias.
+    private var byFullName: UTF8Dictionary<[AvroType]> = [:]
+    private var byShortName: UTF8Dictionary<[AvroType]> = [:]
+
+    init(
+        _ branches: [AvroType], _ definitions: UTF8Dictionary<AvroDefinition>, budget: SchemaBudget
+    ) throws(DataError) {
+        for branch in branches {
+            try budget.spend(on: branch.name)
+            guard case .named(let name) = branch, let definition = definitions[name] else {
+                unnamed.append(branch)
+                continue
+            }
+            byFullName[name, default: []].append(branch)
+            byShortName[definition.name.name, default: []].append(branch)
+            for alias in definition.aliases {
+                try budget.spend(on: alias.full)
+                byFullName[alias.full, default: []].append(branch)
+            }
+        }
+    }
+
+    /// Returns the branches that may read a type, in groups with the most likely first.
+    func candidates(for written: AvroType) -> [[AvroType]] {
+        guard case .named(let name) = written else { return [unnamed] }
+        return [byFullName[name] ?? [], byShortName[AvroName(name, in: "").name] ?? []]
     }
 }
 

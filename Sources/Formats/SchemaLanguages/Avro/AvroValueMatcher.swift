@@ -4,6 +4,9 @@ import KafkaText
 struct AvroValueMatcher {
     let definitions: UTF8Dictionary<AvroDefinition>
     let budget: SchemaBudget
+    /// Whether values are field defaults. Avro's Java parser accepts any string as the default of
+    /// bytes, a fixed type or an enum, and a string such as `"NaN"` for a floating-point number.
+    var isDefault = false
 
     /// Returns whether a value matches a type. Bytes are a string with one character per byte, and
     /// a union accepts a value of any branch.
@@ -14,6 +17,10 @@ struct AvroValueMatcher {
         case .primitive(let primitive, _):
             if case .number(let text) = value { try budget.spend(text.utf8.count / 32) }
             if primitive == .bytes, let text = value.string { try budget.spend(on: text) }
+            if isDefault, let text = value.string {
+                if primitive == .bytes { return true }
+                if primitive == .float || primitive == .double { return Double(text) != nil }
+            }
             return Self.accepts(value, as: primitive)
         case .array(let items, _):
             guard let elements = value.array else { return false }
@@ -53,6 +60,7 @@ struct AvroValueMatcher {
         _ value: JSONValue, as definition: AvroDefinition
     ) throws(DataError) -> Bool {
         switch (definition.kind, value) {
+        case (.enumeration, .string) where isDefault, (.fixed, .string) where isDefault: return true
         case (.enumeration, .string(let symbol)):
             try budget.spend(on: symbol)
             return definition.indexes[symbol] != nil

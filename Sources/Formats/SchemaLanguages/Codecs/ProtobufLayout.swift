@@ -13,16 +13,23 @@ package struct ProtobufLayout: Sendable {
 
     struct Field: Sendable {
         let number: Int
-        let name: String
-        let jsonName: String
+        var name: String
+        var jsonName: String
         let kind: Kind
         let isRepeated: Bool
         let isPacked: Bool
         /// Whether an unset field is distinguished from one with the default value.
         let hasPresence: Bool
+        let isRequired: Bool
+        /// Whether a message is enclosed in group tags instead of having a length.
+        let isDelimited: Bool
+        /// The index of the enclosing oneof.
+        let oneof: Int?
     }
 
     private(set) var fields: [Field] = []
+    private(set) var requiredFields: [Field] = []
+    private(set) var hasDelimitedFields = false
     private var byNumber: [Int: Int] = [:]
     private var byName: UTF8Dictionary<Int> = [:]
 
@@ -36,6 +43,8 @@ package struct ProtobufLayout: Sendable {
         guard (1...ProtobufParser.maxNumber).contains(field.number), byNumber[field.number] == nil
         else { return }
         fields.append(field)
+        if field.isRequired { requiredFields.append(field) }
+        if field.isDelimited { hasDelimitedFields = true }
         byNumber[field.number] = fields.count - 1
         byName[field.name] = fields.count - 1
         if !isExtension { byName[field.jsonName] = fields.count - 1 }
@@ -59,12 +68,14 @@ package struct ProtobufLayout: Sendable {
 
 extension ProtobufLayout {
     init(_ name: String, _ message: ProtobufMessage, _ types: ProtobufTypes) {
-        let isProto3 = types[name]?.isProto3 ?? true
-        for field in message.fields {
-            add(field, in: name, types, isProto3: isProto3, isInOneof: false)
-        }
-        for field in message.oneofs.flatMap(\.fields) {
-            add(field, in: name, types, isProto3: isProto3, isInOneof: true)
+        let features = types[name]?.features ?? ProtobufFeatures()
+        let oneofs = message.oneofs.enumerated().map { ($1.fields + $1.groups, Optional($0)) }
+        for (fields, oneof) in [(message.fields + message.groups, nil)] + oneofs {
+            for field in fields {
+                if let field = Self.field(field, in: name, types, features, oneof: oneof) {
+                    add(field)
+                }
+            }
         }
     }
 
@@ -73,28 +84,16 @@ extension ProtobufLayout {
         _ field: ProtobufField, in scope: String, _ types: ProtobufTypes
     ) {
         let name = scope.isEmpty ? field.name : "\(scope).\(field.name)"
-        guard let made = Self.field(field, in: scope, types, isProto3: false, isInOneof: true)
-        else { return }
-        add(
-            Field(
-                number: made.number, name: "[\(name)]", jsonName: "[\(name)]", kind: made.kind,
-                isRepeated: made.isRepeated, isPacked: made.isPacked, hasPresence: true),
-            isExtension: true)
-    }
-
-    private mutating func add(
-        _ field: ProtobufField, in scope: String, _ types: ProtobufTypes, isProto3: Bool,
-        isInOneof: Bool
-    ) {
-        if let made = Self.field(field, in: scope, types, isProto3: isProto3, isInOneof: isInOneof)
-        {
-            add(made)
+        guard var field = Self.field(field, in: scope, types, ProtobufFeatures(), oneof: nil) else {
+            return
         }
+        (field.name, field.jsonName) = ("[\(name)]", "[\(name)]")
+        add(field, isExtension: true)
     }
 
     private static func field(
-        _ field: ProtobufField, in scope: String, _ types: ProtobufTypes, isProto3: Bool,
-        isInOneof: Bool
+        _ field: ProtobufField, in scope: String, _ types: ProtobufTypes,
+        _ defaults: ProtobufFeatures, oneof: Int?
     ) -> Field? {
         let kind: Kind
         if let parts = types.mapTypes(of: field, in: scope) {
@@ -111,14 +110,14 @@ extension ProtobufLayout {
         var jsonName = jsonName(field.name)
         if case .string(let given)? = field.option("json_name") { jsonName = given }
         let isRepeated = field.label == .repeated
-        let packed = field.option("packed")
+        let features = defaults.resolved(for: field)
         return Field(
             number: field.number, name: field.name, jsonName: jsonName, kind: kind,
-            isRepeated: isRepeated,
-            isPacked: isRepeated && kind.canBePacked
-                && (packed.map { $0 == .identifier("true") } ?? isProto3),
+            isRepeated: isRepeated, isPacked: isRepeated && kind.canBePacked && features.isPacked,
             hasPresence: !isRepeated && !isMap
-                && (isMessage || isInOneof || field.label != nil || !isProto3))
+                && (isMessage || oneof != nil || features.presence != .implicit),
+            isRequired: features.presence == .required,
+            isDelimited: isMessage && features.isDelimited, oneof: oneof)
     }
 
     private static func kind(_ type: String, in scope: String, _ types: ProtobufTypes) -> Kind? {

@@ -100,7 +100,7 @@ extension ProtobufCodec {
             // Each level of nested `Any` holds its own copies of the data.
             try budget.allocate(4 * bytes.count)
             try budget.spend(bytes.count / 16)
-            let content = try read(ProtobufReader(bytes), as: name, budget)
+            let content = try read([bytes.indices], of: bytes, as: name, budget)
             if !hasForm(name), let object = content.object {
                 try budget.spend(object.members.count)
                 members += object.members.map { ($0.name, $0.value) }

@@ -12,11 +12,14 @@ package struct SchemaCodec: Sendable {
     /// The schema's ID in the registry.
     package let id: Int32
     package let language: SchemaLanguage
+    /// The schema's name for the record name strategies, if it has one.
+    package let recordName: String?
     private let form: Form
 
     package init(id: Int32, _ schema: ParsedSchema) {
         self.id = id
         language = schema.language
+        recordName = schema.recordName
         form =
             switch schema {
             case .avro(let schema): .avro(AvroCodec(schema, namesBranches: true))

@@ -1,5 +1,9 @@
-/// The magnitude of a JSON number as `digits × 10^exponent`, so that 0.3 is a multiple of 0.1.
-struct DecimalNumber {
+import KafkaText
+
+/// A JSON number as `digits × 10^exponent`, so that 0.3 is a multiple of 0.1 and large integers are
+/// compared exactly.
+struct DecimalNumber: Comparable {
+    private var isNegative = false
     /// The digits without leading or trailing zeros; empty for zero.
     private var digits: [UInt8] = []
     private var exponent = 0
@@ -26,10 +30,34 @@ struct DecimalNumber {
             digits.removeLast()
             exponent += 1
         }
+        guard !digits.isEmpty else {
+            exponent = 0
+            return
+        }
+        isNegative = text.utf8.first == UInt8(ascii: "-")
         guard parts.count > 1 else { return }
         let written = parts[1].filter { (0x30...0x39).contains($0) }
             .reduce(0) { min($0 * 10 + Int($1 - 0x30), 1 << 56) }
         exponent += parts[1].first == UInt8(ascii: "-") ? -written : written
+    }
+
+    /// Whether the number has no fraction, such as 1.0 or 1e3.
+    var isInteger: Bool { exponent >= 0 }
+
+    /// A spelling that all equal numbers share.
+    var text: String {
+        let mantissa =
+            digits.isEmpty ? "0" : String(decoding: digits.map { $0 + 0x30 }, as: UTF8.self)
+        return "\(isNegative ? "-" : "")\(mantissa)e\(exponent)"
+    }
+
+    static func < (a: DecimalNumber, b: DecimalNumber) -> Bool {
+        guard a.isNegative == b.isNegative else { return a.isNegative }
+        let (small, large) = a.isNegative ? (b, a) : (a, b)
+        if small.digits.isEmpty || large.digits.isEmpty { return !large.digits.isEmpty }
+        let scales = (small.digits.count + small.exponent, large.digits.count + large.exponent)
+        return scales.0 == scales.1
+            ? small.digits.lexicographicallyPrecedes(large.digits) : scales.0 < scales.1
     }
 
     /// Returns whether this is a whole multiple of `divisor`. No number is a multiple of zero.
@@ -54,5 +82,19 @@ struct DecimalNumber {
             }
         }
         return remainder.allSatisfy { $0 == 0 }
+    }
+}
+
+extension JSONValue {
+    /// The value with one spelling for equal numbers. JSON Schema treats 1 and 1.0 as equal, also
+    /// inside arrays and objects.
+    var withCanonicalNumbers: JSONValue {
+        switch self {
+        case .number(let text): .number(DecimalNumber(text).text)
+        case .array(let elements): .array(elements.map(\.withCanonicalNumbers))
+        case .object(let object):
+            .object(JSONObject(object.members.map { ($0.name, $0.value.withCanonicalNumbers) }))
+        default: self
+        }
     }
 }

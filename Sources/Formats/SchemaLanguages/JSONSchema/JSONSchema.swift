@@ -6,8 +6,7 @@ package struct JSONSchema: Sendable {
     package let json: JSONValue
     /// The subschemas, which refer to each other by index. The first is the root.
     package let nodes: [JSONSchemaNode]
-    /// The documents that references resolve to, starting with the schema's own.
-    let documents: [JSONSchemaDocument]
+    let resources: JSONSchemaResources
     /// The size of its text and of the schemas that it references, in bytes.
     let size: Int
 
@@ -27,24 +26,26 @@ package struct JSONSchema: Sendable {
         guard json.object != nil || json.boolean != nil else {
             throw DataError("a JSON Schema must be an object or a boolean, got \(json.kind)")
         }
-        var loader = JSONSchemaLoader(json, checks: checks, budget: budget)
+        var documents: [(name: String, json: JSONValue)] = []
         for other in imports {
             do throws(DataError) {
-                loader.add(try budget.parseJSON(other.text), name: other.name)
+                documents.append((other.name, try budget.parseJSON(other.text)))
             } catch {
                 throw budget.locating(
                     error, at: "the referenced schema \(other.name) is not valid JSON")
             }
         }
+        resources = try JSONSchemaResources(
+            json, imports: documents, checks: checks, budget: budget)
+        var loader = JSONSchemaLoader(resources, budget: budget)
         try loader.load()
         nodes = loader.nodes
-        documents = loader.documents
     }
 
     private init(_ other: JSONSchema, json: JSONValue) {
         self.json = json
         nodes = other.nodes
-        documents = other.documents
+        resources = other.resources
         size = other.size
     }
 

@@ -148,16 +148,17 @@ struct JSONSchemaComparison {
         case (.boolean, .boolean), (.null, .null), (.conditional, .conditional): return []
         case (.constant(let old), .constant(let new)):
             try budget.spend(on: old)
-            guard old != new else { return [] }
+            guard old.withCanonicalNumbers != new.withCanonicalNumbers else { return [] }
             return try incompatibility(
                 "ENUM_ARRAY_CHANGED", "const", "the constant changed from \(old) to \(new)")
         case (.enumeration(let old), .enumeration(let new)):
             for value in old + new { try budget.spend(on: value) }
-            let allowed = Set(new)
-            let missing = old.filter { !allowed.contains($0) }
+            let allowed = Set(new.map(\.withCanonicalNumbers))
+            let missing = old.filter { !allowed.contains($0.withCanonicalNumbers) }
             guard !missing.isEmpty else { return [] }
-            let rule = allowed.isSubset(of: old) ? "ENUM_ARRAY_NARROWED" : "ENUM_ARRAY_CHANGED"
-            let values = missing.map(\.description).joined(separator: ", ")
+            let isNarrowed = allowed.isSubset(of: Set(old.map(\.withCanonicalNumbers)))
+            let rule = isNarrowed ? "ENUM_ARRAY_NARROWED" : "ENUM_ARRAY_CHANGED"
+            let values = missing.prefix(100).map(\.description).joined(separator: ", ").abbreviated
             return try incompatibility(
                 rule, "enum",
                 "the \(roles.reader) schema does not allow the enum values \(values) of the "

@@ -20,10 +20,10 @@ struct JSONSchemaKeywords {
     func count(_ key: String) throws(DataError) -> Int? {
         guard let value = object[key] else { return nil }
         try budget.allocate(4 * value.size)
-        guard let number = value.double, let count = Int(exactly: number), count >= 0 else {
+        guard let number = value.double, number == number.rounded(), number >= 0 else {
             throw error(key, "a non-negative integer", value)
         }
-        return count
+        return Int(exactly: number) ?? .max
     }
 
     func number(_ key: String) throws(DataError) -> Double? {

@@ -3,79 +3,54 @@ import KafkaText
 /// Builds the nodes of a schema. Each reference target is loaded once, after its referrer, which
 /// allows recursive schemas.
 struct JSONSchemaLoader {
-    private(set) var documents: [JSONSchemaDocument]
+    private let resources: JSONSchemaResources
     private(set) var nodes: [JSONSchemaNode] = []
     private var locations: [JSONSchemaLocation: Int] = [:]
-    private var waiting: [JSONSchemaLocation] = []
+    private var waiting: [(node: Int, json: JSONValue, position: Position)] = []
     /// The estimated bytes that each loaded subschema or type counts toward the memory limit.
     private static let nodeSize = 256
     /// Whether the schema is draft 2019-09 or 2020-12, in which keywords next to `$ref` apply too.
     private let isModern: Bool
-    private let checks: SchemaChecks
     private let budget: SchemaBudget
 
-    init(_ json: JSONValue, checks: SchemaChecks, budget: SchemaBudget) {
-        self.checks = checks
+    init(_ resources: JSONSchemaResources, budget: SchemaBudget) {
+        self.resources = resources
         self.budget = budget
-        let names = JSONSchemaDocument.identifier(of: json).map { [$0] } ?? []
-        documents = [
-            JSONSchemaDocument(
-                json: json, names: UTF8Set(names), acceptsEquivalentNames: checks == .structure)
-        ]
-        let dialect = json["$schema"]?.string ?? ""
-        isModern = dialect.contains("2019-09") || dialect.contains("2020-12")
-    }
-
-    mutating func add(_ json: JSONValue, name: String) {
-        var names: UTF8Set = [JSONSchemaDocument.trimmed(name)]
-        if let identifier = JSONSchemaDocument.identifier(of: json) { names.insert(identifier) }
-        documents.append(
-            JSONSchemaDocument(
-                json: json, names: names, acceptsEquivalentNames: checks == .structure))
+        isModern = resources[0].dialect.appliesReferenceSiblings
     }
 
     mutating func load() throws(DataError) {
-        _ = node(at: JSONSchemaLocation(document: 0, fragment: ""))
-        while let location = waiting.popLast(), let index = locations[location] {
-            guard
-                let json = try documents[location.document].part(
-                    at: location.fragment, budget: budget)
-            else {
-                throw DataError(
-                    "the reference \"#\(location.fragment)\" does not exist in the "
-                        + "referenced schema"
-                )
-            }
-            let loaded = try load(
-                json, Position(location: "#\(location.fragment.abbreviated)", location.document, 0))
+        _ = try node(at: "", in: 0)
+        while let (index, json, position) = waiting.popLast() {
+            let loaded = try load(json, position)
             nodes[index] = nodes[loaded]
         }
     }
 
-    /// Returns the node index of a `$ref` target. On first use, it adds a placeholder node and
-    /// queues the target for loading.
-    private mutating func node(at location: JSONSchemaLocation) -> Int {
+    /// Returns the node index of a `$ref` target, or nil if it does not exist. On first use, it
+    /// adds a placeholder node and queues the target for loading.
+    private mutating func node(at fragment: String, in resource: Int) throws(DataError) -> Int? {
+        let location = JSONSchemaLocation(resource: resource, text: UTF8Key(fragment))
         if let index = locations[location] { return index }
-        nodes.append(JSONSchemaNode(json: .null))
-        locations[location] = nodes.count - 1
-        waiting.append(location)
-        return nodes.count - 1
+        guard let target = try resources.target(at: fragment, in: resource, budget: budget) else {
+            return nil
+        }
+        let index = add(.anything, .null)
+        locations[location] = index
+        let position = Position(location: "#\(fragment.abbreviated)", resource: target.resource)
+        waiting.append((index, target.schema, position))
+        return index
     }
 
     /// The loader's current location.
     private struct Position {
         let location: String
-        let document: Int
-        let depth: Int
-
-        init(location: String, _ document: Int, _ depth: Int) {
-            self.location = location
-            self.document = document
-            self.depth = depth
-        }
+        var resource: Int
+        var depth = 0
 
         func inside(_ name: String) -> Position {
-            Position(location: "\(location)/\(name.abbreviated)", document, depth + 1)
+            Position(
+                location: "\(location)/\(name.abbreviated)", resource: resource, depth: depth + 1)
         }
 
         func error(_ reason: String) -> DataError { DataError("at \(location): \(reason)") }
@@ -99,6 +74,10 @@ struct JSONSchemaLoader {
         if let boolean = json.boolean { return add(boolean ? .anything : .nothing, json) }
         guard let object = json.object else {
             throw position.error("a schema must be an object or a boolean, got \(json.kind)")
+        }
+        var position = position
+        if position.depth > 0 {
+            position.resource = resources.resource(of: json, in: position.resource)
         }
         var parts: [Int] = []
         if let reference = object["$ref"] {
@@ -124,19 +103,19 @@ struct JSONSchemaLoader {
             throw position.error("\"$ref\" must be a string, got \(reference.kind)")
         }
         try budget.spend(text.utf8.count / 8)
-        // Treat a `$ref` to a meta-schema, which no registry contains, as accepting any value.
-        if text.contains("json-schema.org/") { return add(.anything, json) }
-        guard let location = try documents.location(of: text, in: position.document, budget: budget)
-        else {
+        let uri = URIReference(text)
+        let resource = try resources.resource(named: uri, in: position.resource, budget: budget)
+        guard let resource, !resources[resource].isMetaschema else {
+            // Compatibility checks treat a metaschema as accepting any value.
+            if JSONSchemaResources.isMetaschema(text) { return add(.anything, json) }
             throw position.error(
                 "\"\(text)\" is not among the schema's references; register that schema and list "
                     + "it in \"references\"")
         }
-        guard try documents[location.document].part(at: location.fragment, budget: budget) != nil
-        else {
+        guard let target = try node(at: uri.fragment, in: resource) else {
             throw position.error("cannot resolve \"$ref\": \(text)")
         }
-        return add(.reference(node(at: location)), json)
+        return add(.reference(target), json)
     }
 
     /// Loads each group of keywords as a separate schema. A value must match all of them.
@@ -145,7 +124,8 @@ struct JSONSchemaLoader {
     ) throws(DataError) -> [Int] {
         var parts: [Int] = []
         if let values = object["enum"] {
-            guard let values = values.array, !values.isEmpty else {
+            let mayBeEmpty = resources[position.resource].dialect.draft ?? .draft4 >= .draft6
+            guard let values = values.array, mayBeEmpty || !values.isEmpty else {
                 throw position.error("\"enum\" must be a non-empty array")
             }
             parts.append(add(.enumeration(values), json))

@@ -107,7 +107,9 @@ extension JSONSchemaComparison {
                 "\(oldCriterion.rawValue) has \(old.count) subschemas in the \(roles.writer) "
                     + "schema but \(new.count) in the \(roles.reader) schema")
         }
-        if try matches(old, new) < min(old.count, new.count) {
+        // Pairing adds only a second reason here, and takes quadratic work if many pairs fail.
+        if !found.isEmpty, old.count * new.count > 1000 { return found }
+        if try !canPair(old, new) {
             found += try incompatibility(
                 "COMBINED_TYPE_SUBSCHEMAS_CHANGED", oldCriterion.rawValue,
                 "a subschema of the \(roles.writer) schema has no compatible subschema of its own "
@@ -120,53 +122,5 @@ extension JSONSchemaComparison {
         for part in parts { try budget.spend(on: schema.nodes[part].json) }
         var seen: Set<JSONValue> = []
         return parts.filter { seen.insert(schema.nodes[$0].json).inserted }
-    }
-
-    /// Returns how many of the writer's `allOf`, `anyOf` or `oneOf` subschemas can each be paired
-    /// with a distinct reader subschema that accepts their values (a maximum bipartite matching).
-    private mutating func matches(_ old: [Int], _ new: [Int]) throws(DataError) -> Int {
-        // For each of the reader's subschemas, the writer's subschema that it is paired with.
-        var partners = [Int?](repeating: nil, count: new.count)
-        var unpaired: [Int] = []
-        var next = 0
-        // Pair greedily first, resuming after the last match. Subschemas usually keep their order,
-        // so this takes about one comparison for each.
-        parts: for part in old {
-            for offset in new.indices {
-                let index = (next + offset) % new.count
-                if offset % 16 == 15 { try budget.spend() }
-                guard partners[index] == nil, try compare(part, new[index]).isEmpty else {
-                    continue
-                }
-                partners[index] = part
-                next = index + 1
-                continue parts
-            }
-            unpaired.append(part)
-        }
-        var count = old.count - unpaired.count
-        for part in unpaired where count < new.count {
-            var visited: Set<Int> = []
-            if try pair(part, new, &partners, &visited) { count += 1 }
-        }
-        return count
-    }
-
-    /// Pairs one of the writer's subschemas with a compatible one of the reader's, reassigning
-    /// earlier pairs if necessary (Kuhn's algorithm). Returns whether it succeeded.
-    private mutating func pair(
-        _ part: Int, _ new: [Int], _ partners: inout [Int?], _ visited: inout Set<Int>
-    ) throws(DataError) -> Bool {
-        try budget.enter()
-        defer { budget.leave() }
-        try budget.spend(new.count / 8)
-        for index in new.indices where !visited.contains(index) {
-            guard try compare(part, new[index]).isEmpty else { continue }
-            visited.insert(index)
-            if let other = partners[index], try !pair(other, new, &partners, &visited) { continue }
-            partners[index] = part
-            return true
-        }
-        return false
     }
 }

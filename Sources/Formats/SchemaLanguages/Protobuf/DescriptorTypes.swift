@@ -5,16 +5,20 @@ extension WellKnownProtobuf {
         message FileDescriptorSet { repeated FileDescriptorProto file = 1; }
         message FileDescriptorProto { optional string name = 1; optional string package = 2;
           repeated string dependency = 3; repeated int32 public_dependency = 10;
-          repeated int32 weak_dependency = 11; repeated DescriptorProto message_type = 4;
+          repeated int32 weak_dependency = 11; repeated string option_dependency = 15;
+          repeated DescriptorProto message_type = 4;
           repeated EnumDescriptorProto enum_type = 5; repeated ServiceDescriptorProto service = 6;
           repeated FieldDescriptorProto extension = 7; optional FileOptions options = 8;
+          optional SourceCodeInfo source_code_info = 9;
           optional string syntax = 12; optional Edition edition = 14; }
         message DescriptorProto { optional string name = 1; repeated FieldDescriptorProto field = 2;
           repeated FieldDescriptorProto extension = 6; repeated DescriptorProto nested_type = 3;
           repeated EnumDescriptorProto enum_type = 4; repeated ExtensionRange extension_range = 5;
           repeated OneofDescriptorProto oneof_decl = 8; optional MessageOptions options = 7;
           repeated ReservedRange reserved_range = 9; repeated string reserved_name = 10;
-          message ExtensionRange { optional int32 start = 1; optional int32 end = 2; }
+          optional SymbolVisibility visibility = 11;
+          message ExtensionRange { optional int32 start = 1; optional int32 end = 2;
+            optional ExtensionRangeOptions options = 3; }
           message ReservedRange { optional int32 start = 1; optional int32 end = 2; } }
         message FieldDescriptorProto { optional string name = 1; optional int32 number = 3;
           optional Label label = 4; optional Type type = 5; optional string type_name = 6;
@@ -31,6 +35,7 @@ extension WellKnownProtobuf {
         message EnumDescriptorProto { optional string name = 1;
           repeated EnumValueDescriptorProto value = 2; optional EnumOptions options = 3;
           repeated EnumReservedRange reserved_range = 4; repeated string reserved_name = 5;
+          optional SymbolVisibility visibility = 6;
           message EnumReservedRange { optional int32 start = 1; optional int32 end = 2; } }
         message EnumValueDescriptorProto { optional string name = 1; optional int32 number = 2;
           optional EnumValueOptions options = 3; }
@@ -49,24 +54,104 @@ extension WellKnownProtobuf {
           optional string objc_class_prefix = 36; optional string csharp_namespace = 37;
           optional string swift_prefix = 39; optional string php_class_prefix = 40;
           optional string php_namespace = 41; optional string php_metadata_namespace = 44;
-          optional string ruby_package = 45;
+          optional string ruby_package = 45; optional FeatureSet features = 50;
           enum OptimizeMode { SPEED = 1; CODE_SIZE = 2; LITE_RUNTIME = 3; } }
         message MessageOptions { optional bool message_set_wire_format = 1;
           optional bool no_standard_descriptor_accessor = 2; optional bool deprecated = 3;
-          optional bool map_entry = 7; }
+          optional bool map_entry = 7; optional bool deprecated_legacy_json_field_conflicts = 11;
+          optional FeatureSet features = 12; }
         message FieldOptions { optional CType ctype = 1; optional bool packed = 2;
           optional JSType jstype = 6; optional bool lazy = 5; optional bool deprecated = 3;
-          optional bool weak = 10; optional bool debug_redact = 16;
+          optional bool weak = 10; optional bool unverified_lazy = 15;
+          optional bool debug_redact = 16; optional OptionRetention retention = 17;
+          repeated OptionTargetType targets = 19; repeated EditionDefault edition_defaults = 20;
+          optional FeatureSet features = 21; optional FeatureSupport feature_support = 22;
           enum CType { STRING = 0; CORD = 1; STRING_PIECE = 2; }
-          enum JSType { JS_NORMAL = 0; JS_STRING = 1; JS_NUMBER = 2; } }
-        message OneofOptions {}
-        message EnumOptions { optional bool allow_alias = 2; optional bool deprecated = 3; }
-        message EnumValueOptions { optional bool deprecated = 1; optional bool debug_redact = 3; }
-        message ServiceOptions { optional bool deprecated = 33; }
+          enum JSType { JS_NORMAL = 0; JS_STRING = 1; JS_NUMBER = 2; }
+          enum OptionRetention { RETENTION_UNKNOWN = 0; RETENTION_RUNTIME = 1;
+            RETENTION_SOURCE = 2; }
+          enum OptionTargetType { TARGET_TYPE_UNKNOWN = 0; TARGET_TYPE_FILE = 1;
+            TARGET_TYPE_EXTENSION_RANGE = 2; TARGET_TYPE_MESSAGE = 3; TARGET_TYPE_FIELD = 4;
+            TARGET_TYPE_ONEOF = 5; TARGET_TYPE_ENUM = 6; TARGET_TYPE_ENUM_ENTRY = 7;
+            TARGET_TYPE_SERVICE = 8; TARGET_TYPE_METHOD = 9; }
+          message EditionDefault { optional Edition edition = 3; optional string value = 2; }
+          message FeatureSupport { optional Edition edition_introduced = 1;
+            optional Edition edition_deprecated = 2; optional string deprecation_warning = 3;
+            optional Edition edition_removed = 4; optional string removal_error = 5; } }
+        message OneofOptions { optional FeatureSet features = 1; }
+        message EnumOptions { optional bool allow_alias = 2; optional bool deprecated = 3;
+          optional bool deprecated_legacy_json_field_conflicts = 6;
+          optional FeatureSet features = 7; }
+        message EnumValueOptions { optional bool deprecated = 1; optional FeatureSet features = 2;
+          optional bool debug_redact = 3;
+          optional FieldOptions.FeatureSupport feature_support = 4; }
+        message ServiceOptions { optional bool deprecated = 33; optional FeatureSet features = 34; }
         message MethodOptions { optional bool deprecated = 33;
-          optional IdempotencyLevel idempotency_level = 34;
+          optional IdempotencyLevel idempotency_level = 34; optional FeatureSet features = 35;
           enum IdempotencyLevel { IDEMPOTENCY_UNKNOWN = 0; NO_SIDE_EFFECTS = 1; IDEMPOTENT = 2; } }
-        enum Edition { EDITION_UNKNOWN = 0; EDITION_PROTO2 = 998; EDITION_PROTO3 = 999;
-          EDITION_2023 = 1000; EDITION_2024 = 1001; }
+        message ExtensionRangeOptions { repeated Declaration declaration = 2;
+          optional VerificationState verification = 3; optional FeatureSet features = 50;
+          message Declaration { optional int32 number = 1; optional string full_name = 2;
+            optional string type = 3; optional bool reserved = 5; optional bool repeated = 6; }
+          enum VerificationState { DECLARATION = 0; UNVERIFIED = 1; } }
+        message FeatureSet { optional FieldPresence field_presence = 1;
+          optional EnumType enum_type = 2;
+          optional RepeatedFieldEncoding repeated_field_encoding = 3;
+          optional Utf8Validation utf8_validation = 4;
+          optional MessageEncoding message_encoding = 5; optional JsonFormat json_format = 6;
+          optional EnforceNamingStyle enforce_naming_style = 7;
+          optional VisibilityFeature.DefaultSymbolVisibility default_symbol_visibility = 8;
+          enum FieldPresence { FIELD_PRESENCE_UNKNOWN = 0; EXPLICIT = 1; IMPLICIT = 2;
+            LEGACY_REQUIRED = 3; }
+          enum EnumType { ENUM_TYPE_UNKNOWN = 0; OPEN = 1; CLOSED = 2; }
+          enum RepeatedFieldEncoding { REPEATED_FIELD_ENCODING_UNKNOWN = 0; PACKED = 1;
+            EXPANDED = 2; }
+          enum Utf8Validation { UTF8_VALIDATION_UNKNOWN = 0; VERIFY = 2; NONE = 3; }
+          enum MessageEncoding { MESSAGE_ENCODING_UNKNOWN = 0; LENGTH_PREFIXED = 1; DELIMITED = 2; }
+          enum JsonFormat { JSON_FORMAT_UNKNOWN = 0; ALLOW = 1; LEGACY_BEST_EFFORT = 2; }
+          enum EnforceNamingStyle { ENFORCE_NAMING_STYLE_UNKNOWN = 0; STYLE2024 = 1;
+            STYLE_LEGACY = 2; }
+          message VisibilityFeature { enum DefaultSymbolVisibility {
+            DEFAULT_SYMBOL_VISIBILITY_UNKNOWN = 0; EXPORT_ALL = 1; EXPORT_TOP_LEVEL = 2;
+            LOCAL_ALL = 3; STRICT = 4; } } }
+        message SourceCodeInfo { repeated Location location = 1;
+          message Location { repeated int32 path = 1 [packed = true];
+            repeated int32 span = 2 [packed = true]; optional string leading_comments = 3;
+            optional string trailing_comments = 4;
+            repeated string leading_detached_comments = 6; } }
+        message GeneratedCodeInfo { repeated Annotation annotation = 1;
+          message Annotation { repeated int32 path = 1 [packed = true];
+            optional string source_file = 2; optional int32 begin = 3; optional int32 end = 4; } }
+        enum SymbolVisibility { VISIBILITY_UNSET = 0; VISIBILITY_LOCAL = 1; VISIBILITY_EXPORT = 2; }
+        enum Edition { EDITION_UNKNOWN = 0; EDITION_LEGACY = 900; EDITION_PROTO2 = 998;
+          EDITION_PROTO3 = 999; EDITION_2023 = 1000; EDITION_2024 = 1001; }
         """
+
+    /// The declarations of the language-specific features of editions, by language.
+    static let languageFeatures = [
+        "cpp": """
+        extend google.protobuf.FeatureSet { optional CppFeatures cpp = 1000; }
+        message CppFeatures { optional bool legacy_closed_enum = 1;
+          optional StringType string_type = 2; optional bool enum_name_uses_string_view = 3;
+          enum StringType { STRING_TYPE_UNKNOWN = 0; VIEW = 1; CORD = 2; STRING = 3; } }
+        """,
+        "java": """
+        extend google.protobuf.FeatureSet { optional JavaFeatures java = 1001; }
+        message JavaFeatures { optional bool legacy_closed_enum = 1;
+          optional Utf8Validation utf8_validation = 2; optional bool large_enum = 3;
+          optional bool use_old_outer_classname_default = 4;
+          optional NestInFileClassFeature.NestInFileClass nest_in_file_class = 5;
+          enum Utf8Validation { UTF8_VALIDATION_UNKNOWN = 0; DEFAULT = 1; VERIFY = 2; }
+          message NestInFileClassFeature { enum NestInFileClass { NEST_IN_FILE_CLASS_UNKNOWN = 0;
+            NO = 1; YES = 2; LEGACY = 3; } } }
+        """,
+        "go": """
+        extend google.protobuf.FeatureSet { optional GoFeatures go = 1002; }
+        message GoFeatures { optional bool legacy_unmarshal_json_enum = 1;
+          optional APILevel api_level = 2; optional StripEnumPrefix strip_enum_prefix = 3;
+          enum APILevel { API_LEVEL_UNSPECIFIED = 0; API_OPEN = 1; API_HYBRID = 2; API_OPAQUE = 3; }
+          enum StripEnumPrefix { STRIP_ENUM_PREFIX_UNSPECIFIED = 0; STRIP_ENUM_PREFIX_KEEP = 1;
+            STRIP_ENUM_PREFIX_GENERATE_BOTH = 2; STRIP_ENUM_PREFIX_STRIP = 3; } }
+        """,
+    ]
 }

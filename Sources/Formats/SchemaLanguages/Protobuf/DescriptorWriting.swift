@@ -1,243 +1,247 @@
 import KafkaText
+import KafkaWire
 
 /// Writes a schema as a base64 `FileDescriptorProto`: the `serialized` format, which clients
 /// without a parser request.
 extension ProtobufSchema {
-    /// - Throws: `DataError` for an invalid option value.
+    /// - Throws: `DataError` for an invalid option value or an exceeded limit.
     package func serialized() throws(DataError) -> String {
-        let codec = ProtobufCodec(merging(Self.descriptor), isPlain: true)
-        let writer = DescriptorWriter(types: types, isProto3: file.isProto3)
-        let json = writer.json(file)
-        return Base64.encode(try codec.encode(json, as: "google.protobuf.FileDescriptorProto"))
+        let budget = SchemaBudget()
+        budget.addInput(bytes: size)
+        let types = types.adding(Self.descriptor.types)
+        let options = ProtobufOptionWriter(types, Self.descriptor.extensions + extensions, budget)
+        let writer = DescriptorWriter(types: types, options: options, isProto3: file.isProto3)
+        return Base64.encode(try writer.write(file).bytes)
     }
 }
 
+/// Writes the messages of `descriptor.proto`, whose field numbers are in
+/// `WellKnownProtobuf.descriptor`.
 private struct DescriptorWriter {
     let types: ProtobufTypes
+    let options: ProtobufOptionWriter
     let isProto3: Bool
 
-    /// Returns nil for an empty list, so that the field is omitted.
-    private func list(_ elements: [JSONValue]) -> JSONValue? {
-        elements.isEmpty ? nil : .array(elements)
-    }
-
-    func json(_ file: ProtobufFile) -> JSONValue {
+    func write(_ file: ProtobufFile) throws(DataError) -> ProtobufWriter {
         let scope = file.package ?? ""
-        let imports = file.imports + file.publicImports
-        return .members([
-            "package": file.package.map(JSONValue.string),
-            "dependency": list(imports.map(JSONValue.string)),
-            "public_dependency": list(
-                (file.imports.count..<imports.count).map { JSONValue.integer($0) }),
-            "message_type": list(file.messages.map { json($0, in: scope) }),
-            "enum_type": list(file.enums.map(json)),
-            "service": list(file.services.map { json($0, in: scope) }),
-            "extension": extensions(file.extensions, in: scope),
-            "options": options(file.options, of: "FileOptions"),
-            "syntax": file.edition == nil
-                ? file.isProto3 ? .string("proto3") : nil : .string("editions"),
-            "edition": file.edition.map { .string("EDITION_\($0)") },
-        ])
-    }
-
-    private func extensions(_ extensions: [ProtobufExtension], in scope: String) -> JSONValue? {
-        list(
-            extensions.flatMap { extend in
-                extend.fields.map { field in
-                    var json = json(field, in: scope)
-                    json["extendee"] = .string(fullName(extend.message, in: scope))
-                    return .object(json)
-                }
-            })
+        var writer = ProtobufWriter()
+        if let package = file.package { writer.string(2, package) }
+        for name in file.imports + file.publicImports { writer.string(3, name) }
+        for message in file.messages + file.extensions.groupTypes {
+            writer.message(4, try write(message, in: scope))
+        }
+        for type in file.enums { writer.message(5, try write(type, in: scope)) }
+        for service in file.services { writer.message(6, try write(service, in: scope)) }
+        try write(file.extensions, 7, in: scope, to: &writer)
+        try options.write(file.options, "File", 8, in: scope, to: &writer)
+        for index in file.publicImports.indices { try writer.int32(10, file.imports.count + index) }
+        if let edition = file.edition {
+            guard let index = ProtobufFeatures.editions.firstIndex(of: edition) else {
+                throw DataError("edition \(edition.abbreviated) has no serialized form")
+            }
+            writer.string(12, "editions")
+            try writer.int32(14, 1000 + index)
+        } else if isProto3 {
+            writer.string(12, "proto3")
+        }
+        for name in file.optionImports { writer.string(15, name) }
+        return writer
     }
 
     private func fullName(_ type: String, in scope: String) -> String {
         types.resolve(type, in: scope).map { ".\($0)" } ?? type
     }
 
-    private func json(_ message: ProtobufMessage, in scope: String) -> JSONValue {
-        let name = scope.isEmpty ? message.name : "\(scope).\(message.name)"
-        var fields = message.fields.map { json($0, in: name) }
-        var oneofs = message.oneofs.map(\.name)
-        for (index, oneof) in message.oneofs.enumerated() {
-            fields += oneof.fields.map { field in
-                var json = json(field, in: name)
-                json["oneof_index"] = .integer(index)
-                return json
+    private func write(
+        _ extensions: [ProtobufExtension], _ number: Int, in scope: String,
+        to writer: inout ProtobufWriter
+    ) throws(DataError) {
+        for extend in extensions {
+            let extendee = fullName(extend.message, in: scope)
+            for field in extend.fields {
+                writer.message(number, try write(field, in: scope, extendee: extendee))
             }
         }
+    }
+
+    private func write(
+        _ message: ProtobufMessage, in scope: String
+    ) throws(DataError) -> ProtobufWriter {
+        let name = scope.isEmpty ? message.name : "\(scope).\(message.name)"
+        var writer = ProtobufWriter()
+        writer.string(1, message.name)
         // Each proto3 optional field gets a synthetic oneof, after the declared ones.
-        for (index, field) in message.fields.enumerated() where isProto3 && field.label == .optional
-        {
-            fields[index]["oneof_index"] = .integer(oneofs.count)
-            fields[index]["proto3_optional"] = .boolean(true)
-            oneofs.append("_\(field.name)")
+        var oneofs = message.oneofs
+        var names = UTF8Set(message.allFields.map(\.name) + oneofs.map(\.name))
+        for field in message.fields + message.groups {
+            let isOptional = isProto3 && field.label == .optional
+            writer.message(2, try write(field, in: name, oneof: isOptional ? oneofs.count : nil))
+            guard isOptional else { continue }
+            var oneof = field.name.hasPrefix("_") ? field.name : "_\(field.name)"
+            while !names.insert(oneof).inserted { oneof = "X\(oneof)" }
+            oneofs.append(ProtobufOneof(oneof))
+        }
+        for (index, oneof) in message.oneofs.enumerated() {
+            for field in oneof.fields + oneof.groups {
+                writer.message(2, try write(field, in: name, oneof: index))
+            }
         }
         // Each map gets a synthetic entry message, after the declared ones.
-        let entries = message.fields.compactMap { entry($0, in: name) }
-        return .members([
-            "name": .string(message.name), "field": list(fields.map(JSONValue.object)),
-            "nested_type": list(message.messages.map { json($0, in: name) } + entries),
-            "enum_type": list(message.enums.map(json)),
-            "extension_range": list(ranges(message.extensionRanges, endsAfter: 1)),
-            "extension": extensions(message.extensions, in: name),
-            "options": options(message.options, of: "MessageOptions"),
-            "oneof_decl": list(oneofs.map { .members(["name": .string($0)]) }),
-            "reserved_range": list(ranges(message.reserved, endsAfter: 1)),
-            "reserved_name": list(names(message.reserved)),
-        ])
+        for inner in message.nestedMessages + message.fields.compactMap(\.mapEntry) {
+            writer.message(3, try write(inner, in: name))
+        }
+        for type in message.enums { writer.message(4, try write(type, in: name)) }
+        try write(message.extensionRanges, 5, endsAfter: 1, in: scope, to: &writer)
+        try write(message.extensions, 6, in: name, to: &writer)
+        try options.write(message.options, "Message", 7, in: scope, to: &writer)
+        for oneof in oneofs {
+            var inner = ProtobufWriter()
+            inner.string(1, oneof.name)
+            try options.write(oneof.options, "Oneof", 2, in: name, to: &inner)
+            writer.message(8, inner)
+        }
+        try write(message.reserved, 9, endsAfter: 1, in: scope, to: &writer)
+        if let visibility = message.visibility { writer.varint(11, visibility == .local ? 1 : 2) }
+        return writer
     }
 
-    private func entryName(_ field: ProtobufField) -> String {
-        let name = ProtobufLayout.jsonName(field.name)
-        return name.prefix(1).uppercased() + name.dropFirst() + "Entry"
+    /// The values of `FieldDescriptorProto.Type`.
+    private static let typeNumbers: [ProtobufScalar: UInt64] = [
+        .double: 1, .float: 2, .int64: 3, .uint64: 4, .int32: 5, .fixed64: 6, .fixed32: 7, .bool: 8,
+        .string: 9, .bytes: 12, .uint32: 13, .sfixed32: 15, .sfixed64: 16, .sint32: 17, .sint64: 18,
+    ]
+    private static let groupType: UInt64 = 10
+    private static let messageType: UInt64 = 11
+    private static let enumType: UInt64 = 14
+
+    private func write(
+        _ field: ProtobufField, in scope: String, extendee: String? = nil, oneof: Int? = nil
+    ) throws(DataError) -> ProtobufWriter {
+        var writer = ProtobufWriter()
+        writer.string(1, field.name)
+        if let extendee { writer.string(2, extendee) }
+        try writer.int32(3, field.number)
+        let entry = field.mapEntry
+        writer.varint(
+            4, entry != nil || field.label == .repeated ? 3 : field.label == .required ? 2 : 1)
+        let scalar = ProtobufScalar(rawValue: field.type)
+        if let number = scalar.flatMap({ Self.typeNumbers[$0] }) {
+            writer.varint(5, number)
+        } else {
+            let name = entry.map { ".\(scope).\($0.name)" } ?? fullName(field.type, in: scope)
+            let isEnum = types[String(name.dropFirst())]?.constants != nil
+            writer.varint(
+                5, isEnum ? Self.enumType : field.group == nil ? Self.messageType : Self.groupType)
+            writer.string(6, name)
+        }
+        if let value = field.option("default") { writer.data(7, Self.text(default: value, scalar)) }
+        let rest = field.options.filter { $0.name != "default" && $0.name != "json_name" }
+        try options.write(rest, "Field", 8, in: scope, to: &writer)
+        if let oneof { try writer.int32(9, oneof) }
+        if let name = field.option("json_name")?.literal { writer.data(10, name) }
+        if isProto3, field.label == .optional { writer.varint(17, 1) }
+        return writer
     }
 
-    private func entry(_ field: ProtobufField, in scope: String) -> JSONValue? {
-        guard let types = field.mapTypes else { return nil }
-        let key = json(ProtobufField(type: types.key, name: "key", number: 1), in: scope)
-        let value = json(ProtobufField(type: types.value, name: "value", number: 2), in: scope)
-        return .members([
-            "name": .string(entryName(field)), "field": .array([.object(key), .object(value)]),
-            "options": .members(["map_entry": .boolean(true)]),
-        ])
+    /// Returns a field's `default_value`, in which bytes are escaped and integers are decimal.
+    private static func text(default value: ProtobufOption.Value, _ type: ProtobufScalar?)
+        -> [UInt8]
+    {
+        if let bytes = value.literal {
+            return type == .bytes ? Array(bytes.protobufEscaped.utf8) : bytes
+        }
+        if let integer = value.integer { return Array("\(integer)".utf8) }
+        switch value {
+        case .number(let text), .identifier(let text): return Array(text.utf8)
+        default: return []
+        }
     }
 
-    private func json(_ field: ProtobufField, in scope: String) -> JSONObject {
-        var type = field.type.uppercased()
-        var typeName: String?
-        if field.mapTypes != nil {
-            type = "MESSAGE"
-            typeName = ".\(scope).\(entryName(field))"
-        } else if ProtobufScalar(rawValue: field.type) == nil {
-            typeName = fullName(field.type, in: scope)
-            type = "MESSAGE"
-            if let name = types.resolve(field.type, in: scope),
-                case .enumeration? = types[name]?.kind
-            {
-                type = "ENUM"
+    private func write(_ type: ProtobufEnum, in scope: String) throws(DataError) -> ProtobufWriter {
+        var writer = ProtobufWriter()
+        writer.string(1, type.name)
+        for constant in type.constants {
+            var inner = ProtobufWriter()
+            inner.string(1, constant.name)
+            try inner.int32(2, constant.number)
+            try options.write(constant.options, "EnumValue", 3, in: scope, to: &inner)
+            writer.message(2, inner)
+        }
+        try options.write(type.options, "Enum", 3, in: scope, to: &writer)
+        try write(type.reserved, 4, endsAfter: 0, in: scope, to: &writer)
+        if let visibility = type.visibility { writer.varint(6, visibility == .local ? 1 : 2) }
+        return writer
+    }
+
+    private func write(
+        _ service: ProtobufService, in scope: String
+    ) throws(DataError) -> ProtobufWriter {
+        var writer = ProtobufWriter()
+        writer.string(1, service.name)
+        for method in service.methods {
+            var inner = ProtobufWriter()
+            inner.string(1, method.name)
+            inner.string(2, fullName(method.request, in: scope))
+            inner.string(3, fullName(method.response, in: scope))
+            try options.write(method.options, "Method", 4, in: scope, to: &inner)
+            if method.streamsRequests { inner.varint(5, 1) }
+            if method.streamsResponses { inner.varint(6, 1) }
+            writer.message(2, inner)
+        }
+        try options.write(service.options, "Service", 3, in: scope, to: &writer)
+        return writer
+    }
+
+    /// Writes ranges to the field `number`, and reserved names to the next one.
+    ///
+    /// - Parameter endsAfter: 1 if the end of a range is exclusive, 0 if it is inclusive.
+    private func write(
+        _ reservations: [ProtobufReservation], _ number: Int, endsAfter: Int128, in scope: String,
+        to writer: inout ProtobufWriter
+    ) throws(DataError) {
+        var names: [String] = []
+        for reservation in reservations {
+            for item in reservation.items {
+                let range: ClosedRange<Int>
+                switch item {
+                case .number(let only): range = only...only
+                case .range(let given): range = given
+                case .name(let name):
+                    names.append(name)
+                    continue
+                }
+                var inner = ProtobufWriter()
+                try inner.int32(1, range.lowerBound)
+                try inner.int32(2, Int128(range.upperBound) + endsAfter)
+                try options.write(reservation.options, "ExtensionRange", 3, in: scope, to: &inner)
+                writer.message(number, inner)
             }
         }
-        let label = field.mapTypes == nil ? field.label ?? .optional : .repeated
-        let json = JSONValue.members([
-            "name": .string(field.name), "number": .integer(field.number),
-            "label": .string("LABEL_\(label.rawValue.uppercased())"),
-            "type": .string("TYPE_\(type)"), "type_name": typeName.map(JSONValue.string),
-            "default_value": field.option("default").map { .string($0.plainText) },
-            "json_name": field.option("json_name").map { .string($0.plainText) },
-            "options": options(
-                field.options.filter { !["default", "json_name"].contains($0.name) },
-                of: "FieldOptions"),
-        ])
-        return json.object ?? JSONObject()
-    }
-
-    private func json(_ type: ProtobufEnum) -> JSONValue {
-        .members([
-            "name": .string(type.name),
-            "value": list(
-                type.constants.map { constant in
-                    .members([
-                        "name": .string(constant.name), "number": .integer(constant.number),
-                        "options": options(constant.options, of: "EnumValueOptions"),
-                    ])
-                }),
-            "options": options(type.options, of: "EnumOptions"),
-            "reserved_range": list(ranges(type.reserved, endsAfter: 0)),
-            "reserved_name": list(names(type.reserved)),
-        ])
-    }
-
-    private func json(_ service: ProtobufService, in scope: String) -> JSONValue {
-        .members([
-            "name": .string(service.name),
-            "method": list(
-                service.methods.map { method in
-                    .members([
-                        "name": .string(method.name),
-                        "input_type": .string(fullName(method.request, in: scope)),
-                        "output_type": .string(fullName(method.response, in: scope)),
-                        "options": options(method.options, of: "MethodOptions"),
-                        "client_streaming": method.streamsRequests ? .boolean(true) : nil,
-                        "server_streaming": method.streamsResponses ? .boolean(true) : nil,
-                    ])
-                }),
-            "options": options(service.options, of: "ServiceOptions"),
-        ])
-    }
-
-    // MARK: Parts
-
-    private func ranges(_ reservations: [ProtobufReservation], endsAfter: Int) -> [JSONValue] {
-        reservations.flatMap(\.items).compactMap { item in
-            let range: ClosedRange<Int>
-            switch item {
-            case .name: return nil
-            case .number(let number): range = number...number
-            case .range(let given): range = given
-            }
-            return .members([
-                "start": .integer(range.lowerBound),
-                "end": .integer(Int128(range.upperBound) + Int128(endsAfter)),
-            ])
-        }
-    }
-
-    private func names(_ reservations: [ProtobufReservation]) -> [JSONValue] {
-        reservations.flatMap(\.items).compactMap { item in
-            if case .name(let name) = item { .string(name) } else { nil }
-        }
-    }
-
-    /// Returns options as fields of their options message, omitting those that no file defines.
-    private func options(_ options: [ProtobufOption], of message: String) -> JSONValue? {
-        var object = JSONObject()
-        for option in options where isKnown(option, of: message) {
-            var path = option.name.split(separator: ".").map(String.init)
-            if option.name.hasPrefix("("), let end = option.name.firstIndex(of: ")") {
-                // The name of a custom option may itself contain dots.
-                let name = option.name[option.name.index(after: option.name.startIndex)..<end]
-                let rest = option.name[option.name.index(after: end)...].split(separator: ".")
-                path = ["[\(name)]"] + rest.map(String.init)
-            }
-            object = Self.set(path[...], option.value.json, in: object)
-        }
-        return object.isEmpty ? nil : .object(object)
-    }
-
-    private func isKnown(_ option: ProtobufOption, of message: String) -> Bool {
-        !option.name.hasPrefix("(") || types["google.protobuf.\(message)"] != nil
-    }
-
-    private static func set(
-        _ path: ArraySlice<String>, _ value: JSONValue, in object: JSONObject
-    ) -> JSONObject {
-        guard let name = path.first else { return object }
-        var object = object
-        let rest = path.dropFirst()
-        object[name] =
-            rest.isEmpty
-            ? value : .object(set(rest, value, in: object[name]?.object ?? JSONObject()))
-        return object
+        for name in names { writer.string(number + 1, name) }
     }
 }
 
-extension ProtobufOption.Value {
-    /// The value without quotes.
-    fileprivate var plainText: String {
-        switch self {
-        case .string(let text), .number(let text), .identifier(let text): text
-        default: ""
-        }
+extension ProtobufField {
+    /// The message that a compiler generates for a map field.
+    fileprivate var mapEntry: ProtobufMessage? {
+        guard let types = mapTypes else { return nil }
+        let name = ProtobufLayout.jsonName(self.name)
+        var entry = ProtobufMessage(name.prefix(1).uppercased() + name.dropFirst() + "Entry")
+        let features = options.filter { $0.name.hasPrefix("features") }
+        entry.fields = [
+            ProtobufField(nil, types.key, "key", 1, features),
+            ProtobufField(nil, types.value, "value", 2, features),
+        ]
+        entry.options = [ProtobufOption("map_entry", .identifier("true"))]
+        return entry
     }
+}
 
-    fileprivate var json: JSONValue {
-        switch self {
-        case .string(let text): .string(text)
-        case .number(let text): .number(text)
-        case .identifier(let text): Bool(text).map(JSONValue.boolean) ?? .string(text)
-        case .list(let elements): .array(elements.map(\.json))
-        case .message(let fields): .object(JSONObject(fields.map { ($0.name, $0.value.json) }))
+extension ProtobufWriter {
+    fileprivate mutating func int32(_ field: Int, _ value: some BinaryInteger) throws(DataError) {
+        guard let value = Int32(exactly: value) else {
+            throw DataError("\(value) is not a valid int32")
         }
+        varint(field, UInt64(bitPattern: Int64(value)))
     }
 }

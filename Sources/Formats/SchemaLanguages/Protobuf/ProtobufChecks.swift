@@ -7,6 +7,11 @@ struct ProtobufChecks {
 
     func check(_ file: ProtobufFile) throws(DataError) {
         let scope = file.package ?? ""
+        if let edition = file.edition, !ProtobufFeatures.editions.contains(edition) {
+            throw DataError(
+                "edition \(edition.abbreviated) is not supported; use "
+                    + ProtobufFeatures.editions.joined(separator: " or "))
+        }
         try checkNames(file.messages.map(\.name) + file.enums.map(\.name), in: "the file")
         for message in file.messages { try check(message, in: scope, file) }
         for type in file.enums { try check(type, file) }
@@ -41,11 +46,11 @@ struct ProtobufChecks {
         let name = scope.isEmpty ? message.name : "\(scope).\(message.name)"
         try checkNames(message.messages.map(\.name) + message.enums.map(\.name), in: name)
         try checkNames(message.allFields.map(\.name) + message.oneofs.map(\.name), in: name)
-        let reserved = message.reserved.reduce(0) { $0 + $1.items.count }
+        let reserved = ReservedFields(message.reserved)
         var numbers: [Int: String] = [:]
-        for field in message.allFields {
-            try budget.spend(reserved * (16 + field.name.utf8.count) / 256)
-            try check(field, of: message, name, file)
+        for field in message.fieldsAndGroups {
+            try budget.spend()
+            try check(field, of: name, reserved, file)
             if let other = numbers.updateValue(field.name, forKey: field.number) {
                 throw DataError(
                     "fields \(other) and \(field.name) of \(name) have the same number "
@@ -56,12 +61,12 @@ struct ProtobufChecks {
                 try checkType(type, in: name, "field \(field.name) of \(name)")
             }
         }
-        for inner in message.messages { try check(inner, in: name, file) }
+        for inner in message.nestedMessages { try check(inner, in: name, file) }
         for inner in message.enums { try check(inner, file) }
     }
 
     private func check(
-        _ field: ProtobufField, of message: ProtobufMessage, _ name: String, _ file: ProtobufFile
+        _ field: ProtobufField, of name: String, _ reserved: ReservedFields, _ file: ProtobufFile
     ) throws(DataError) {
         guard (1...ProtobufParser.maxNumber).contains(field.number),
             !(19_000...19_999).contains(field.number)
@@ -70,13 +75,14 @@ struct ProtobufChecks {
                 "field \(field.name) of \(name) has the invalid number \(field.number); use 1 to "
                     + "\(ProtobufParser.maxNumber), except 19000 to 19999")
         }
-        for reservation in message.reserved {
-            guard !reservation.holds(field.number), !reservation.holds(field.name)
-            else {
-                throw DataError(
-                    "field \(field.name) = \(field.number) of \(name) uses a reserved name or "
-                        + "number")
-            }
+        guard !reserved.contains(field) else {
+            throw DataError(
+                "field \(field.name) = \(field.number) of \(name) uses a reserved name or number")
+        }
+        if file.edition != nil, let label = field.label, label != .repeated {
+            throw DataError(
+                "field \(field.name) of \(name) is \(label.rawValue), which editions do not allow; "
+                    + "remove the label and set features.field_presence")
         }
         if file.isProto3, field.label == .required {
             throw DataError(
@@ -95,5 +101,40 @@ struct ProtobufChecks {
         guard type.constants.allSatisfy({ Int32(exactly: $0.number) != nil }) else {
             throw DataError("a value of enum \(type.name) is out of range")
         }
+    }
+}
+
+/// The reserved names and numbers of a message, indexed for lookups.
+private struct ReservedFields {
+    private var names = UTF8Set()
+    /// Disjoint ranges in ascending order.
+    private var ranges: [ClosedRange<Int>] = []
+
+    init(_ reservations: [ProtobufReservation]) {
+        var all: [ClosedRange<Int>] = []
+        for item in reservations.flatMap(\.items) {
+            switch item {
+            case .name(let name): names.insert(name)
+            case .number(let number): all.append(number...number)
+            case .range(let range): all.append(range)
+            }
+        }
+        for range in all.sorted(by: { $0.lowerBound < $1.lowerBound }) {
+            if let last = ranges.last, last.overlaps(range) {
+                ranges[ranges.count - 1] = last.lowerBound...max(last.upperBound, range.upperBound)
+            } else {
+                ranges.append(range)
+            }
+        }
+    }
+
+    func contains(_ field: ProtobufField) -> Bool {
+        var (low, high) = (0, ranges.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if ranges[middle].contains(field.number) { return true }
+            if ranges[middle].upperBound < field.number { low = middle + 1 } else { high = middle }
+        }
+        return names.contains(field.name)
     }
 }

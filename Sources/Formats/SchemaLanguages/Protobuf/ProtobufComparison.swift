@@ -23,6 +23,12 @@ private struct ProtobufComparison {
     let roles: SchemaRoles
     /// Pairs of messages that have been compared, or are being compared.
     private var seen: Set<[UTF8Key]> = []
+    /// The number of fields through which the current messages were reached.
+    private var hops = 0
+    /// The full names of message pairs that were reached through too many fields to recurse
+    /// further. They are compared last, so that a chain of messages may have any length.
+    private var deferred: [(old: String, new: String)] = []
+    private static let maxHops = 32
     private let budget: SchemaBudget
 
     init(old: ProtobufSchema, new: ProtobufSchema, roles: SchemaRoles, budget: SchemaBudget) {
@@ -50,6 +56,10 @@ private struct ProtobufComparison {
         }
         found += try compare(
             old.file.messages, new.file.messages, scopes: (package.old, package.new), at: "")
+        while let names = deferred.popLast() {
+            found += try compareMessages(
+                names.old, names.new, "message \(names.old) has changed", at: names.old)
+        }
         return Array(found.prefix(SchemaLimits.differences))
     }
 
@@ -91,13 +101,17 @@ private struct ProtobufComparison {
         defer { budget.leave() }
         try budget.spend(old.allFields.count + new.allFields.count)
         for oneof in old.oneofs + new.oneofs { try budget.spend(on: oneof.name) }
-        let fields = ProtobufFieldComparison(old, new, roles, budget)
+        let features = (
+            old: self.old.types[scopes.old]?.features ?? ProtobufFeatures(),
+            new: self.new.types[scopes.new]?.features ?? ProtobufFeatures()
+        )
+        let fields = ProtobufFieldComparison(old, new, features, roles, budget)
         var found = try fields.memberships(at: location)
         for field in old.allFields.sorted(by: { $0.number < $1.number }) {
             try budget.spend(on: location)
             let location = "\(location)/\(field.number)"
             if let other = fields.newFields[field.number] {
-                found += try compare(field, other, of: old, scopes, at: location)
+                found += try compare(field, other, of: fields, scopes, at: location)
             } else {
                 found += try fields.removed(field, at: location)
             }
@@ -142,9 +156,10 @@ private struct ProtobufComparison {
     }
 
     private mutating func compare(
-        _ old: ProtobufField, _ new: ProtobufField, of message: ProtobufMessage,
+        _ old: ProtobufField, _ new: ProtobufField, of fields: ProtobufFieldComparison,
         _ scopes: (old: String, new: String), at location: String
     ) throws(DataError) -> [SchemaDifference] {
+        let message = fields.old
         let kinds = try (kind(old, in: scopes.old, self.old), kind(new, in: scopes.new, self.new))
         let change =
             "field \(new.name) = \(new.number) of \(message.name) is \(new.type) in the "
@@ -159,6 +174,15 @@ private struct ProtobufComparison {
                 "field \(new.name) = \(new.number) of \(message.name) is \(after.rawValue) in the "
                     + "\(roles.reader) schema but \(before.rawValue) in the \(roles.writer) "
                     + "schema")
+        }
+        if case (.message, .message) = kinds,
+            fields.features.old.resolved(for: old).isDelimited
+                != fields.features.new.resolved(for: new).isDelimited
+        {
+            return try incompatibility(
+                "FIELD_KIND_CHANGED", location,
+                "field \(new.name) = \(new.number) of \(message.name) has a different "
+                    + "features.message_encoding in the \(roles.reader) schema")
         }
         return try compare(kinds.0, kinds.1, scopes, change, at: location)
     }
@@ -197,6 +221,12 @@ private struct ProtobufComparison {
         guard old.localName(oldName) == new.localName(newName) else {
             return try incompatibility("FIELD_NAMED_TYPE_CHANGED", location, change)
         }
+        guard hops < Self.maxHops else {
+            deferred.append((oldName, newName))
+            return []
+        }
+        hops += 1
+        defer { hops -= 1 }
         // Compare the two message types. If they were already compared at their definitions, this
         // reports no differences again.
         let scopes = (old: Self.scope(of: oldName), new: Self.scope(of: newName))

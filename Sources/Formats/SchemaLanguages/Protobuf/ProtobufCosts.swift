@@ -19,7 +19,8 @@ struct ProtobufCosts {
     func charge(for file: ProtobufFile) throws(DataError) {
         let scope = file.package ?? ""
         try charge(for: file.options, depth: 0)
-        try charge(for: file.messages, file.enums, file.extensions, in: scope, depth: 0)
+        let messages = file.messages + file.extensions.groupTypes
+        try charge(for: messages, file.enums, file.extensions, in: scope, depth: 0)
         for service in file.services {
             try charge(for: service.options, depth: 1)
             for method in service.methods {
@@ -64,12 +65,11 @@ struct ProtobufCosts {
             try chargeForLine(oneof.name, depth: depth)
             try charge(for: oneof.options, depth: depth + 1)
         }
-        for group in message.groups { try chargeForLine(group.name, depth: depth) }
-        for field in message.allFields + message.groups.flatMap(\.fields) {
+        for field in message.fieldsAndGroups {
             try charge(for: field, in: scope, depth: depth)
         }
         try charge(
-            for: message.messages, message.enums, message.extensions, in: scope, depth: depth)
+            for: message.nestedMessages, message.enums, message.extensions, in: scope, depth: depth)
     }
 
     private func charge(for field: ProtobufField, in scope: String, depth: Int) throws(DataError) {
@@ -128,6 +128,7 @@ struct ProtobufCosts {
         switch value {
         case .string(let text), .number(let text), .identifier(let text):
             try chargeForText(bytes: text.utf8.count, depth: depth + nesting)
+        case .bytes(let bytes): try chargeForText(bytes: 4 * bytes.count, depth: depth + nesting)
         case .message(let fields):
             for field in fields {
                 count += try charge(

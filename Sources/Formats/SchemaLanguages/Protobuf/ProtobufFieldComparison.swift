@@ -6,6 +6,8 @@ struct ProtobufFieldComparison {
     let old: ProtobufMessage
     let new: ProtobufMessage
     let roles: SchemaRoles
+    /// The defaults of the files that define the two messages.
+    let features: (old: ProtobufFeatures, new: ProtobufFeatures)
     /// The fields of the new message, by number.
     let newFields: [Int: ProtobufField]
     private let oldNumbers: Set<Int>
@@ -17,8 +19,11 @@ struct ProtobufFieldComparison {
     private let newOneofs: [Int: String]
 
     init(
-        _ old: ProtobufMessage, _ new: ProtobufMessage, _ roles: SchemaRoles, _ budget: SchemaBudget
+        _ old: ProtobufMessage, _ new: ProtobufMessage,
+        _ features: (old: ProtobufFeatures, new: ProtobufFeatures), _ roles: SchemaRoles,
+        _ budget: SchemaBudget
     ) {
+        self.features = features
         let newFields = Dictionary(new.allFields.map { ($0.number, $0) }) { first, _ in first }
         self.newFields = newFields
         oldNumbers = Set(old.allFields.map(\.number))
@@ -85,7 +90,7 @@ struct ProtobufFieldComparison {
                 "field \(field.name) = \(field.number) of oneof \(oneof) of \(old.name) is not in "
                     + "the \(roles.reader) schema")
         }
-        guard field.label == .required else { return [] }
+        guard features.old.resolved(for: field).presence == .required else { return [] }
         return try incompatibility(
             "REQUIRED_FIELD_REMOVED", location,
             "required field \(field.name) = \(field.number) of \(old.name) is not in the "
@@ -96,7 +101,9 @@ struct ProtobufFieldComparison {
     func added(at location: String) throws(DataError) -> [SchemaDifference] {
         var found: [SchemaDifference] = []
         for field in new.allFields
-        where field.label == .required && !oldNumbers.contains(field.number) {
+        where !oldNumbers.contains(field.number)
+            && features.new.resolved(for: field).presence == .required
+        {
             found += try incompatibility(
                 "REQUIRED_FIELD_ADDED", "\(location)/\(field.number)",
                 "field \(field.name) = \(field.number) of \(new.name) is required, but is not in "

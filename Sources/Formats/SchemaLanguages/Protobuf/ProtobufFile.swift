@@ -9,6 +9,8 @@ package struct ProtobufFile: Sendable {
     package var package: String?
     package var imports: [String] = []
     package var publicImports: [String] = []
+    /// The files that are imported only for their custom options (edition 2024).
+    package var optionImports: [String] = []
     package var options: [ProtobufOption] = []
     package var messages: [ProtobufMessage] = []
     package var enums: [ProtobufEnum] = []
@@ -17,6 +19,9 @@ package struct ProtobufFile: Sendable {
 
     /// Whether the file is proto3. Unlabeled fields track presence only in proto2 and editions.
     package var isProto3: Bool { syntax == "proto3" }
+
+    /// The imports of all kinds.
+    var allImports: [String] { imports + publicImports + optionImports }
 }
 
 /// An option, `name = value`. A custom option's name includes its parentheses and any suffix:
@@ -24,11 +29,27 @@ package struct ProtobufFile: Sendable {
 package struct ProtobufOption: Sendable, Hashable {
     package indirect enum Value: Sendable, Hashable {
         case string(String)
+        /// A string literal that is not valid UTF-8.
+        case bytes([UInt8])
         case number(String)
         /// `true`, `false`, or a value of an enum.
         case identifier(String)
         case message([Field])
         case list([Value])
+
+        /// Creates the value of a string literal.
+        init(literal bytes: [UInt8]) {
+            self = String(validating: bytes, as: UTF8.self).map(Value.string) ?? .bytes(bytes)
+        }
+
+        /// The bytes of a string literal; nil for any other value.
+        var literal: [UInt8]? {
+            switch self {
+            case .string(let text): Array(text.utf8)
+            case .bytes(let bytes): bytes
+            default: nil
+            }
+        }
     }
 
     /// A field of a message literal.
@@ -50,6 +71,8 @@ package struct ProtobufField: Sendable {
     package var name: String
     package var number: Int
     package var options: [ProtobufOption] = []
+    /// The message type of a proto2 group, which is declared together with its field.
+    package var group: ProtobufMessage?
 
     /// The key and value types of a map.
     package var mapTypes: (key: String, value: String)? {
@@ -69,15 +92,11 @@ package struct ProtobufOneof: Sendable {
     package var name: String
     package var options: [ProtobufOption] = []
     package var fields: [ProtobufField] = []
+    package var groups: [ProtobufField] = []
 }
 
-/// A proto2 group, which declares a field and its message type together.
-package struct ProtobufGroup: Sendable {
-    package var label: ProtobufField.Label?
-    package var name: String
-    package var number: Int
-    package var fields: [ProtobufField] = []
-}
+/// Whether other files can use a message or enum (edition 2024).
+package enum ProtobufVisibility: String, Sendable { case export, local }
 
 /// Numbers or names that are reserved or set aside for extensions.
 package struct ProtobufReservation: Sendable, Hashable {
@@ -89,24 +108,6 @@ package struct ProtobufReservation: Sendable, Hashable {
 
     package var items: [Item]
     package var options: [ProtobufOption] = []
-
-    /// Returns whether a field name is reserved.
-    func holds(_ name: String) -> Bool {
-        items.contains { item in
-            if case .name(let reserved) = item { reserved.hasSameBytes(as: name) } else { false }
-        }
-    }
-
-    /// Returns whether a field number is reserved.
-    func holds(_ number: Int) -> Bool {
-        items.contains { item in
-            switch item {
-            case .name: false
-            case .number(let reserved): reserved == number
-            case .range(let range): range.contains(number)
-            }
-        }
-    }
 }
 
 package struct ProtobufMessage: Sendable {
@@ -115,14 +116,21 @@ package struct ProtobufMessage: Sendable {
     package var options: [ProtobufOption] = []
     package var fields: [ProtobufField] = []
     package var oneofs: [ProtobufOneof] = []
-    package var groups: [ProtobufGroup] = []
+    package var groups: [ProtobufField] = []
     package var extensionRanges: [ProtobufReservation] = []
     package var extensions: [ProtobufExtension] = []
     package var messages: [ProtobufMessage] = []
     package var enums: [ProtobufEnum] = []
+    package var visibility: ProtobufVisibility?
 
-    /// All fields, including those in oneofs.
+    /// All fields, including those in oneofs, except for groups.
     package var allFields: [ProtobufField] { fields + oneofs.flatMap(\.fields) }
+    /// All fields and groups.
+    var fieldsAndGroups: [ProtobufField] { allFields + groups + oneofs.flatMap(\.groups) }
+    /// The message types declared in this one, followed by those of its groups.
+    var nestedMessages: [ProtobufMessage] {
+        messages + (groups + oneofs.flatMap(\.groups)).compactMap(\.group) + extensions.groupTypes
+    }
 }
 
 package struct ProtobufEnum: Sendable {
@@ -136,6 +144,7 @@ package struct ProtobufEnum: Sendable {
     package var reserved: [ProtobufReservation] = []
     package var options: [ProtobufOption] = []
     package var constants: [Constant] = []
+    package var visibility: ProtobufVisibility?
 }
 
 /// Fields added to a message that is declared elsewhere.
@@ -146,6 +155,9 @@ package struct ProtobufExtension: Sendable {
 }
 
 extension [ProtobufExtension] {
+    /// The message types of the groups among the fields.
+    var groupTypes: [ProtobufMessage] { flatMap(\.fields).compactMap(\.group) }
+
     /// One extension for each extended message, in the order of their first appearance.
     var groupedByMessage: [ProtobufExtension] {
         var grouped: [ProtobufExtension] = []

@@ -17,6 +17,7 @@ private struct ProtobufNormalizer {
         if file.syntax == "proto2" { file.syntax = nil }
         file.imports = UTF8Set(file.imports).sortedByBytes()
         file.publicImports = UTF8Set(file.publicImports).sortedByBytes()
+        file.optionImports = UTF8Set(file.optionImports).sortedByBytes()
         file.options = normalized(file.options)
         let scope = file.package ?? ""
         file.messages = file.messages.map { normalized($0, in: scope) }
@@ -48,12 +49,12 @@ private struct ProtobufNormalizer {
         message.reserved = normalized(message.reserved)
         message.options = normalized(message.options)
         message.fields = normalized(message.fields, in: name)
-        message.oneofs = message.oneofs.filter { !$0.fields.isEmpty }.map { oneof in
+        message.oneofs = message.oneofs.filter { $0.firstNumber != nil }.map { oneof in
             var oneof = oneof
             oneof.options = normalized(oneof.options)
             oneof.fields = normalized(oneof.fields, in: name)
             return oneof
-        }.sorted { $0.fields[0].number < $1.fields[0].number }
+        }.sorted { $0.firstNumber ?? 0 < $1.firstNumber ?? 0 }
         message.groups.sort { $0.number < $1.number }
         message.extensionRanges = normalized(message.extensionRanges)
         message.extensions = normalized(message.extensions, in: name)
@@ -70,7 +71,7 @@ private struct ProtobufNormalizer {
             if let parts = types.mapTypes(of: field, in: scope) {
                 field.type = "map<\(parts.key), \(fullName(parts.value, in: scope))>"
                 field.label = nil
-            } else {
+            } else if field.group == nil {
                 field.type = fullName(field.type, in: scope)
             }
             field.options = normalized(field.options)
@@ -150,6 +151,10 @@ private struct ProtobufNormalizer {
         default: value
         }
     }
+}
+
+extension ProtobufOneof {
+    fileprivate var firstNumber: Int? { (fields.first ?? groups.first)?.number }
 }
 
 extension ProtobufReservation {

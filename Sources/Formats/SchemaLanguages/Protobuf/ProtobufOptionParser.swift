@@ -18,18 +18,17 @@ extension ProtobufParser {
 
     private mutating func option() throws(DataError) -> ProtobufOption {
         var name = ""
-        while true {
+        var hasMore = true
+        while hasMore {
             if try tokens.take("(") {
-                name += "(\(try tokens.word("the name of an option")))"
+                name += "(\(try tokens.fullName("the name of an option")))"
                 try tokens.expect(")")
             } else {
                 name += try tokens.word("an option name")
             }
-            // Dots are part of a word, but a dot after a closing parenthesis starts a new one.
-            guard case .word(let more) = tokens.next, more.hasPrefix("."), name.hasSuffix(")")
-            else {
-                break
-            }
+            // Dots are part of a word, so the name continues if one ends it or starts the next.
+            hasMore = name.utf8.last == UInt8(ascii: ".")
+            if case .word(let more) = tokens.next, more.hasPrefix(".") { hasMore = true }
         }
         try tokens.expect("=")
         return ProtobufOption(name: name, value: try value(depth: 0))
@@ -40,7 +39,7 @@ extension ProtobufParser {
             throw tokens.error("options are nested deeper than \(SchemaLimits.depth) levels")
         }
         switch tokens.next {
-        case .string: return .string(try tokens.string())
+        case .string: return .init(literal: try tokens.literal())
         case .word(let text):
             try tokens.take()
             return .identifier(text)
@@ -77,7 +76,10 @@ extension ProtobufParser {
         while try !tokens.take(end) {
             let name: String
             if try tokens.take("[") {
-                name = "[\(try tokens.word("the name of an extension"))]"
+                // A type URL instead of an extension's name introduces the content of an `Any`.
+                var path = try tokens.fullName("the name of an extension")
+                while try tokens.take("/") { path += "/" + (try tokens.fullName("a type name")) }
+                name = "[\(path)]"
                 try tokens.expect("]")
             } else {
                 name = try tokens.word("a field name")

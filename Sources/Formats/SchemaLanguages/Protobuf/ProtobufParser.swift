@@ -20,6 +20,7 @@ struct ProtobufParser {
             // Save the position for a possible error. Building the error now would be slow, because
             // that counts the preceding lines.
             let start = tokens
+            let visibility = try visibility()
             switch try tokens.word("syntax, package, import, option, message or enum") {
             case "syntax":
                 try tokens.expect("=")
@@ -34,13 +35,13 @@ struct ProtobufParser {
                 file.edition = try tokens.string()
                 try tokens.expect(";")
             case "package":
-                file.package = try tokens.word("a package name")
+                file.package = try tokens.fullName("a package name")
                 try tokens.expect(";")
             case "import": try readImport(into: &file)
             case "option": file.options.append(try optionStatement())
-            case "message": file.messages.append(try message(depth: 0))
-            case "enum": file.enums.append(try enumeration())
-            case "extend": file.extensions.append(try extend())
+            case "message": file.messages.append(try message(visibility, depth: 0))
+            case "enum": file.enums.append(try enumeration(visibility))
+            case "extend": file.extensions.append(try extend(depth: 0))
             case "service": file.services.append(try service())
             default:
                 throw start.expected(
@@ -53,6 +54,8 @@ struct ProtobufParser {
     private mutating func readImport(into file: inout ProtobufFile) throws(DataError) {
         if try tokens.take(word: "public") {
             file.publicImports.append(try tokens.string())
+        } else if try tokens.take(word: "option") {
+            file.optionImports.append(try tokens.string())
         } else {
             _ = try tokens.take(word: "weak")
             file.imports.append(try tokens.string())
@@ -62,100 +65,116 @@ struct ProtobufParser {
 
     // MARK: Messages
 
-    private mutating func message(depth: Int) throws(DataError) -> ProtobufMessage {
+    /// Consumes `export` or `local` if a message or enum follows it.
+    private mutating func visibility() throws(DataError) -> ProtobufVisibility? {
+        guard case .word(let word) = tokens.next,
+            let visibility = ProtobufVisibility(rawValue: word)
+        else { return nil }
+        // These words are also valid type names, as in the field `local message = 1;`.
+        var ahead = tokens
+        try ahead.take()
+        let declaration = ahead
+        guard [.word("message"), .word("enum")].contains(try ahead.take()), case .word = ahead.next
+        else { return nil }
+        tokens = declaration
+        return visibility
+    }
+
+    private mutating func message(
+        _ visibility: ProtobufVisibility?, depth: Int
+    ) throws(DataError) -> ProtobufMessage {
+        var message = try body(of: try tokens.word("a message name"), depth: depth)
+        message.visibility = visibility
+        return message
+    }
+
+    /// Parses the declarations of a message or group, in braces.
+    private mutating func body(of name: String, depth: Int) throws(DataError) -> ProtobufMessage {
         guard depth < SchemaLimits.depth else {
             throw tokens.error("messages are nested deeper than \(SchemaLimits.depth) levels")
         }
-        var message = ProtobufMessage(name: try tokens.word("a message name"))
+        var message = ProtobufMessage(name: name)
         try tokens.expect("{")
         while try !tokens.take("}") {
             if try tokens.take(";") { continue }
+            let visibility = try visibility()
             let word = try tokens.word("a field or '}'")
             switch word {
-            case "message": message.messages.append(try self.message(depth: depth + 1))
-            case "enum": message.enums.append(try enumeration())
-            case "extend": message.extensions.append(try extend())
-            case "oneof": message.oneofs.append(try oneof())
+            case "message": message.messages.append(try self.message(visibility, depth: depth + 1))
+            case "enum": message.enums.append(try enumeration(visibility))
+            case "extend": message.extensions.append(try extend(depth: depth + 1))
+            case "oneof": message.oneofs.append(try oneof(depth: depth + 1))
             case "option": message.options.append(try optionStatement())
-            case "reserved": message.reserved.append(try reservation())
-            case "extensions": message.extensionRanges.append(try reservation())
+            case "reserved": message.reserved.append(try reservation(max: Self.maxNumber))
+            case "extensions": message.extensionRanges.append(try reservation(max: Self.maxNumber))
             default:
-                let label = ProtobufField.Label(rawValue: word)
-                let type = label == nil ? word : try tokens.word("a field type")
-                if type == "group" {
-                    message.groups.append(try group(label))
+                let field = try field(startingWith: word, depth: depth + 1)
+                if field.group == nil {
+                    message.fields.append(field)
                 } else {
-                    message.fields.append(try field(label, type))
+                    message.groups.append(field)
                 }
             }
         }
         return message
     }
 
+    /// Parses a field or group whose first word has been consumed.
     private mutating func field(
-        _ label: ProtobufField.Label?, _ type: String
+        startingWith word: String, mayHaveLabel: Bool = true, depth: Int
     ) throws(DataError) -> ProtobufField {
-        var type = type
+        let label = mayHaveLabel ? ProtobufField.Label(rawValue: word) : nil
+        var type = try tokens.fullName(
+            startingWith: label == nil ? word : try tokens.word("a field type"))
         if type == "map", try tokens.take("<") {
             let key = try tokens.word("a map key type")
             try tokens.expect(",")
-            let value = try tokens.word("a map value type")
+            let value = try tokens.fullName("a map value type")
             try tokens.expect(">")
             type = "map<\(key), \(value)>"
         }
         let name = try tokens.word("a field name")
         try tokens.expect("=")
         let number = try tokens.integer("the number of field \(name)")
-        let options = try bracketedOptions()
-        try tokens.expect(";")
-        return ProtobufField(
-            label: label, type: type, name: name, number: number, options: options)
-    }
-
-    private mutating func group(
-        _ label: ProtobufField.Label?
-    ) throws(DataError) -> ProtobufGroup {
-        let name = try tokens.word("a group name")
-        try tokens.expect("=")
-        let number = try tokens.integer("the number of group \(name)")
-        return ProtobufGroup(label: label, name: name, number: number, fields: try fieldBlock())
-    }
-
-    /// Parses the body of a group or an `extend` statement: fields in braces.
-    private mutating func fieldBlock() throws(DataError) -> [ProtobufField] {
-        var parsed: [ProtobufField] = []
-        try tokens.expect("{")
-        while try !tokens.take("}") {
-            if try tokens.take(";") { continue }
-            let word = try tokens.word("a field or '}'")
-            let label = ProtobufField.Label(rawValue: word)
-            let type = label == nil ? word : try tokens.word("a field type")
-            parsed.append(try field(label, type))
+        var field = ProtobufField(label, type, name, number, try bracketedOptions())
+        if type == "group", tokens.next == .symbol(UInt8(ascii: "{")) {
+            (field.type, field.name) = (name, name.lowercased())
+            field.group = try body(of: name, depth: depth)
+        } else {
+            try tokens.expect(";")
         }
-        return parsed
+        return field
     }
 
-    private mutating func oneof() throws(DataError) -> ProtobufOneof {
+    private mutating func oneof(depth: Int) throws(DataError) -> ProtobufOneof {
         var oneof = ProtobufOneof(name: try tokens.word("a oneof name"))
         try tokens.expect("{")
         while try !tokens.take("}") {
             if try tokens.take(";") { continue }
-            let type = try tokens.word("a field or '}'")
-            if type == "option" {
+            let word = try tokens.word("a field or '}'")
+            guard word != "option" else {
                 oneof.options.append(try optionStatement())
-            } else {
-                oneof.fields.append(try field(nil, type))
+                continue
             }
+            let field = try field(startingWith: word, mayHaveLabel: false, depth: depth)
+            if field.group == nil { oneof.fields.append(field) } else { oneof.groups.append(field) }
         }
         return oneof
     }
 
-    private mutating func extend() throws(DataError) -> ProtobufExtension {
-        let name = try tokens.word("a message name")
-        return ProtobufExtension(message: name, fields: try fieldBlock())
+    private mutating func extend(depth: Int) throws(DataError) -> ProtobufExtension {
+        var extend = ProtobufExtension(message: try tokens.fullName("a message name"))
+        try tokens.expect("{")
+        while try !tokens.take("}") {
+            if try tokens.take(";") { continue }
+            let word = try tokens.word("a field or '}'")
+            extend.fields.append(try field(startingWith: word, depth: depth))
+        }
+        return extend
     }
 
-    private mutating func reservation() throws(DataError) -> ProtobufReservation {
+    /// - Parameter max: the number that `max` stands for.
+    private mutating func reservation(max: Int) throws(DataError) -> ProtobufReservation {
         var reservation = ProtobufReservation(items: [])
         repeat {
             switch tokens.next {
@@ -171,7 +190,7 @@ struct ProtobufParser {
                 }
                 let last =
                     try tokens.take(word: "max")
-                    ? Self.maxNumber : try tokens.integer("the end of a range")
+                    ? max : try tokens.integer("the end of a range")
                 guard first <= last else {
                     throw tokens.error("the range \(first) to \(last) ends before it starts")
                 }
@@ -185,8 +204,10 @@ struct ProtobufParser {
 
     // MARK: Enums and services
 
-    private mutating func enumeration() throws(DataError) -> ProtobufEnum {
-        var type = ProtobufEnum(name: try tokens.word("an enum name"))
+    private mutating func enumeration(
+        _ visibility: ProtobufVisibility?
+    ) throws(DataError) -> ProtobufEnum {
+        var type = ProtobufEnum(name: try tokens.word("an enum name"), visibility: visibility)
         try tokens.expect("{")
         while try !tokens.take("}") {
             if try tokens.take(";") { continue }
@@ -194,7 +215,7 @@ struct ProtobufParser {
             if name == "option", tokens.next != .symbol(UInt8(ascii: "=")) {
                 type.options.append(try optionStatement())
             } else if name == "reserved", tokens.next != .symbol(UInt8(ascii: "=")) {
-                type.reserved.append(try reservation())
+                type.reserved.append(try reservation(max: Int(Int32.max)))
             } else {
                 try tokens.expect("=")
                 let number = try tokens.integer("the number of \(name)")
@@ -248,6 +269,7 @@ struct ProtobufParser {
         var type = try tokens.word("a message type")
         let isStream = type == "stream" && tokens.next != .symbol(UInt8(ascii: ")"))
         if isStream { type = try tokens.word("a message type") }
+        type = try tokens.fullName(startingWith: type)
         try tokens.expect(")")
         return (type, isStream)
     }

@@ -12,13 +12,16 @@ package struct ProtobufSchema: Sendable {
         let package: String
         /// Whether the defining file is proto3.
         package let isProto3: Bool
+        /// The defaults of the defining file.
+        let features: ProtobufFeatures
         /// The key and value types, for a message that a compiler generated for a map.
         let mapTypes: (key: String, value: String)?
         /// The constants of an enum, indexed once for all fields of this type.
         let constants: (names: [Int: String], numbers: UTF8Dictionary<Int>)?
 
-        fileprivate init(_ kind: Kind, _ file: ProtobufFile) {
+        fileprivate init(_ kind: Kind, _ file: ProtobufFile, _ features: ProtobufFeatures) {
             self.kind = kind
+            self.features = features
             package = file.package ?? ""
             isProto3 = file.isProto3
             switch kind {
@@ -84,13 +87,6 @@ package struct ProtobufSchema: Sendable {
         }
     }
 
-    private init(types: ProtobufTypes, _ other: ProtobufSchema) {
-        self.types = types
-        file = other.file
-        extensions = other.extensions
-        size = other.size
-    }
-
     /// Creates a copy of `other` with a rewritten `file`, such as its normalized form.
     init(_ file: ProtobufFile, _ other: ProtobufSchema) {
         self.file = file
@@ -105,11 +101,6 @@ package struct ProtobufSchema: Sendable {
             return try ProtobufSchema(WellKnownProtobuf.meta, checks: .structure)
         } catch { preconditionFailure("the built-in descriptor schema must be valid: \(error)") }
     }()
-
-    /// Returns this schema with the types of `other` that it lacks.
-    func merging(_ other: ProtobufSchema) -> ProtobufSchema {
-        ProtobufSchema(types: types.adding(other.types), self)
-    }
 
     /// Parses a file from source or from a descriptor.
     fileprivate static func parse(
@@ -139,6 +130,8 @@ package struct ProtobufSchema: Sendable {
 private struct ProtobufSymbols {
     private let budget: SchemaBudget
     private var files: [ProtobufFile] = []
+    /// The features of the file being added.
+    private var features = ProtobufFeatures()
     private(set) var types: ProtobufTypes = [:]
     private(set) var extensions: [(scope: String, extension: ProtobufExtension)] = []
 
@@ -157,7 +150,7 @@ private struct ProtobufSymbols {
     ) throws(DataError) {
         let texts = UTF8Dictionary(imports.reversed().map { ($0.name, $0.text) })
         var seen = UTF8Set()
-        var waiting = file.imports + file.publicImports
+        var waiting = file.allImports
         while let name = waiting.popLast() {
             guard seen.insert(name).inserted else { continue }
             var text = texts[name] ?? WellKnownProtobuf.files[name]
@@ -176,7 +169,7 @@ private struct ProtobufSymbols {
             do throws(DataError) {
                 let other = try ProtobufSchema.parse(text, budget: budget)
                 try add(other)
-                waiting += other.imports + other.publicImports
+                waiting += other.allImports
             } catch { throw DataError("in the imported file \(name): \(error)") }
         }
         try add(file)
@@ -185,7 +178,8 @@ private struct ProtobufSymbols {
     mutating func add(_ file: ProtobufFile) throws(DataError) {
         files.append(file)
         let scope = file.package ?? ""
-        try add(file.messages, file.enums, in: scope, file)
+        features = ProtobufFeatures(file)
+        try add(file.messages + file.extensions.groupTypes, file.enums, in: scope, file)
         extensions += file.extensions.map { (scope, $0) }
     }
 
@@ -195,7 +189,7 @@ private struct ProtobufSymbols {
     ) throws(DataError) {
         for message in messages {
             let name = try add(.message(message), named: message.name, in: scope, file)
-            try add(message.messages, message.enums, in: name, file)
+            try add(message.nestedMessages, message.enums, in: name, file)
             extensions += message.extensions.map { (name, $0) }
         }
         for type in enums { _ = try add(.enumeration(type), named: type.name, in: scope, file) }
@@ -208,7 +202,7 @@ private struct ProtobufSymbols {
     ) throws(DataError) -> String {
         try budget.allocate(4 * (SchemaBudget.valueSize + scope.utf8.count + name.utf8.count))
         let name = scope.isEmpty ? name : "\(scope).\(name)"
-        types[name] = .init(kind, file)
+        types[name] = .init(kind, file, features)
         return name
     }
 }
@@ -231,8 +225,11 @@ extension ProtobufTypes {
         guard field.label == .repeated else { return nil }
         return resolve(field.type, in: scope).flatMap { self[$0]?.mapTypes }
     }
+}
 
-    /// Resolves a type name used in `scope` to its full name. The innermost match wins.
+extension UTF8Dictionary {
+    /// Resolves the name of a type or extension used in `scope` to its full name. The innermost
+    /// match wins.
     package func resolve(_ name: String, in scope: String) -> String? {
         if name.hasPrefix(".") {
             let name = String(name.dropFirst())

@@ -9,10 +9,12 @@ extension ProtobufFile {
         if let package { head += "package \(package);\n" }
         sections.append(
             imports.map { "import \($0.plainlyQuoted);\n" }.joined()
-                + publicImports.map { "import public \($0.plainlyQuoted);\n" }.joined())
+                + publicImports.map { "import public \($0.plainlyQuoted);\n" }.joined()
+                + optionImports.map { "import option \($0.plainlyQuoted);\n" }.joined())
         sections.append(options.statements)
-        sections.append(messages.map(\.text).joined() + enums.map(\.text).joined())
-        sections.append(extensions.map(\.text).joined())
+        let writer = DeclarationWriter(isEdition: edition != nil)
+        sections.append(writer.text(messages, enums))
+        sections.append(extensions.map(writer.text).joined())
         sections.append(services.map(\.text).joined())
         return sections.filter { !$0.isEmpty }.reduce(head) { "\($0)\n\($1)" }
     }
@@ -28,6 +30,12 @@ extension String {
         }
         if bytes.last != 0x0a { bytes.append(0x0a) }
         return String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// Whether the string is a name without dots.
+    fileprivate var isIdentifier: Bool {
+        unicodeScalars.first.map { !("0"..."9").contains($0) } == true
+            && allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
     }
 
     /// The string in quotes, escaped only if it could not be parsed otherwise.
@@ -61,75 +69,93 @@ private func block(_ head: String, _ sections: [String]) -> String {
     return "\(head) {\(content.joined())}\n"
 }
 
-extension ProtobufMessage {
-    fileprivate var text: String {
-        block(
-            "message \(name)",
+/// Formats messages and enums.
+private struct DeclarationWriter {
+    /// Whether the file has an edition, in which reserved names have no quotes.
+    let isEdition: Bool
+
+    func text(_ messages: [ProtobufMessage], _ enums: [ProtobufEnum]) -> String {
+        messages.map { text($0, head: "\(prefix($0.visibility))message \($0.name)") }.joined()
+            + enums.map(text).joined()
+    }
+
+    private func prefix(_ visibility: ProtobufVisibility?) -> String {
+        visibility.map { "\($0.rawValue) " } ?? ""
+    }
+
+    private func text(_ message: ProtobufMessage, head: String) -> String {
+        let max = ProtobufParser.maxNumber
+        return block(
+            head,
             [
-                reserved.map { $0.text("reserved") }.joined(), options.statements,
-                fields.map(\.text).joined(), oneofs.map(\.text).joined(),
-                groups.map(\.text).joined(),
-                extensionRanges.map { $0.text("extensions") }.joined(),
-                extensions.map(\.text).joined(),
-                messages.map(\.text).joined() + enums.map(\.text).joined(),
+                message.reserved.map { text($0, "reserved", max: max) }.joined(),
+                message.options.statements, message.fields.map(text).joined(),
+                message.oneofs.map(text).joined(), message.groups.map(text).joined(),
+                message.extensionRanges.map { text($0, "extensions", max: max) }.joined(),
+                message.extensions.map(text).joined(), text(message.messages, message.enums),
             ])
     }
-}
 
-extension ProtobufEnum {
-    fileprivate var text: String {
-        let constants = constants.map { constant in
+    private func text(_ type: ProtobufEnum) -> String {
+        let constants = type.constants.map { constant in
             "\(constant.name) = \(constant.number)\(constant.options.bracketed);\n"
         }
         // In an enum, no blank line follows the reservations.
-        let content =
-            reserved.map { $0.text("reserved") }.joined() + options.statements + constants.joined()
-        return block("enum \(name)", [content])
+        let reserved = type.reserved.map { text($0, "reserved", max: Int(Int32.max)) }
+        let content = reserved.joined() + type.options.statements + constants.joined()
+        return block("\(prefix(type.visibility))enum \(type.name)", [content])
     }
-}
 
-extension ProtobufField {
-    fileprivate var text: String {
+    private func text(_ field: ProtobufField) -> String {
         // Write the options `default` and `json_name` last.
         let last = ["default", "json_name"]
         let ordered =
-            options.filter { !last.contains($0.name) }
-            + last.flatMap { name in options.filter { $0.name == name } }
-        let label = label.map { "\($0.rawValue) " } ?? ""
-        return "\(label)\(type) \(name) = \(number)\(ordered.bracketed);\n"
+            field.options.filter { !last.contains($0.name) }
+            + last.flatMap { name in field.options.filter { $0.name == name } }
+        let label = field.label.map { "\($0.rawValue) " } ?? ""
+        let tail = "= \(field.number)\(ordered.bracketed)"
+        guard let group = field.group else {
+            return "\(label)\(field.type) \(field.name) \(tail);\n"
+        }
+        return text(group, head: "\(label)group \(group.name) \(tail)")
     }
-}
 
-extension ProtobufOneof {
-    fileprivate var text: String {
-        block("oneof \(name)", [options.statements, fields.map(\.text).joined()])
+    private func text(_ oneof: ProtobufOneof) -> String {
+        let parts = [oneof.fields, oneof.groups].map { $0.map(text).joined() }
+        return block("oneof \(oneof.name)", [oneof.options.statements] + parts)
     }
-}
 
-extension ProtobufGroup {
-    fileprivate var text: String {
-        let label = label.map { "\($0.rawValue) " } ?? ""
-        return block("\(label)group \(name) = \(number)", [fields.map(\.text).joined()])
+    func text(_ extend: ProtobufExtension) -> String {
+        block("extend \(extend.message)", [extend.fields.map(text).joined()])
     }
-}
 
-extension ProtobufExtension {
-    fileprivate var text: String { block("extend \(message)", [fields.map(\.text).joined()]) }
-}
-
-extension ProtobufReservation {
-    fileprivate func text(_ keyword: String) -> String {
-        let items = items.map { item in
+    private func text(_ reservation: ProtobufReservation, _ keyword: String, max: Int) -> String {
+        let items = reservation.items.map { item in
             switch item {
-            case .name(let name): name.plainlyQuoted
+            case .name(let name): isEdition && name.isIdentifier ? name : name.plainlyQuoted
             case .number(let number): "\(number)"
             case .range(let range):
-                range.upperBound < ProtobufParser.maxNumber
-                    || range.lowerBound > ProtobufParser.maxNumber
+                range.upperBound < max || range.lowerBound > max
                     ? "\(range.lowerBound) to \(range.upperBound)" : "\(range.lowerBound) to max"
             }
         }
-        return "\(keyword) \(items.joined(separator: ", "))\(options.bracketed);\n"
+        return "\(keyword) \(items.joined(separator: ", "))\(reservation.options.bracketed);\n"
+    }
+}
+
+extension [UInt8] {
+    /// The bytes with C escapes for all that is not printable ASCII, as `protoc` writes them.
+    var protobufEscaped: String {
+        map { byte -> String in
+            switch byte {
+            case 0x09: return "\\t"
+            case 0x0a: return "\\n"
+            case 0x0d: return "\\r"
+            case 0x22, 0x27, 0x5c: return "\\\(Unicode.Scalar(byte))"
+            case 0x20...0x7e: return String(Unicode.Scalar(byte))
+            default: return "\\\(byte >> 6)\((byte >> 3) & 7)\(byte & 7)"
+            }
+        }.joined()
     }
 }
 
@@ -174,6 +200,7 @@ extension ProtobufOption.Value {
     fileprivate var text: String {
         switch self {
         case .string(let text): return text.quoted
+        case .bytes(let bytes): return "\"\(bytes.protobufEscaped)\""
         case .number(let text), .identifier(let text): return text
         case .message(let fields):
             let lines = fields.map { "\($0.name): \($0.value.text)" }

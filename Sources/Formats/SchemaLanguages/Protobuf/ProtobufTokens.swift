@@ -5,7 +5,7 @@ struct ProtobufTokens {
     enum Token: Equatable {
         case word(String)
         case number(String)
-        case string(String)
+        case string([UInt8])
         case symbol(UInt8)
         case end
 
@@ -13,7 +13,7 @@ struct ProtobufTokens {
         var name: String {
             switch self {
             case .word(let text), .number(let text): "'\(text)'"
-            case .string(let text): "\"\(text)\""
+            case .string(let bytes): "\"\(String(decoding: bytes, as: UTF8.self))\""
             case .symbol(let byte): "'\(Unicode.Scalar(byte))'"
             case .end: "the end of the file"
             }
@@ -28,6 +28,7 @@ struct ProtobufTokens {
 
     init(_ text: String) throws(DataError) {
         bytes = Array(text.utf8)
+        if bytes.starts(with: "\u{feff}".utf8) { position = 3 }
         try advance()
     }
 
@@ -73,31 +74,55 @@ struct ProtobufTokens {
         return text
     }
 
-    /// Consumes a string, concatenating adjacent literals.
-    mutating func string() throws(DataError) -> String {
-        guard case .string(var text) = next else { throw expected("a string") }
-        try advance()
-        while case .string(let more) = next {
-            text += more
+    /// Consumes a name that may have whitespace or comments around its dots.
+    mutating func fullName(_ what: String) throws(DataError) -> String {
+        try fullName(startingWith: try word(what))
+    }
+
+    /// Consumes the rest of a name whose first word has been consumed.
+    mutating func fullName(startingWith first: String) throws(DataError) -> String {
+        let dot = UInt8(ascii: ".")
+        var name = first
+        while case .word(let more) = next, name.utf8.last == dot || more.utf8.first == dot {
+            name += more
             try advance()
         }
-        return text
+        return name
+    }
+
+    /// Consumes a string, concatenating adjacent literals.
+    mutating func literal() throws(DataError) -> [UInt8] {
+        guard case .string(var bytes) = next else { throw expected("a string") }
+        try advance()
+        while case .string(let more) = next {
+            bytes += more
+            try advance()
+        }
+        return bytes
+    }
+
+    /// Consumes a string. Invalid UTF-8 becomes U+FFFD.
+    mutating func string() throws(DataError) -> String {
+        String(decoding: try literal(), as: UTF8.self)
     }
 
     /// Consumes a decimal, octal or hexadecimal integer in C notation.
     mutating func integer(_ what: String) throws(DataError) -> Int {
         let isNegative = try take("-")
-        guard case .number(let text) = next, let value = Self.integer(text) else {
+        guard case .number(let text) = next, let value: Int = Self.integer(text) else {
             throw expected(what)
         }
         try advance()
         return isNegative ? -value : value
     }
 
-    static func integer(_ text: String) -> Int? {
-        if text.lowercased().hasPrefix("0x") { return Int(text.dropFirst(2), radix: 16) }
-        if text.count > 1, text.hasPrefix("0"), let value = Int(text, radix: 8) { return value }
-        return Int(text)
+    /// Parses an unsigned decimal, octal or hexadecimal literal.
+    static func integer<Value: FixedWidthInteger>(_ text: String) -> Value? {
+        if text.hasPrefix("0x") || text.hasPrefix("0X") {
+            return Value(text.dropFirst(2), radix: 16)
+        }
+        if text.count > 1, text.hasPrefix("0"), let value = Value(text, radix: 8) { return value }
+        return Value(text)
     }
 
     // MARK: Characters
@@ -172,7 +197,7 @@ struct ProtobufTokens {
         }
     }
 
-    private mutating func takeString(until quote: UInt8) throws(DataError) -> String {
+    private mutating func takeString(until quote: UInt8) throws(DataError) -> [UInt8] {
         position += 1
         var content: [UInt8] = []
         while position < bytes.count, bytes[position] != quote, bytes[position] != 0x0a {
@@ -188,7 +213,7 @@ struct ProtobufTokens {
             throw error("a string has no closing quote")
         }
         position += 1
-        return String(decoding: content, as: UTF8.self)
+        return content
     }
 
     private mutating func takeEscape(into content: inout [UInt8]) {
@@ -203,15 +228,22 @@ struct ProtobufTokens {
         case UInt8(ascii: "f"): content.append(0x0c)
         case UInt8(ascii: "v"): content.append(0x0b)
         case UInt8(ascii: "x"), UInt8(ascii: "X"):
-            content.append(takeCode(radix: 16, digits: 2))
+            content.append(UInt8(truncatingIfNeeded: takeCode(radix: 16, digits: 2)))
+        case UInt8(ascii: "u"), UInt8(ascii: "U"):
+            var code = takeCode(radix: 16, digits: byte == UInt8(ascii: "u") ? 4 : 8)
+            if (0xd800...0xdbff).contains(code), bytes[position...].starts(with: "\\u".utf8) {
+                position += 2
+                code = 0x10000 + (code & 0x3ff) << 10 + takeCode(radix: 16, digits: 4) & 0x3ff
+            }
+            content += String(Unicode.Scalar(UInt32(code)) ?? "\u{fffd}").utf8
         case 0x30...0x37:
             position -= 1
-            content.append(takeCode(radix: 8, digits: 3))
+            content.append(UInt8(truncatingIfNeeded: takeCode(radix: 8, digits: 3)))
         default: content.append(byte)
         }
     }
 
-    private mutating func takeCode(radix: Int, digits: Int) -> UInt8 {
+    private mutating func takeCode(radix: Int, digits: Int) -> Int {
         var value = 0
         for _ in 0..<digits {
             guard position < bytes.count,
@@ -220,6 +252,6 @@ struct ProtobufTokens {
             value = value * radix + digit
             position += 1
         }
-        return UInt8(truncatingIfNeeded: value)
+        return value
     }
 }
