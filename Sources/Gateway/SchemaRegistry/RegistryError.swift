@@ -31,6 +31,14 @@ package struct RegistryError: Error, Sendable, Equatable {
     static func invalidSchema(_ reason: String) -> RegistryError {
         RegistryError(42201, "Invalid schema: \(reason)")
     }
+    static let emptySchema = invalidSchema(
+        "the schema is empty or not a string; \"schema\" must be a JSON string that contains the "
+            + "text of the schema")
+    static func invalidField(_ path: String, _ expected: String, _ found: JSONValue)
+        -> RegistryError
+    {
+        RegistryError(400, "\(path) must be \(expected), got \(found.description.prefix(200))")
+    }
     static func notPermitted(_ reason: String) -> RegistryError { RegistryError(42205, reason) }
     static func isReferenced(_ location: SubjectVersion, by other: RegisteredSchema)
         -> RegistryError

@@ -82,7 +82,7 @@ import Testing
         try registry.call("PUT /mode/t", #"{"mode":"READWRITE"}"#)
         try registry.expect("POST /subjects/t/versions", schema, #"…"id":2"#)
         try registry.call("PUT /mode", #"{"mode":"READONLY_OVERRIDE"}"#)
-        try registry.expect("POST /subjects/t/versions", schema, "…READONLY_OVERRIDE", status: 422)
+        try registry.expect("DELETE /subjects/t", "…READONLY_OVERRIDE", status: 422)
         try registry.expect("DELETE /mode", #"{"mode":"READONLY_OVERRIDE"}"#)
         try registry.expect("GET /mode/s", "…40409", status: 404)
         try registry.expect("PUT /mode", #"{"mode":"x"}"#, "…42204", status: 422)

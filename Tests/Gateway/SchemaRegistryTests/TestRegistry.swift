@@ -1,11 +1,16 @@
 import KafkaText
+import SchemaLanguages
 import SchemaRegistry
 import Testing
 
 /// A registry with its topic in memory.
 struct TestRegistry {
-    private(set) var state = RegistryState()
+    private(set) var state: RegistryState
     private(set) var topic: [RegistryRecord] = []
+
+    init(defaultLevel: CompatibilityLevel = .backward) {
+        state = RegistryState(defaultLevel: defaultLevel)
+    }
 
     /// Appends records as another registry would.
     mutating func append(_ key: String, _ value: String?) throws(DataError) {

@@ -1,61 +1,126 @@
 import KafkaText
 import SchemaLanguages
 
-/// Registers and looks up schemas.
+/// Registers schemas.
 extension RegistryState {
     /// Registers a schema under a subject. An already registered schema keeps its version and ID.
+    ///
+    /// - Returns: the records to append, and the version that has the schema afterwards.
     func register(
         _ request: SchemaRequest, under subject: SubjectName, normalizes: Bool, force: Bool
-    ) throws(RegistryError) -> RegistryDecision {
-        let mode = mode(of: subject)
-        try check(mode, request, subject)
-        let settings = settings(of: subject)
-        let versions = subjects[subject] ?? []
-        let isImport = mode == .import
-        let given =
-            isImport
-            ? request.content
-            : settings.completed(request.content, after: versions.last { !$0.isDeleted })
-        let (content, schema) = try canonical(
-            given, of: subject, normalizes: !isImport && (normalizes || settings.normalizes),
-            checks: isImport ? .structure : settings.checks)
-        let known = id(of: content, in: subject.context)
-        if request.version == nil, request.id == nil || request.id == known,
-            let existing = registered(content, under: subject)
+    ) throws(RegistryError) -> (records: [RegistryRecord], schema: RegisteredSchema) {
+        let (mode, settings) = (mode(of: subject), settings(of: subject))
+        let normalizes = !mode.isImport && (normalizes || settings.normalizes)
+        // Serializers register their schema when they start, so this must succeed in every mode.
+        if mode != .readWrite || !settings.hasDefaultsOrOverrides, !request.changesTags,
+            let existing = try existing(request, under: subject, normalizes: normalizes, mode)
         {
-            return RegistryDecision(Self.responseBody(existing))
+            return ([], existing)
         }
-        if !isImport, !force { try checkCompatibility(content, schema, subject, settings) }
-        let last = versions.last?.version ?? 0
-        guard last < Int32.max || isImport && request.version != nil else {
+        try check(mode, request, subject)
+        var (content, schema) = try canonical(
+            mode.isImport ? request.content : completed(request, of: subject, settings),
+            of: subject,
+            normalizes: normalizes, checks: mode.isImport ? .structure : settings.checks)
+        if request.version == nil, !mode.isImport {
+            var sought = content
+            // An inherited `confluent:version` is not part of what the client has sent.
+            if request.content.metadata == nil, SchemaMetadata.version(of: content.metadata) != nil
+            {
+                sought.metadata = SchemaMetadata.setting(version: nil, in: content.metadata)
+            }
+            let versions = live(subject).suffix(request.isLatest ? 1 : .max)
+            if let existing = registered(sought, among: Array(versions)) { return ([], existing) }
+        }
+        let version = try nextVersion(of: subject, request.version, isImport: mode.isImport)
+        if !mode.isImport {
+            if request.version != nil || request.isLatest
+                || SchemaMetadata.version(of: content.metadata) != nil
+            {
+                content.metadata = SchemaMetadata.setting(version: version, in: content.metadata)
+            }
+            if !force { try checkCompatibility(content, schema, subject, settings) }
+        }
+        var id = request.id ?? id(of: content, in: subject.context)
+        if id == nil { id = try freeID(in: subject.context) }
+        let new = RegisteredSchema(
+            subject: subject, version: version, id: id ?? 0, content: content, isDeleted: false)
+        try checkID(of: new)
+        return (records(adding: new), new)
+    }
+
+    /// Returns the version that already satisfies a request.
+    private func existing(
+        _ request: SchemaRequest, under subject: SubjectName, normalizes: Bool, _ mode: RegistryMode
+    ) throws(RegistryError) -> RegisteredSchema? {
+        let versions = live(subject).suffix(request.isLatest ? 1 : .max).filter {
+            (request.id ?? $0.id, request.version ?? $0.version) == ($0.id, $0.version)
+        }
+        guard !versions.isEmpty, !request.isEmpty, request.version == nil || request.id != nil
+        else {
+            return nil
+        }
+        let settings = settings(of: subject)
+        let (content, _) = try canonical(
+            request.content, of: subject, normalizes: normalizes, checks: .structure)
+        // A subject that accepts no new version also serves the one with inherited rules.
+        let inherited = settings.completed(content, after: live(subject).last)
+        return (settings.hasDefaultsOrOverrides ? registered(inherited, among: versions) : nil)
+            ?? registered(content, among: versions)
+            ?? (mode == .readWrite ? nil : registered(inherited, among: versions))
+    }
+
+    /// Returns a request's content with its tag changes, and with the parts inherited from the
+    /// previous version and the subject's settings.
+    private func completed(
+        _ request: SchemaRequest, of subject: SubjectName, _ settings: SubjectSettings
+    ) throws(RegistryError) -> SchemaContent {
+        let last = live(subject).last
+        var content = settings.completed(request.content, after: last)
+        if request.isEmpty, let last = last?.content {
+            (content.language, content.text) = (last.language, last.text)
+            content.references = last.references
+        }
+        guard request.changesTags else { return content }
+        let previous = try last.flatMap { last throws(RegistryError) in
+            request.propagatesTags ? try parse(last.content, of: subject) : nil
+        }
+        let (_, schema) = try canonical(content, of: subject, normalizes: false, checks: .structure)
+        do throws(DataError) {
+            content.text = try schema.text(
+                adding: request.tagsToAdd + (try previous?.tags() ?? []),
+                removing: request.tagsToRemove)
+        } catch { throw .invalidSchema(error.description) }
+        return content
+    }
+
+    private func nextVersion(
+        of subject: SubjectName, _ requested: Int?, isImport: Bool
+    ) throws(RegistryError) -> Int {
+        if isImport, let requested { return requested }
+        let last = subjects[subject]?.last?.version ?? 0
+        guard last < Int32.max else {
             throw .notPermitted(
                 "Subject \(subject) has reached the maximum version \(last); use another subject")
         }
-        let next = min(last, Int(Int32.max)) + 1
-        if let version = request.version, version != next, !isImport {
+        if let requested, requested != last + 1 {
             throw .invalidSchema(
-                "version \(version) of subject \(subject) is not the next version, which is "
-                    + "\(next)")
+                "version \(requested) of subject \(subject) is not the next version, which is "
+                    + "\(last + 1)")
         }
-        var id = request.id ?? known
-        if id == nil { id = try freeID(in: subject.context) }
-        let new = RegisteredSchema(
-            subject: subject, version: request.version ?? next, id: id ?? 0, content: content,
-            isDeleted: false)
-        try checkID(of: new)
-        return RegistryDecision(records(adding: new), Self.responseBody(new))
+        return last + 1
     }
 
     private func check(
         _ mode: RegistryMode, _ request: SchemaRequest, _ subject: SubjectName
     ) throws(RegistryError) {
         if mode.isReadOnly { throw Self.readOnly(subject, mode) }
-        if mode == .import, request.id == nil {
+        if mode.isImport, request.id == nil {
             throw .notPermitted(
-                "Subject \(subject) is in IMPORT mode, which requires an \"id\" for each schema; "
-                    + "specify one, or set the mode to READWRITE")
+                "Subject \(subject) is in \(mode.rawValue) mode, which requires an \"id\" for each "
+                    + "new schema; specify one, or set the mode to READWRITE")
         }
-        if mode != .import, request.id != nil {
+        if !mode.isImport, request.id != nil {
             throw .notPermitted(
                 "Subject \(subject) is not in IMPORT mode, so the registry assigns schema IDs; "
                     + "omit \"id\", or set the mode to IMPORT")
@@ -100,117 +165,6 @@ extension RegistryState {
         { records += self.records(.schema(old.location), nil) }
         return records + self.records(.schema(new.location), new.value)
     }
-
-    private static func responseBody(_ schema: RegisteredSchema) -> JSONValue {
-        .members([
-            "id": .integer(schema.id), "version": .integer(schema.version),
-            "guid": .string(schema.guid),
-        ])
-    }
-
-    // MARK: Compatibility
-
-    private func checkCompatibility(
-        _ content: SchemaContent, _ schema: ParsedSchema, _ subject: SubjectName,
-        _ settings: SubjectSettings
-    ) throws(RegistryError) {
-        let messages = try incompatibilities(
-            content, schema, of: subject, with: live(subject), settings)
-        guard !messages.isEmpty else { return }
-        throw RegistryError(
-            409,
-            "Schema being registered is incompatible with an earlier schema for subject "
-                + "\"\(subject)\", details: [\(messages.joined(separator: ", "))]")
-    }
-
-    /// Returns a message for each incompatibility with earlier versions; empty if there is none.
-    ///
-    /// - Parameter versions: in ascending order. Non-transitive levels check only the last.
-    func incompatibilities(
-        _ content: SchemaContent, _ schema: ParsedSchema, of subject: SubjectName,
-        with versions: [RegisteredSchema], _ settings: SubjectSettings
-    ) throws(RegistryError) -> [String] {
-        let level = settings.level
-        guard level != .none else { return [] }
-        var versions = versions
-        if let group = settings.group {
-            let value = content.metadata?["properties"]?[group]
-            versions.removeAll { $0.content.metadata?["properties"]?[group] != value }
-        }
-        // Share one limit on parsing and comparison work among all versions, so that more versions
-        // do not allow more work.
-        let budget = SchemaBudget()
-        for version in versions.reversed().prefix(level.isTransitive ? .max : 1) {
-            let old = try parse(version.content, of: version.subject, budget: budget)
-            let found: [SchemaDifference]
-            do throws(DataError) {
-                found = try level.differences(
-                    of: schema, after: old, isLenient: settings.isLenient, budget: budget)
-            } catch {
-                throw .invalidSchema(
-                    "cannot compare it with version \(version.version): \(error), or set the "
-                        + "subject's compatibility to NONE")
-            }
-            if !found.isEmpty {
-                return found.map(\.description) + [
-                    "{oldSchemaVersion: \(version.version)}",
-                    "{compatibility: '\(level.rawValue)'}",
-                ]
-            }
-        }
-        return []
-    }
-
-    // MARK: Lookups by schema
-
-    /// Returns the version of a subject that has this content.
-    private func registered(
-        _ content: SchemaContent, under subject: SubjectName,
-        includesDeleted: Bool = false
-    ) -> RegisteredSchema? {
-        let versions = (subjects[subject] ?? []).filter { includesDeleted || !$0.isDeleted }
-        if let same = versions.last(where: { $0.content == content }) { return same }
-        // Also match Avro versions with their references resolved, because the client may have
-        // inlined the referenced schemas.
-        guard content.language == .avro, content.references.isEmpty else { return nil }
-        let budget = SchemaBudget()
-        return versions.last { version in
-            guard version.content.language == .avro, !version.content.references.isEmpty,
-                version.content.metadata == content.metadata,
-                version.content.ruleSet == content.ruleSet
-            else { return false }
-            do {
-                let other = try parse(version.content, of: subject, budget: budget)
-                return try other.text(format: "resolved").hasSameBytes(as: content.text)
-            } catch {
-                // A version that exceeds a limit differs from this schema, which is within them.
-                return false
-            }
-        }
-    }
-
-    /// Looks up the version under which a subject has a schema.
-    func lookUp(
-        _ request: SchemaRequest, under subject: SubjectName, normalizes: Bool,
-        includesDeleted: Bool
-    ) throws(RegistryError) -> RegisteredSchema {
-        let settings = settings(of: subject)
-        let last = live(subject).last
-        // Try the schema as sent, then with the metadata and rules that it would inherit from the
-        // previous version or the config, which clients need not resend.
-        var found: RegisteredSchema?
-        for given in [request.content, settings.completed(request.content, after: last)]
-        where found == nil {
-            let (content, _) = try canonical(
-                given, of: subject, normalizes: normalizes || settings.normalizes,
-                checks: .structure)
-            found = registered(content, under: subject, includesDeleted: includesDeleted)
-        }
-        if let found { return found }
-        let versions = subjects[subject] ?? []
-        let isThere = versions.contains { includesDeleted || !$0.isDeleted }
-        throw isThere ? .schemaNotFound() : .subjectNotFound(subject)
-    }
 }
 
 extension SubjectSettings {
@@ -228,7 +182,7 @@ extension SubjectSettings {
     }
 
     /// Merges values, with later ones taking precedence. Rule lists are merged by rule name.
-    private static func merged(_ values: JSONValue?...) -> JSONValue? {
+    static func merged(_ values: JSONValue?...) -> JSONValue? {
         let values = values.compactMap(\.filled)
         guard var merged = values.first?.object, values.count > 1 else { return values.first }
         for member in values.dropFirst().flatMap({ $0.object?.members ?? [] }) {

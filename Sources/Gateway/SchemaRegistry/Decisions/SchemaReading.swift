@@ -1,51 +1,7 @@
 import KafkaText
 import SchemaLanguages
 
-/// A schema as a client sends it.
-struct SchemaRequest: Sendable {
-    var content: SchemaContent
-    /// In IMPORT mode, the schema's ID in its original registry.
-    var id: Int?
-    /// The requested version number.
-    var version: Int?
-
-    /// - Throws: `RegistryError` for an invalid request.
-    init(_ json: JSONValue) throws(RegistryError) {
-        let type = json["schemaType"]?.string ?? SchemaLanguage.avro.rawValue
-        guard let language = SchemaLanguage(rawValue: type) else {
-            let types = SchemaLanguage.allCases.map(\.rawValue).joined(separator: ", ")
-            throw .invalidSchema("unknown schema type \(type); supported types: \(types)")
-        }
-        content = SchemaContent(
-            language: language, text: json["schema"]?.string ?? "",
-            references: SchemaReference.list(json["references"]),
-            metadata: json["metadata"].filled, ruleSet: json["ruleSet"].filled)
-        if let references = json["references"]?.array,
-            references.count != content.references.count
-        {
-            throw .invalidSchema("each reference needs a \"name\", a \"subject\" and a \"version\"")
-        }
-        id = json["id"]?.integer.flatMap { $0 < 0 ? nil : $0 }
-        version = json["version"]?.integer.flatMap { $0 <= 0 ? nil : $0 }
-        for case (let name, let number?) in [("id", id), ("version", version)]
-        where number > Int32.max {
-            throw .invalidSchema("the \(name) \(number) is too large; use at most \(Int32.max)")
-        }
-    }
-}
-
 extension RegistryState {
-    /// Returns the parsed schema with an ID, for encoding and decoding data.
-    ///
-    /// - Throws: `RegistryError` 40403 for an unknown ID.
-    package func schema(id: Int, budget: SchemaBudget = SchemaBudget()) throws(RegistryError)
-        -> ParsedSchema
-    {
-        let location = ContextID(context: SubjectName.defaultContext, id: id)
-        guard let found = schema(location) else { throw .schemaNotFound("\(id)") }
-        return try parse(found.content, of: found.subject, budget: budget)
-    }
-
     /// Parses a schema that is or will be registered under a subject.
     ///
     /// - Throws: `RegistryError` 42201 that describes the problem.
@@ -67,11 +23,7 @@ extension RegistryState {
         _ content: SchemaContent, of subject: SubjectName, normalizes: Bool, checks: SchemaChecks
     ) throws(RegistryError) -> (content: SchemaContent, schema: ParsedSchema) {
         var content = content
-        guard !content.text.allSatisfy(\.isWhitespace) else {
-            throw .invalidSchema(
-                "the schema is empty or not a string; \"schema\" must be a JSON string that "
-                    + "contains the text of the schema")
-        }
+        guard !content.text.allSatisfy(\.isWhitespace) else { throw .emptySchema }
         guard content.references.count <= ReferenceResolver.limit else {
             throw ReferenceResolver.tooMany
         }
@@ -82,9 +34,11 @@ extension RegistryState {
             return SchemaReference(
                 name: reference.name, subject: reference.subject, version: latest ?? -1)
         }
-        for reference in content.references
-        where self.schema(Self.location(of: reference, in: subject)) == nil {
-            throw ReferenceResolver.missing(reference)
+        for reference in content.references {
+            // A new schema must not reference a soft-deleted one.
+            guard let other = self.schema(Self.location(of: reference, in: subject)),
+                !other.isDeleted || checks == .structure
+            else { throw ReferenceResolver.missing(reference) }
         }
         var schema = try parse(content, of: subject, checks: checks)
         if normalizes {
@@ -125,7 +79,7 @@ private struct ReferenceResolver {
     static func missing(_ reference: SchemaReference) -> RegistryError {
         .invalidSchema(
             "the reference \(reference.name) points to version \(reference.version) of subject "
-                + "\(reference.subject), which does not exist; register it first")
+                + "\(reference.subject), which does not exist or is deleted; register it first")
     }
 
     mutating func add(

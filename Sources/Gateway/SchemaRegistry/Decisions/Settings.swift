@@ -22,35 +22,56 @@ extension RegistryState {
             // `compatibilityLevel`.
             let name = member.name == "compatibility" ? "compatibilityLevel" : member.name
             guard SubjectSettings.names.contains(name) else { continue }
-            settings[name] = member.value == .null ? nil : member.value
+            settings[name] = try Self.setting(name, member.value)
         }
-        if let level = settings["compatibilityLevel"] {
-            guard
-                let known = level.string.flatMap({ CompatibilityLevel(rawValue: $0.uppercased()) })
-            else {
-                let levels = CompatibilityLevel.allCases.map(\.rawValue).joined(separator: ", ")
-                throw RegistryError(
-                    42203, "Invalid compatibility level \(level). Valid values are \(levels)")
-            }
-            settings["compatibilityLevel"] = .string(known.rawValue)
-        }
-        var value = JSONObject()
+        var (value, response) = (JSONObject(), JSONObject())
         if let subject { value["subject"] = .string(subject.text) }
         for name in SubjectSettings.names {
-            if let setting = settings[name] { value[name] = setting }
+            value[name] = settings[name]
+            response[name == "compatibilityLevel" ? "compatibility" : name] = settings[name]
         }
         return RegistryDecision(
-            records(.config(subject?.text), JSONValue.object(value).bytes), .object(request))
+            records(.config(subject?.text), JSONValue.object(value).bytes), .object(response))
+    }
+
+    /// Validates a setting and returns it as it is stored; nil to remove it.
+    private static func setting(_ name: String, _ value: JSONValue) throws(RegistryError)
+        -> JSONValue?
+    {
+        guard value != .null else { return nil }
+        switch name {
+        case "compatibilityLevel", "compatibilityPolicy":
+            let isLevel = name == "compatibilityLevel"
+            let words =
+                isLevel ? CompatibilityLevel.allCases.map(\.rawValue) : ["STRICT", "LENIENT"]
+            guard let word = value.string?.uppercased(), words.contains(word) else {
+                throw RegistryError(
+                    42203,
+                    "Invalid compatibility \(isLevel ? "level" : "policy") \(value). Valid values "
+                        + "are \(words.joined(separator: ", "))")
+            }
+            return .string(word)
+        case "defaultMetadata", "overrideMetadata": return try SchemaMetadata.validated(value, name)
+        case "defaultRuleSet", "overrideRuleSet": return try RuleSet.validated(value, name)
+        case "alias", "aliasForDeks", "compatibilityGroup":
+            guard value.string != nil else { throw .invalidField(name, "a string", value) }
+            return value
+        default:
+            guard let flag = value.boolean ?? value.string.flatMap(Bool.init) else {
+                throw .invalidField(name, "true or false", value)
+            }
+            return .boolean(flag)
+        }
     }
 
     func deleteConfig(of subject: SubjectName?) throws(RegistryError) -> RegistryDecision {
         try checkWritable(name(subject))
         guard let old = configs[subject?.key] else {
             if let subject { throw .subjectNotFound(subject) }
-            return RegistryDecision(SubjectSettings(object: JSONObject()).json)
+            return RegistryDecision(settings(nil).json)
         }
         return RegistryDecision(
-            records(.config(subject?.text), nil), SubjectSettings(object: old).json)
+            records(.config(subject?.text), nil), settings(old).json)
     }
 
     /// Sets the mode (such as READONLY or IMPORT) of a subject, a context, or the whole registry.
@@ -60,9 +81,17 @@ extension RegistryState {
         of subject: SubjectName?, _ request: JSONValue, force: Bool
     ) throws(RegistryError) -> RegistryDecision {
         let given = request["mode"] ?? .null
+        if given == .null, request.object != nil {
+            let old = modes[subject?.key]
+            return RegistryDecision(
+                old == nil ? [] : records(.mode(subject?.text), nil), .object(JSONObject()))
+        }
         guard let mode = given.string.flatMap({ RegistryMode(rawValue: $0.uppercased()) }) else {
             let modes = RegistryMode.allCases.map(\.rawValue).joined(separator: ", ")
             throw RegistryError(42204, "Invalid mode \(given). Valid values are \(modes)")
+        }
+        if mode == .forward, subject != SubjectName(context: SubjectName.globalContext, name: "") {
+            throw RegistryError(42204, "Forward mode only supported on global level")
         }
         var value = JSONObject()
         if let subject { value["subject"] = .string(subject.text) }

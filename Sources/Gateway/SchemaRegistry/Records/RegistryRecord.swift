@@ -6,8 +6,11 @@ package struct RegistryRecord: Sendable, Equatable {
     package let key: [UInt8]
     /// Nil for a tombstone.
     package let value: [UInt8]?
+    /// The timestamp of a record that was read from the topic, in milliseconds since the epoch.
+    package let timestamp: Int64?
 
-    package init(key: [UInt8], value: [UInt8]?) {
+    package init(key: [UInt8], value: [UInt8]?, timestamp: Int64? = nil) {
+        self.timestamp = timestamp
         self.key = key
         self.value = value
     }

@@ -68,6 +68,7 @@ package struct RegistryRoutes: Sendable {
                     "id": .string(""),
                     "scope": .members(["path": .array([]), "clusters": clusters]),
                 ]))
+        case "deployment": return RegistryDecision(.members(["attributes": .array([])]))
         case "version":
             return RegistryDecision(
                 .members(["version": .string(Self.version), "commitId": .string("")]))
@@ -111,7 +112,7 @@ package struct RegistryRoutes: Sendable {
                     40408,
                     "Subject '\(scope)' does not have subject-level compatibility configured")
             }
-            return RegistryDecision(SubjectSettings(object: own ?? JSONObject()).json)
+            return RegistryDecision(state.settings(own).json)
         default: throw Self.methodNotAllowed(request)
         }
     }

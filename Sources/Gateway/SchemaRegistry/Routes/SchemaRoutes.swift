@@ -14,7 +14,8 @@ extension RegistryRoutes {
                 .array(SchemaLanguage.allCases.map { .string($0.rawValue) }))
         case ("ids"?, 3...4):
             guard let id = Int(request.path[2]) else { throw Self.routeNotFound(request) }
-            let schema = try state.schema(id, request)
+            let schema = try state.schema(
+                id: id, near: request.subject(request.text("subject") ?? ""))
             guard request.path.count == 4 else { return try response(schema, request, state) }
             return try part(request.path[3], of: schema, request, state)
         case ("guids"?, 3...4):
@@ -38,16 +39,33 @@ extension RegistryRoutes {
     private func list(
         _ request: RegistryRequest, _ state: RegistryState
     ) throws(RegistryError) -> RegistryDecision {
-        let schemas = state.subjects(withPrefix: request).flatMap { subject in
+        var subjects = state.filter(state.subjects.keys, by: request, defaultPrefix: "")
+        var aliases: [SubjectName: [String]] = [:]
+        if request.flag("aliases") {
+            let configured = state.configs.keys.compactMap { $0.map { SubjectName($0.string) } }
+            for name in state.filter(configured, by: request, defaultPrefix: "")
+            where state.alias(of: name) != name {
+                aliases[state.alias(of: name), default: []].append(name.text)
+            }
+            subjects = Set(subjects).union(aliases.keys).sorted()
+        }
+        var schemas = subjects.flatMap { subject in
             let versions = (state.subjects[subject] ?? []).filter {
                 request.flag("deleted") || !$0.isDeleted
             }
             return request.flag("latestOnly") ? versions.suffix(1) : versions[...]
         }
+        if let type = request.text("ruleType"), !type.isEmpty {
+            schemas.removeAll { schema in
+                !RuleSet.rules(of: schema.content.ruleSet).contains { $0["type"] == .string(type) }
+            }
+        }
         var elements: [JSONValue] = []
         let budget = SchemaBudget()
         for schema in request.page(schemas) {
-            elements.append(try state.json(schema, request, budget: budget))
+            var json = try state.json(schema, request, budget: budget).object ?? JSONObject()
+            json["aliases"] = aliases[schema.subject].map { .strings($0) }
+            elements.append(.object(json))
         }
         return RegistryDecision(.array(elements))
     }
@@ -141,29 +159,5 @@ extension RegistryRoutes {
             given.content, of: subject,
             normalizes: request.flag("normalize") || settings.normalizes, checks: settings.checks)
         return try state.incompatibilities(content, schema, of: subject, with: versions, settings)
-    }
-}
-
-extension RegistryState {
-    /// Returns the schema with an ID in the context of the request or its `subject`. For a subject
-    /// without a context, all contexts are searched.
-    func schema(_ id: Int, _ request: RegistryRequest) throws(RegistryError) -> RegisteredSchema {
-        let subject = request.subject(request.text("subject") ?? "")
-        var contexts = [subject.context]
-        if subject.context == SubjectName.defaultContext, !subject.name.isEmpty {
-            contexts += self.contexts.sortedByBytes()
-        }
-        for context in contexts {
-            let places = places[ContextID(context: context, id: id)] ?? []
-            // In other contexts, the ID must be registered under the subject.
-            let own = places.first { $0.subject.name.hasSameBytes(as: subject.name) }
-            if let location = own
-                ?? (context.hasSameBytes(as: subject.context) ? places.first : nil),
-                let schema = schema(location)
-            {
-                return schema
-            }
-        }
-        throw .schemaNotFound("\(id)")
     }
 }

@@ -32,7 +32,8 @@ extension RegistryRoutes {
     }
 
     private func list(_ request: RegistryRequest, _ state: RegistryState) -> RegistryDecision {
-        let names = state.subjects(withPrefix: request).filter { subject in
+        let names = state.filter(state.subjects.keys, by: request, defaultPrefix: ":*:").filter {
+            subject in
             let isDeleted = state.subjects[subject]?.allSatisfy(\.isDeleted) ?? true
             if request.flag("deletedOnly") { return isDeleted }
             return request.flag("deleted") || !isDeleted
@@ -62,9 +63,14 @@ extension RegistryRoutes {
         switch (request.method, request.path.count) {
         case ("GET", 3): return try versionList(request, subject, state)
         case ("POST", 3):
-            return try state.register(
-                try SchemaRequest(try request.json()), under: subject,
-                normalizes: request.flag("normalize"), force: request.flag("force"))
+            return try register(try SchemaRequest(try request.json()), request, subject, state)
+        case ("POST", 5) where request.path[4] == "tags":
+            let old = try state.versionInAnyContext(
+                try VersionName(request.path[3]), of: subject, includesDeleted: false)
+            let given = try SchemaRequest(tagging: old, try request.json()) { new in
+                state.live(subject).last { new == nil || $0.version + 1 == new }
+            }
+            return try register(given, request, subject, state)
         case ("DELETE", 4):
             // `latest` is the last live version, or the last of all versions for a permanent
             // delete.
@@ -75,7 +81,7 @@ extension RegistryRoutes {
             return try state.delete(version.location, isPermanent: isPermanent)
         case ("GET", 4...5):
             let isReferenced = request.path.last == "referencedby"
-            let version = try state.version(
+            let version = try state.versionInAnyContext(
                 try VersionName(request.path[3]), of: subject,
                 includesDeleted: request.flag("deleted") || isReferenced)
             guard request.path.count == 5 else {
@@ -85,6 +91,24 @@ extension RegistryRoutes {
         case (_, 3...4): throw Self.methodNotAllowed(request)
         default: throw Self.routeNotFound(request)
         }
+    }
+
+    private func register(
+        _ given: SchemaRequest, _ request: RegistryRequest, _ subject: SubjectName,
+        _ state: RegistryState
+    ) throws(RegistryError) -> RegistryDecision {
+        let (records, schema) = try state.register(
+            given, under: subject, normalizes: request.flag("normalize"),
+            force: request.flag("force"))
+        var json = JSONObject([
+            ("id", .integer(schema.id)), ("version", .integer(schema.version)),
+            ("guid", .string(schema.guid)),
+        ])
+        // Serializers take the tags and rules to apply from this response.
+        if schema.content.metadata != nil || schema.content.ruleSet != nil || given.changesTags {
+            for (name, value) in try state.contentJSON(schema, request) { json[name] = value }
+        }
+        return RegistryDecision(records, .object(json))
     }
 
     private func part(
@@ -131,18 +155,37 @@ extension RegistryState {
         return subject.reference(alias)
     }
 
-    /// Returns the subjects that match `subjectPrefix`, sorted by name. Without it, all contexts
-    /// are included unless the path names one.
-    func subjects(withPrefix request: RegistryRequest) -> [SubjectName] {
-        let prefix = request.text("subjectPrefix") ?? (request.context == nil ? ":*:" : "")
+    /// Returns those of some subjects that match `subjectPrefix`, sorted by name.
+    ///
+    /// - Parameter defaultPrefix: applies if neither the query nor the path names a context.
+    func filter(
+        _ names: some Sequence<SubjectName>, by request: RegistryRequest, defaultPrefix: String
+    ) -> [SubjectName] {
+        let prefix = request.text("subjectPrefix") ?? (request.context == nil ? defaultPrefix : "")
         guard !prefix.hasPrefix(":*:") else {
             let name = prefix.dropFirst(3)
-            return subjects.keys.filter { $0.name.hasBytePrefix(name) }.sorted()
+            return names.filter { $0.name.hasBytePrefix(name) }.sorted()
         }
         let requested = request.subject(prefix)
-        return subjects.keys.filter {
+        return names.filter {
             $0.context.hasSameBytes(as: requested.context) && $0.name.hasBytePrefix(requested.name)
         }.sorted()
+    }
+
+    /// Returns a version of a subject or, if it names no context and lacks the version, of the
+    /// subject with that name in another context.
+    func versionInAnyContext(
+        _ name: VersionName, of subject: SubjectName, includesDeleted: Bool
+    ) throws(RegistryError) -> RegisteredSchema {
+        do throws(RegistryError) {
+            return try version(name, of: subject, includesDeleted: includesDeleted)
+        } catch {
+            let others = inAllContexts(subject).dropFirst().compactMap {
+                try? version(name, of: $0, includesDeleted: includesDeleted)
+            }
+            guard let found = others.first else { throw error }
+            return found
+        }
     }
 
     /// Returns a subject's version by number or as `latest`. Throws 404 if it does not exist.
@@ -220,6 +263,29 @@ extension RegistryState {
         }
         if let metadata = content.metadata { members.append(("metadata", metadata)) }
         if let ruleSet = content.ruleSet { members.append(("ruleSet", ruleSet)) }
-        return members + [("schema", .string(try text(schema, request, budget: budget)))]
+        members.append(("schema", .string(try text(schema, request, budget: budget))))
+        let wanted = UTF8Set(request.query.filter { $0.name == "findTags" }.map(\.value))
+        if !wanted.isEmpty { members.append(("schemaTags", try tags(wanted, of: schema, budget))) }
+        if let timestamp = schema.timestamp { members.append(("ts", .integer(timestamp))) }
+        return members
+    }
+
+    /// Returns the records and fields of a schema that have one of the wanted tags; all for `*`.
+    private func tags(
+        _ wanted: UTF8Set, of schema: RegisteredSchema, _ budget: SchemaBudget
+    ) throws(RegistryError) -> JSONValue {
+        let parsed = try parse(schema.content, of: schema.subject, budget: budget)
+        let all: [SchemaTags]
+        do throws(DataError) { all = try parsed.tags() } catch {
+            throw .invalidSchema(error.description)
+        }
+        let found = all.filter { wanted.contains("*") || $0.tags.contains { wanted.contains($0) } }
+        return .array(
+            found.map { entity in
+                let name: JSONValue = [
+                    "entityPath": .string(entity.path), "entityType": .string(entity.kind.rawValue),
+                ]
+                return ["schemaEntity": name, "tags": .strings(entity.tags)]
+            })
     }
 }

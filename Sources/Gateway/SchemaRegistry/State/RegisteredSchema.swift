@@ -33,7 +33,7 @@ struct SchemaContent: Sendable, Hashable {
     var references: [SchemaReference] = []
     /// User-defined tags and properties, stored verbatim.
     var metadata: JSONValue?
-    /// Rules that clients apply, stored verbatim.
+    /// Rules that clients apply.
     var ruleSet: JSONValue?
 
     static func == (a: SchemaContent, b: SchemaContent) -> Bool {
@@ -106,6 +106,8 @@ struct RegisteredSchema: Sendable {
     let guid: String
     /// Whether the version is soft-deleted. It is then returned only by ID or with `deleted`.
     var isDeleted: Bool
+    /// When the version's record was written, in milliseconds since the epoch.
+    var timestamp: Int64?
 
     init(subject: SubjectName, version: Int, id: Int, content: SchemaContent, isDeleted: Bool) {
         self.subject = subject
@@ -133,6 +135,11 @@ enum RegistryMode: String, Sendable, CaseIterable {
     case readOnlyOverride = "READONLY_OVERRIDE"
     /// Schemas are registered with their original IDs and are not checked.
     case `import` = "IMPORT"
+    /// Like `IMPORT`, for a registry that receives all of its schemas from another. Only the global
+    /// context can have it.
+    case forward = "FORWARD"
 
+    /// Whether schemas bring their own IDs.
+    var isImport: Bool { self == .import || self == .forward }
     var isReadOnly: Bool { self == .readOnly || self == .readOnlyOverride }
 }

@@ -9,6 +9,15 @@ extension RegistryState {
         for key in scopes(of: subject).reversed() {
             for member in configs[key]?.members ?? [] { object[member.name] = member.value }
         }
+        return settings(object)
+    }
+
+    /// Returns configured settings, with the default compatibility level if they have none.
+    func settings(_ configured: JSONObject?) -> SubjectSettings {
+        var object = configured ?? JSONObject()
+        if object["compatibilityLevel"].filled == nil {
+            object["compatibilityLevel"] = .string(defaultLevel.rawValue)
+        }
         return SubjectSettings(object: object)
     }
 
@@ -50,13 +59,15 @@ struct SubjectSettings: Sendable {
     }
     /// The name of a metadata property. Only schemas with the same value for it must be compatible.
     var group: String? { object["compatibilityGroup"]?.string }
+    /// Whether the reserved field names in a schema's metadata are enforced.
+    var validatesFields: Bool { object["validateFields"]?.boolean ?? false }
+    /// Whether the settings add metadata or rules to new schemas.
+    var hasDefaultsOrOverrides: Bool {
+        Self.names.contains {
+            ($0.hasSuffix("Metadata") || $0.hasSuffix("RuleSet")) && object[$0].filled != nil
+        }
+    }
 
     /// The settings as a response body.
-    var json: JSONValue {
-        var object = object
-        if object["compatibilityLevel"] == nil {
-            object["compatibilityLevel"] = .string(level.rawValue)
-        }
-        return .object(object)
-    }
+    var json: JSONValue { .object(object) }
 }

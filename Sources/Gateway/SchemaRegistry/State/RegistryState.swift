@@ -1,4 +1,5 @@
 import KafkaText
+import SchemaLanguages
 
 /// The registry's state. It changes only by replaying the topic (decide, append, replay).
 package struct RegistryState: Sendable {
@@ -56,7 +57,10 @@ package struct RegistryState: Sendable {
         let content: SchemaContent
     }
 
-    package init() {}
+    /// The level of subjects for which none is configured (`schema.compatibility.level`).
+    let defaultLevel: CompatibilityLevel
+
+    package init(defaultLevel: CompatibilityLevel = .backward) { self.defaultLevel = defaultLevel }
 
     // MARK: Replay
 
@@ -78,9 +82,11 @@ package struct RegistryState: Sendable {
         switch key {
         case .schema(let location):
             guard let json else { return remove(location) }
-            try add(try RegisteredSchema(location, json))
+            var schema = try RegisteredSchema(location, json)
+            schema.timestamp = record.timestamp
+            try add(schema)
         case .config(let subject):
-            configs[subject.map { UTF8Key($0) }] = json?.object.map(Self.settings)
+            configs[subject.map { UTF8Key($0) }] = json?.object.map(Self.config)
         case .mode(let subject):
             modes[subject.map { UTF8Key($0) }] = json?["mode"]?.string.flatMap(RegistryMode.init)
         case .deleteSubject(let subject):
@@ -102,7 +108,7 @@ package struct RegistryState: Sendable {
     }
 
     /// Returns the settings without the record's bookkeeping fields.
-    private static func settings(_ value: JSONObject) -> JSONObject {
+    private static func config(_ value: JSONObject) -> JSONObject {
         var settings = value
         for name in ["subject", "offset", "ts"] { settings[name] = nil }
         return settings
