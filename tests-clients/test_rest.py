@@ -137,6 +137,90 @@ def test_data_have_schemas(gateway, server, new_topic, kind):
     assert [one["value"] for one in found] == [first, second]
 
 
+def produce_avro(gateway, topic, schema, value):
+    body = json.dumps({"value_schema": schema, "records": [{"value": value}]})
+    return gateway.ask("POST", f"/topics/{topic}", body, Content_Type="application/vnd.kafka.avro.v2+json")
+
+
+def produce_v3(gateway, topic, **record):
+    return gateway.ask("POST", f"{gateway.cluster()}/topics/{topic}/records", record)[1]
+
+
+def consume_avro(gateway, topic):
+    gateway.ask("POST", f"/consumers/{topic}", {"name": "one", "format": "avro", "auto.offset.reset": "earliest"})
+    one = f"/consumers/{topic}/instances/one"
+    gateway.ask("POST", f"{one}/assignments", {"partitions": [{"topic": topic, "partition": 0}]})
+    status, records = gateway.ask("GET", f"{one}/records?timeout=30000")
+    assert status == 200, records
+    gateway.ask("DELETE", one)
+    return [(record["key"], record["value"]) for record in records]
+
+
+def test_records_use_the_schema_of_their_context_beside_a_string_key(gateway, new_topic):
+    topic = new_topic()
+    schema, bird = SCHEMAS["avro"][:2]
+    gateway.ask("POST", f"/subjects/{topic}-other/versions", {"schema": '"int"'})
+    subject = f":.{topic}:{topic}-value"
+    assert gateway.ask("POST", f"/subjects/{subject}/versions", {"schema": schema})[1]["id"] == 1
+    reply = produce_v3(
+        gateway, topic, key={"type": "STRING", "data": "robin"}, value={"subject": subject, "data": bird})
+    assert reply["error_code"] == 200, reply
+    assert consume_avro(gateway, topic) == [("robin", bird)]
+
+
+def test_a_deleted_schema_is_registered_again(gateway, new_topic):
+    topic = new_topic()
+    schema = json.dumps({"type": "enum", "name": "E", "doc": topic, "symbols": ["A"]})
+    for _ in range(2):
+        old = produce_avro(gateway, topic, schema, "A")[1]["value_schema_id"]
+    for query in "", "?permanent=true":
+        assert gateway.ask("DELETE", f"/subjects/{topic}-value{query}")[0] == 200
+    assert produce_v3(gateway, topic, value={"schema_id": old, "data": "A"})["error_code"] == 40403
+    new = produce_avro(gateway, topic, schema, "A")[1]["value_schema_id"]
+    assert gateway.ask("GET", f"/subjects/{topic}-value/versions/latest")[1]["id"] == new != old
+
+
+@pytest.mark.parametrize("kind, schema, name", [
+    ("AVRO", '{"type":"record","name":"air.Bird","fields":[]}', "air.Bird"),
+    ("JSONSCHEMA", '{"title":"Nest"}', "Nest"), ("PROTOBUF", "package sea; message Fish {}", "sea.Fish"),
+])
+def test_strategies_derive_the_subject_from_the_record_name(gateway, new_topic, kind, schema, name):
+    topic = new_topic()
+    for strategy, subject in ("RECORD_NAME", name), ("TOPIC_RECORD_NAME", f"{topic}-{name}"):
+        value = {"subject_name_strategy": strategy, "data": {}}
+        written = produce_v3(gateway, topic, value={**value, "type": kind, "schema": schema})["value"]
+        assert written["subject"] == subject
+        assert gateway.ask("GET", f"/subjects/{subject}/versions/1")[1]["id"] == written["schema_id"]
+        assert produce_v3(gateway, topic, value={**value, "schema_id": written["schema_id"]})["value"] == written
+
+
+def test_no_record_bypasses_a_rule(gateway, new_topic):
+    topic = new_topic()
+    schema, bird = SCHEMAS["avro"][:2]
+    assert produce_avro(gateway, topic, schema, bird)[0] == 200
+    rules = {"domainRules": [{"name": "hide", "type": "ENCRYPT", "tags": ["PII"]}]}
+    gateway.ask("PUT", f"/config/{topic}-value", {"overrideRuleSet": rules})
+    status, reply = produce_avro(gateway, topic, schema, bird)
+    assert status == 422 and "rule 'hide'" in reply["message"], reply
+    latest = gateway.ask("GET", f"/subjects/{topic}-value/versions/latest")[1]["id"]
+    for choice in {}, {"schema_id": latest}:
+        assert "rule 'hide'" in produce_v3(gateway, topic, value={**choice, "data": bird})["message"]
+
+
+def test_only_browsers_are_redirected_to_the_console(gateway):
+    assert gateway.ask("GET", "/") == gateway.ask("GET", "/", Accept="*/*") == (200, {})
+    assert gateway.ask("GET", "/", Accept="text/html,*/*;q=0.8")[0] == 302
+
+
+def test_the_default_compatibility_level_is_a_setting(server, tmp_path):
+    gateway = Gateway(tmp_path, server.bootstrap, schema_compatibility_level="full_transitive")
+    try:
+        reply = gateway.ask("GET", "/config/:.unconfigured:s?defaultToGlobal=true")
+        assert reply == (200, {"compatibilityLevel": "FULL_TRANSITIVE"})
+    finally:
+        gateway.stop()
+
+
 def test_members_of_a_group_share_partitions(gateway, new_topic):
     topic = new_topic(partitions=4)
     for partition in range(4):

@@ -241,3 +241,10 @@ def test_rejects_records_that_would_take_unbounded_work(
     body = {"value_schema": schema, "records": [{"value": value}]}
     status, text = exchange(registry_url, f"/topics/unbounded-{embedded}", body, embedded)
     assert status == 422 and message in text, text
+
+
+def test_stores_a_schema_larger_than_a_record_batch(registry_url):
+    schema = json.dumps({"description": "long " * 300_000})
+    status, text = exchange(registry_url, "/subjects/large/versions", {"schemaType": "JSON", "schema": schema})
+    assert status == 200, text
+    assert json.loads(exchange(registry_url, "/subjects/large/versions/1/schema")[1]) == json.loads(schema)

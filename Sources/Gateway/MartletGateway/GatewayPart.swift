@@ -77,8 +77,7 @@ final class GatewayPart: Sendable {
         GatewayPart(owns: RegistryResponder.owns, isShared: access.canActWithoutUser) { user, _ in
             try await user.check(.read(UTF8Key(RegistrySettings.defaultTopic)))
         } _: { login in
-            RegistryResponder(
-                RegistrySettings(network: try access.network(for: login)), logger: access.log)
+            RegistryResponder(try access.registrySettings(for: login), logger: access.log)
         }
     }
 

@@ -29,7 +29,7 @@ final class GatewayResponder: HTTPResponder {
             try rules.check(request.method.rawValue, host: request.head.authority, origin: origin)
             if request.method == .options {
                 response = try preflight(request)
-            } else if let part = parts.first(where: { $0.owns(request.uri.path) }) {
+            } else if let part = part(for: request) {
                 response = try await forward(part, request, context)
             } else {
                 response = await api.respond(to: request)
@@ -43,6 +43,14 @@ final class GatewayResponder: HTTPResponder {
         }
         if let unread { response.body = unread.discard(after: response.body) }
         return response
+    }
+
+    /// Returns the registry or the console if it serves a request; nil for the REST API.
+    private func part(for request: Request) -> GatewayPart? {
+        // Browsers are redirected from `/` to the console. Other clients use it as a health check.
+        let acceptsHTML = request.headers[.accept]?.lowercased().contains("text/html") ?? false
+        guard request.uri.path != "/" || acceptsHTML else { return nil }
+        return parts.first { $0.owns(request.uri.path) }
     }
 
     /// Authenticates and authorizes a request to the registry or the console, then serves it.

@@ -7,7 +7,8 @@ public struct GatewaySettings: Sendable {
     public var address: HTTPListenerAddress
     /// The TLS configuration, required for an https address.
     public var tls: ListenerTLS?
-    /// Kafka client properties, such as `bootstrap.servers` and `security.protocol`.
+    /// Kafka client properties, such as `bootstrap.servers` and `security.protocol`, and the
+    /// registry's `schema.compatibility.level`.
     public var properties: [String: String]
     /// The origins allowed to send cross-origin requests; `*` allows all.
     public var allowedOrigins: [String] = []

@@ -17,6 +17,12 @@ extension RegistryResponder {
     package func parsedSchema(
         _ id: Int32, under subject: String, budget: SchemaBudget
     ) throws(RegistryError) -> ParsedSchema {
-        try contents.schema(id, budget: budget)
+        let state = contents.state
+        return try state.parse(try state.handle(id: Int(id), subject: subject), budget: budget)
+    }
+
+    /// Throws 422 if a schema has rules that a serializer must execute when it writes a record.
+    package func checkHasNoWriteRules(_ id: Int32, under subject: String) throws(RegistryError) {
+        try contents.state.handle(id: Int(id), subject: subject).checkHasNoWriteRules()
     }
 }

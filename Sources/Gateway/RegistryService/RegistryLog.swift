@@ -72,10 +72,11 @@ final class RegistryLog: Sendable {
         return try RegistryRoutes(clusterID: clusterID).decide(request, state)
     }
 
-    /// Returns the schema with an ID, even if all of its subjects are deleted.
-    func schema(_ id: Int32, budget: SchemaBudget) throws(RegistryError) -> ParsedSchema {
-        try contents.withLock({ $0.state }).schema(id: Int(id), budget: budget)
-    }
+    /// The current state. It is empty until the initial replay is complete.
+    var state: RegistryState { contents.withLock { $0.state } }
+
+    /// The offset after the last record that has been applied.
+    var position: Int64 { contents.withLock { $0.position } }
 
     /// Waits up to `timeout` for the initial replay. Returns whether it is complete.
     func isReady(within timeout: Duration) async -> Bool {
@@ -153,7 +154,7 @@ final class RegistryLog: Sendable {
         let partition = settings.partition
         let end = try await consumer.endOffsets([partition])[partition]?.rawValue ?? 0
         try consumer.assign([partition])
-        var fresh = Contents()
+        var fresh = Contents(state: RegistryState(defaultLevel: settings.defaultLevel))
         while !Task.isCancelled, fresh.position < end {
             if let batch = try await consumer.poll(timeout: .milliseconds(200)) {
                 take(batch, into: &fresh)
@@ -181,7 +182,8 @@ final class RegistryLog: Sendable {
 
     private func take(_ batch: ConsumerBatch, into contents: inout Contents) {
         for record in batch.records {
-            let replayed = RegistryRecord(key: record.key ?? [], value: record.value)
+            let replayed = RegistryRecord(
+                key: record.key ?? [], value: record.value, timestamp: record.timestamp)
             do throws(DataError) { try contents.state.replay(replayed) } catch {
                 log.error("Skipping offset \(record.offset) of \(settings.topic): \(error)")
             }

@@ -14,7 +14,7 @@ package final class RegistryResponder: HTTPResponder {
     package typealias Context = BasicRequestContext
 
     /// The maximum body size in bytes: a schema plus its JSON overhead.
-    package static let bodyLimit = 4 << 20
+    package static let bodyLimit = 8 << 20
     private static let contentType = "application/vnd.schemaregistry.v1+json"
 
     private let settings: RegistrySettings

@@ -1,4 +1,5 @@
 package import MartletClient
+import SchemaLanguages
 
 /// The configuration of a schema registry.
 package struct RegistrySettings: Sendable {
@@ -14,6 +15,8 @@ package struct RegistrySettings: Sendable {
     package var startTimeout = Duration.seconds(60)
     /// The timeout for writing a change to the registry's topic and reading it back.
     package var writeTimeout = Duration.seconds(30)
+    /// `schema.compatibility.level`: the level of subjects for which none is configured.
+    package var defaultLevel = CompatibilityLevel.backward
 
     package init(network: NetworkSettings) { self.network = network }
 

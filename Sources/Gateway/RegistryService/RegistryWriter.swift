@@ -134,6 +134,9 @@ final class RegistryWriter: Sendable {
         var writing = ProducerSettings(network: settings.network)
         writing.transactionalID = settings.transactionalID
         writing.linger = .zero
+        // `max.message.bytes` applies after compression, so schemas above 1 MiB fit the topic too.
+        writing.compression = .gzip
+        writing.maxRequestSize = RegistryResponder.bodyLimit
         writing.maxBlock = settings.writeTimeout
         do throws(ClientError) {
             let producer = try Producer(writing, logger: log)

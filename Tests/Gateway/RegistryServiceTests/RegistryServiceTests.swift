@@ -72,7 +72,7 @@ private final class RunningRegistry: Sendable {
         let rejection = try await registry.call("GET /subjects/u/versions")
         #expect(rejection.status == 404 && rejection.body.contains("40401"))
         let tooLarge = try await registry.call(
-            "POST /subjects/u/versions", String(repeating: " ", count: 5 << 20))
+            "POST /subjects/u/versions", String(repeating: " ", count: 9 << 20))
         #expect(tooLarge.status == 413)
         try await registry.close()
         let admin = try Admin(bootstrap: martlet.bootstrap)

@@ -200,6 +200,7 @@ extension ConsoleAPI {
                 413, "the text has more than \(ConsoleResponder.maxBodyValues) JSON values")
         }
         let codec = try await codec(try body.text("subject"), id: try body.optionalNumber("id"))
+        try await registry().checkHasNoWriteRules(codec.id, under: try body.text("subject"))
         let message = try body.optionalText("message")
         do throws(DataError) {
             let bytes = try codec.encode(Array(text.utf8), message: message)

@@ -3,6 +3,8 @@ import KafkaSecurity
 import Logging
 import MartletClient
 import RESTCore
+import RegistryService
+import SchemaLanguages
 
 /// The settings of any kind of client.
 protocol ClientSettings {
@@ -19,12 +21,15 @@ struct ClientAccess: Sendable {
     /// The mechanism with which users authenticate; nil if the cluster does not use SASL.
     private let mechanism: SaslMechanism?
     private let hasOwnCredentials: Bool
+    /// `schema.compatibility.level`, the one property that is the registry's and not a client's.
+    private let defaultLevel: CompatibilityLevel
     let log: Logger
 
     /// - Throws: `invalidSetting` if the properties are not valid for a client.
     init(_ given: [String: String], log: Logger) throws(ClientError) {
         self.log = log
         var properties = given
+        defaultLevel = try Self.takeDefaultLevel(from: &properties)
         let isAuthenticated = given["security.protocol"]?.uppercased().hasPrefix("SASL_") ?? false
         if isAuthenticated {
             let name = given["sasl.mechanism"] ?? SaslMechanism.plain.rawValue
@@ -43,6 +48,25 @@ struct ClientAccess: Sendable {
         self.properties = properties
         let anyUser = hasOwnCredentials ? nil : mechanism.map { Self.sasl($0, "somebody", "") }
         let _: AdminSettings = try settings(anyUser)
+    }
+
+    private static func takeDefaultLevel(
+        from properties: inout [String: String]
+    ) throws(ClientError) -> CompatibilityLevel {
+        let key = "schema.compatibility.level"
+        guard let name = properties.removeValue(forKey: key) else { return .backward }
+        guard let level = CompatibilityLevel(rawValue: name.uppercased()) else {
+            let names = CompatibilityLevel.allCases.map(\.rawValue).joined(separator: ", ")
+            throw .invalidSetting(key: key, value: name, reason: "use one of \(names)")
+        }
+        return level
+    }
+
+    /// Returns the settings of the schema registry that serves a user.
+    func registrySettings(for login: BasicCredentials?) throws -> RegistrySettings {
+        var settings = RegistrySettings(network: try network(for: login))
+        settings.defaultLevel = defaultLevel
+        return settings
     }
 
     private static func sasl(

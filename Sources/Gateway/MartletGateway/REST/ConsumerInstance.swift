@@ -310,8 +310,8 @@ actor ConsumerInstance {
             do throws(RESTError) {
                 var (key, value) = (record.key, record.value)
                 if let schemas = options.schemas {
-                    key = try await decode(key, of: record, schemas)
-                    value = try await decode(value, of: record, schemas)
+                    key = try await decode(key, isKey: true, of: record, schemas)
+                    value = try await decode(value, isKey: false, of: record, schemas)
                 }
                 try records.add(
                     topic: record.topic, partition: record.partition,
@@ -323,9 +323,11 @@ actor ConsumerInstance {
     }
 
     private func decode(
-        _ data: [UInt8]?, of record: ConsumerRecord, _ schemas: SchemaRecords
+        _ data: [UInt8]?, isKey: Bool, of record: ConsumerRecord, _ schemas: SchemaRecords
     ) async throws(RESTError) -> [UInt8]? {
-        do throws(RESTError) { return try await schemas.decode(data) } catch {
+        do throws(RESTError) {
+            return try await schemas.decode(data, of: record.topic, isKey: isKey)
+        } catch {
             throw RESTError(
                 error.status, error.code,
                 "The record at offset \(record.offset) of \(record.topic)-\(record.partition): "

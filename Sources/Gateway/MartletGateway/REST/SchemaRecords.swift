@@ -15,17 +15,29 @@ struct SchemaRecords: Sendable {
 
     let registry: RegistryResponder
 
-    /// Returns the codec for the schema that a request specifies, registering the schema if it is
-    /// new.
+    /// Returns the codec and subject for the schema that a request specifies, registering the
+    /// schema if it is new.
+    ///
+    /// - Parameter part: `key` or `value`.
     private func codec(
-        _ choice: SchemaChoice, _ language: SchemaLanguage?, _ subject: String
-    ) async throws(RESTError) -> SchemaCodec {
+        _ choice: SchemaChoice, _ language: SchemaLanguage?, _ topic: String, _ part: String
+    ) async throws(RESTError) -> (codec: SchemaCodec, subject: String) {
+        let usesRecordName = choice.strategy != .topicName
+        let prefix = choice.strategy == .topicRecordName ? "\(topic)-" : ""
+        var subject = choice.subject ?? "\(topic)-\(part)"
         do throws(RegistryError) {
             let codec: SchemaCodec
             if let text = choice.text {
-                codec = try await registry.codec(text, language ?? .avro, of: subject)
+                (codec, subject) = try await registry.codec(
+                    text, language ?? .avro, prefix: usesRecordName ? prefix : subject,
+                    appendsRecordName: usesRecordName)
             } else if let id = choice.id {
-                codec = try await registry.codec(id)
+                codec = try await registry.codec(
+                    forWriting: id, subject: usesRecordName ? "" : subject)
+                if usesRecordName {
+                    guard let name = codec.recordName else { throw .noRecordName }
+                    subject = prefix + name
+                }
             } else {
                 codec = try await registry.codec(version: choice.version, of: subject)
             }
@@ -36,7 +48,7 @@ struct SchemaRecords: Sendable {
                         + "specifies "
                         + (language?.rawValue ?? ""))
             }
-            return codec
+            return (codec, subject)
         } catch { throw RESTError(error) }
     }
 
@@ -62,7 +74,7 @@ struct SchemaRecords: Sendable {
                     "The records have \(name)s but no \(name) schema. Specify \(name)_schema or "
                         + "\(name)_schema_id")
             }
-            let codec = try await codec(choice, format.language, "\(topic)-\(name)")
+            let (codec, _) = try await codec(choice, format.language, topic, name)
             ids.append(codec.id)
             let budget = SchemaBudget()
             for index in records.indices {
@@ -86,14 +98,14 @@ struct SchemaRecords: Sendable {
         var document = document
         let topic = document.record.topic
         if let choice = document.keySchema {
-            let subject = choice.subject ?? "\(topic)-key"
-            let codec = try await codec(choice, document.keyFormat?.language, subject)
+            let (codec, subject) = try await codec(
+                choice, document.keyFormat?.language, topic, "key")
             document.record.key = try Self.encode(document.record.key, codec, "key")
             (document.keyFormat, document.keySchema) = Self.known(codec, subject)
         }
         if let choice = document.valueSchema {
-            let subject = choice.subject ?? "\(topic)-value"
-            let codec = try await codec(choice, document.valueFormat?.language, subject)
+            let (codec, subject) = try await codec(
+                choice, document.valueFormat?.language, topic, "value")
             document.record.value = try Self.encode(document.record.value, codec, "value")
             (document.valueFormat, document.valueSchema) = Self.known(codec, subject)
         }
@@ -130,14 +142,24 @@ struct SchemaRecords: Sendable {
         }
     }
 
-    /// Decodes a consumed key or value to JSON. Returns nil for null.
-    func decode(_ data: [UInt8]?) async throws(RESTError) -> [UInt8]? {
+    /// Decodes a consumed key or value to JSON. Returns nil for null. A key without a schema is
+    /// read as a string, since many topics have a schema only for their values.
+    func decode(_ data: [UInt8]?, of topic: String, isKey: Bool) async throws(RESTError) -> [UInt8]?
+    {
         guard let data else { return nil }
         guard let id = SchemaCodec.id(of: data) else {
-            throw .invalidData("data", "the data is not in the schema registry's wire format")
+            if isKey, let text = String(validating: data, as: UTF8.self) {
+                return JSONValue.string(text).bytes
+            }
+            throw .invalidData(
+                isKey ? "key" : "value",
+                "the data is not in the schema registry's wire format. Use a consumer instance "
+                    + "with the format binary")
         }
         let codec: SchemaCodec
-        do throws(RegistryError) { codec = try await registry.codec(id) } catch {
+        do throws(RegistryError) {
+            codec = try await registry.codec(id, subject: topic + (isKey ? "-key" : "-value"))
+        } catch {
             throw RESTError(error)
         }
         do throws(DataError) { return try codec.decode(data) } catch {

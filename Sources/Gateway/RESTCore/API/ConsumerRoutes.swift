@@ -43,7 +43,8 @@ extension Route {
         .init("id", .text, "A deprecated alias for name"),
         .init(
             "format", .choice(EmbeddedFormat.allCases.map(\.rawValue)),
-            "The format of keys and values. Default: binary"),
+            "The format of keys and values. Default: binary. In a schema format, a key without a "
+                + "schema is read as a string"),
         .init("auto.offset.reset", .choice(["earliest", "latest", "none"])),
         .init(
             "auto.commit.enable", .flag,

@@ -7,7 +7,17 @@ extension Route {
         .init("value", .nullable(.text), "The header value, Base64-encoded"),
     ])
     private static let recordData = Shape.object([
-        .init("type", .choice(DataFormat.allCases.map(\.rawValue)), isRequired: true),
+        .init(
+            "type", .choice(DataFormat.allCases.map(\.rawValue)),
+            "The format. If omitted, it is that of the registered schema"),
+        .init("schema", .nullable(.text), "The text of a schema, which is registered if it is new"),
+        .init("schema_id", .nullable(.id), "The ID of a registered schema"),
+        .init("schema_version", .nullable(.id), "A version of the subject. Default: the latest"),
+        .init("subject", .nullable(.text), "The subject. Default: by subject_name_strategy"),
+        .init(
+            "subject_name_strategy",
+            .nullable(.choice(SchemaChoice.Strategy.allCases.map(\.rawValue))),
+            "How the subject is derived. Default: TOPIC_NAME"),
         .init(
             "data", .anything,
             "Any JSON value, a string, or Base64-encoded bytes, depending on type"),
@@ -85,14 +95,20 @@ extension Route {
         let record = Shape.object([
             .init("key", .anything), .init("value", .anything), .init("partition", .nullable(.id)),
         ])
+        let schemas = ["key", "value"].flatMap { part -> [Shape.Member] in
+            [
+                .init("\(part)_schema", .nullable(.text), "The schema's text, in a schema format"),
+                .init("\(part)_schema_id", .nullable(.id), "The ID of a registered schema"),
+            ]
+        }
         var body = Body(
-            .object([.init("records", .list(record), isRequired: true)]),
+            .object([.init("records", .list(record), isRequired: true)] + schemas),
             .object([
                 "records": .array([
                     .object(["key": "robin", "value": .object(["count": .integer(2)])])
                 ])
             ]))
-        body.contentTypes = [EmbeddedFormat.json.contentType, EmbeddedFormat.binary.contentType]
+        body.contentTypes = EmbeddedFormat.allCases.map(\.contentType)
         body.isStreamed = true
         return body
     }
@@ -121,7 +137,9 @@ extension Route {
         let path = "/topics/{topic}"
         return [
             Route(
-                "GET", "/", .proxy(.root), "Check that the gateway is responding", ok(.object([:]))),
+                "GET", "/", .proxy(.root),
+                "Check that the gateway is responding. A request that accepts text/html is "
+                    + "redirected to the console", ok(.object([:]))),
             Route(
                 "GET", "/brokers", .proxy(.brokers), "List broker IDs",
                 ok(.object(["brokers": .array([.integer(1)])]))),

@@ -147,6 +147,7 @@ public struct RecordDocument: Sendable, Equatable {
         }
         if format?.hasSchema ?? true {
             schema = schema ?? SchemaChoice()
+            try schema?.checkStrategy(path)
         } else if schema != nil {
             throw RESTError(
                 400,
