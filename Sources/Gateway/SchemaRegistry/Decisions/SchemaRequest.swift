@@ -9,7 +9,7 @@ struct SchemaRequest: Sendable {
     /// The requested version number.
     var version: Int?
     /// Whether the schema must become the latest version, even if an earlier one equals it
-    /// (`"version": -1`).
+    /// (`"version": -1`, or tags to add or remove).
     var isLatest = false
     var tagsToAdd: [SchemaTags] = []
     var tagsToRemove: [SchemaTags] = []
@@ -42,9 +42,9 @@ extension SchemaRequest {
         }
         id = try Self.number("id", of: json, min: 0)
         version = try Self.number("version", of: json, min: 1)
-        isLatest = json["version"]?.integer == -1
         tagsToAdd = try Self.tags("schemaTagsToAdd", of: json)
         tagsToRemove = try Self.tags("schemaTagsToRemove", of: json)
+        isLatest = version == nil && (json["version"]?.integer == -1 || changesTags)
         propagatesTags = json["propagateSchemaTags"] == true
         // Only a request that changes something else may omit the text.
         let changesContract = content.metadata != nil || content.ruleSet != nil || changesTags

@@ -266,7 +266,9 @@ extension RegistryState {
         members.append(("schema", .string(try text(schema, request, budget: budget))))
         let wanted = UTF8Set(request.query.filter { $0.name == "findTags" }.map(\.value))
         if !wanted.isEmpty { members.append(("schemaTags", try tags(wanted, of: schema, budget))) }
-        if let timestamp = schema.timestamp { members.append(("ts", .integer(timestamp))) }
+        if let timestamp = schema.timestamp {
+            members += [("ts", .integer(timestamp)), ("deleted", .boolean(schema.isDeleted))]
+        }
         return members
     }
 
