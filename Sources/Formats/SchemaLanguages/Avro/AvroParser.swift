@@ -5,6 +5,8 @@ struct AvroParser {
     let checks: SchemaChecks
     private let budget: SchemaBudget
     private(set) var definitions: UTF8Dictionary<AvroDefinition> = [:]
+    /// The full names of the records whose fields are being parsed.
+    private var unfinished = UTF8Set()
 
     private static let ofSchemas: Set<String> = [
         "type", "name", "namespace", "doc", "aliases", "fields", "symbols", "size", "items",
@@ -164,7 +166,9 @@ struct AvroParser {
             }
             definition.kind = .fixed(size: size)
         default:
+            unfinished.insert(name.full)
             let fields = try fields(object, in: name.namespace, at: location, depth: depth)
+            _ = unfinished.remove(name.full)
             definition.kind = .record(fields, isError: kind == "error")
             definition.indexes = UTF8Dictionary(zip(fields.map(\.name), fields.indices))
         }
@@ -173,7 +177,8 @@ struct AvroParser {
         return .named(name.full)
     }
 
-    /// Returns whether an enum or fixed type repeats an earlier definition, which Avro 1.12 allows.
+    /// Returns whether an enum, fixed type or empty record repeats an earlier definition, which
+    /// Avro 1.12 allows.
     private func repeats(
         _ earlier: AvroDefinition?, _ kind: String, _ object: JSONObject, at location: String
     ) throws(DataError) -> Bool {
@@ -181,6 +186,10 @@ struct AvroParser {
         case .fixed(let size)?: return kind == "fixed" && object["size"]?.integer == size
         case .enumeration(let known, _)? where kind == "enum":
             return try symbols(object, at: location).symbols.hasSameBytes(as: known)
+        case .record(let fields, _)? where kind == "record" || kind == "error":
+            // A record that is still being parsed has no fields yet.
+            return fields.isEmpty && object["fields"]?.array?.isEmpty == true
+                && earlier.map { !unfinished.contains($0.name.full) } == true
         default: return false
         }
     }

@@ -29,8 +29,10 @@ extension RegistryState {
             {
                 sought.metadata = SchemaMetadata.setting(version: nil, in: content.metadata)
             }
-            let versions = live(subject).suffix(request.isLatest ? 1 : .max)
-            if let existing = registered(sought, among: Array(versions)) { return ([], existing) }
+            let versions = live(subject).suffix(request.isLatest ? 1 : .max).filter {
+                !request.isLatest || SchemaMetadata.version(of: $0.content.metadata) != nil
+            }
+            if let existing = registered(sought, among: versions) { return ([], existing) }
         }
         let version = try nextVersion(of: subject, request.version, isImport: mode.isImport)
         if !mode.isImport {
