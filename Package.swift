@@ -291,7 +291,7 @@ let testTargets: [Target] = [
     tests("Wire/KafkaProtocol", ["KafkaProtocol", "KafkaWire"], data: ["Golden"]),
     tests("Wire/KafkaRecords", ["KafkaRecords", "KafkaWire", "TestSupport"]),
     tests("Formats/Parquet", ["KafkaText", "Parquet"]),
-    tests("Formats/SchemaLanguages", ["KafkaText", "SchemaLanguages"]),
+    tests("Formats/SchemaLanguages", ["KafkaText", "SchemaLanguages"], data: ["Golden"]),
     tests("Network/CertificateFormats", ["CertificateFormats", "KafkaText"], data: ["Golden"]),
     tests(
         "Network/KafkaConnection",
@@ -420,7 +420,7 @@ let testTargets: [Target] = [
             "HTTPServer", "Logging", "MartletClient", "MartletTesting", "RegistryService",
             "TestSupport",
         ]),
-    tests("Gateway/SchemaRegistry", ["KafkaText", "SchemaRegistry"]),
+    tests("Gateway/SchemaRegistry", ["KafkaText", "SchemaLanguages", "SchemaRegistry"]),
     tests("Simulation/ClusterSimulator", ["ClusterSimulator", "KafkaWire"], data: ["Transcripts"]),
     tests(
         "Simulation/FuzzTargets",
