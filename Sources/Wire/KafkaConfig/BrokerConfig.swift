@@ -56,7 +56,7 @@ public struct BrokerConfig: Sendable, ConfigValues {
     /// - Throws: `ConfigError` for a value that is out of range or conflicts with another.
     public init(
         file: [PropertiesFile.Entry]?, environment: [String: String] = [:],
-        overrides: [PropertiesFile.Entry] = [], implemented _: Set<String>? = nil,
+        overrides: [PropertiesFile.Entry] = [],
         files: (any ConfigFiles)? = nil
     ) throws(ConfigError) {
         var layers = ConfigLayers()

@@ -29,7 +29,7 @@ enum ServerLauncher {
         let settings = try BrokerConfig(
             file: container?.entries ?? file, environment: environment,
             overrides: overrides.map { .init(key: $0.key, value: $0.value) },
-            implemented: ImplementedKeys.all, files: ProvidedFiles())
+            files: ProvidedFiles())
         LoggingSystem.bootstrap(format: settings.text("martlet.log.format"))
         let logger = Logger(label: "martlet")
         let ignored = container?.warnings ?? KafkaVariables(environment).warningsIfIgnored
