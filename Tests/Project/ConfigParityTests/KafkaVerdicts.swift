@@ -8,8 +8,11 @@ enum KafkaVerdicts {
         /// `+` for accepted, `r` for INVALID_REQUEST and `-` for any other error.
         let verdict: Character
 
-        /// Whether a value is NaN, which passes Kafka's range checks and not Martlet's.
-        var hasNaN: Bool { configs.values.contains("NaN") }
+        /// Whether the configs name a Java security provider, which is unsupported, or have the
+        /// value NaN, which passes Kafka's range checks.
+        var isRejectedOnPurpose: Bool {
+            configs.values.contains("NaN") || configs["security.providers"]?.isEmpty == false
+        }
     }
 
     /// Returns the columns, after the first, of the lines for one kind of config.

@@ -15,7 +15,7 @@ import Testing
             image: .empty, settings: ControllerSettings(nodeID: 1, clusterID: "c"))
         let cases = try KafkaVerdicts.cases(of: kind)
         #expect(cases.count > 50)
-        for one in cases where !one.hasNaN {
+        for one in cases where !one.isRejectedOnPurpose {
             var verdict: Character = "+"
             do throws(DecisionFailure) {
                 try controller.validate(one.configs, of: ConfigResource(type, "name"))
@@ -39,7 +39,7 @@ import Testing
             """)
         let cases = try KafkaVerdicts.cases(of: "broker")
         #expect(cases.count > 5000)
-        for one in cases where !one.hasNaN {
+        for one in cases where !one.isRejectedOnPurpose {
             let isAccepted: Bool
             do throws(ConfigError) {
                 let config = try BrokerConfig(
@@ -78,7 +78,7 @@ import Testing
     func clientsAgreeWithKafka(kind: String) throws {
         let cases = try KafkaVerdicts.cases(of: kind)
         #expect(cases.count > 500)
-        for one in cases where !one.hasNaN {
+        for one in cases where !one.isRejectedOnPurpose {
             var properties = ["bootstrap.servers": "localhost:9092"].merging(one.configs) { $1 }
             var isAccepted = true
             do throws(ClientError) {
