@@ -87,10 +87,7 @@ public final class Server: Sendable {
         _ pool: IOThreads, _ failed: @escaping @Sendable (String) -> Void
     ) throws -> Server {
         let log = EventLog(logger, isStructured: configuration.logsFields)
-        let open = configuration.openListeners
-        if !open.isEmpty { log.report(.connection(.openListeners(open))) }
-        let irrelevant = configuration.source?.irrelevantKeys ?? []
-        if !irrelevant.isEmpty { log.report(.config(.irrelevant(irrelevant))) }
+        report(configuration, to: log)
         let security = try NodeSecurity(configuration, pool, log)
         let acceptor = Acceptor(
             group: group, acceptGroup: acceptGroup,
@@ -110,12 +107,8 @@ public final class Server: Sendable {
         }
         let files = DescriptorRecovery(PosixFileSystem()) { log.report($0) }
         var environment = makeSurroundings(files, log)
-        let audit = try configuration.auditLog.map { try AuditLog($0, pool, log) }
         let denials = AccessDenials(log)
-        environment.audit = {
-            denials.note($0)
-            audit?.note($0)
-        }
+        environment.audit = try observer(denials, configuration.auditLog, pool, log)
         let clock = Clock()
         var seeds = SystemRandomNumberGenerator()
         let controller = try NodeStart.start(
@@ -157,6 +150,27 @@ public final class Server: Sendable {
             clusterID: view.settings.clusterID)
         if options.isAlone { try server.awaitService() }
         return server
+    }
+
+    /// Logs the listeners that are open to anyone, and the keys that have no effect.
+    private static func report(_ configuration: ServerConfiguration, to log: EventLog) {
+        let open = configuration.openListeners
+        if !open.isEmpty { log.report(.connection(.openListeners(open))) }
+        let irrelevant = configuration.source?.irrelevantKeys ?? []
+        if !irrelevant.isEmpty { log.report(.config(.irrelevant(irrelevant))) }
+    }
+
+    /// Returns the receiver of authorization decisions.
+    ///
+    /// - Parameter auditPath: the audit log's file; `nil` for none.
+    private static func observer(
+        _ denials: AccessDenials, _ auditPath: String?, _ pool: IOThreads, _ log: EventLog
+    ) throws -> @Sendable (AuditEvent) -> Void {
+        let audit = try auditPath.map { try AuditLog($0, pool, log) }
+        return { event in
+            denials.note(event)
+            audit?.note(event)
+        }
     }
 
     /// The port of the admin HTTP listener; `nil` if there is none.
