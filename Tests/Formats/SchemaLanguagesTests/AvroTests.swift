@@ -87,6 +87,7 @@ import Testing
     @Test(arguments: [
         BadSchema("{", "invalid JSON at byte 1"),
         BadSchema(#""int" /* open"#, "invalid JSON at byte 6"),
+        BadSchema("[\(enumeration(#""A""#)),\(enumeration(#""B""#))]", "E is defined twice"),
         BadSchema(#""strin""#, "unknown type \"strin\""),
         BadSchema(field(#""Nest""#), "at /fields/0/type: unknown type \"Nest\""),
         BadSchema(#"{"type":"record","fields":[]}"#, "must have a \"name\""),

@@ -5,8 +5,8 @@ struct AvroParser {
     let checks: SchemaChecks
     private let budget: SchemaBudget
     private(set) var definitions: UTF8Dictionary<AvroDefinition> = [:]
-    /// The full names of the records whose fields are being parsed.
-    private var unfinished = UTF8Set()
+    /// The `fields`, `symbols` or `size` of each named type, as written.
+    private var contents: UTF8Dictionary<JSONValue> = [:]
 
     private static let ofSchemas: Set<String> = [
         "type", "name", "namespace", "doc", "aliases", "fields", "symbols", "size", "items",
@@ -140,10 +140,14 @@ struct AvroParser {
         }
         let aliases = try texts(object["aliases"], "aliases", at: location)
         for alias in aliases { try allocate(alias, in: name.namespace) }
+        let key = kind == "enum" ? "symbols" : kind == "fixed" ? "size" : "fields"
+        let content = JSONValue.array([.string(key), object[key] ?? .null])
+        if let earlier = contents.updateValue(content, forKey: name.full) {
+            // Avro 1.12 allows a definition to be repeated.
+            try budget.spend(on: content)
+            if earlier == content { return .named(name.full) }
+        }
         guard definitions[name.full] == nil, AvroPrimitive(rawValue: name.full) == nil else {
-            if try repeats(definitions[name.full], kind, object, at: location) {
-                return .named(name.full)
-            }
             throw error(location, "the type \(name.full) is defined twice")
         }
         var definition = AvroDefinition(
@@ -166,32 +170,13 @@ struct AvroParser {
             }
             definition.kind = .fixed(size: size)
         default:
-            unfinished.insert(name.full)
             let fields = try fields(object, in: name.namespace, at: location, depth: depth)
-            _ = unfinished.remove(name.full)
             definition.kind = .record(fields, isError: kind == "error")
             definition.indexes = UTF8Dictionary(zip(fields.map(\.name), fields.indices))
         }
         definitions[name.full] = definition
         if checks == .all { try checkDefaults(of: definition, at: location) }
         return .named(name.full)
-    }
-
-    /// Returns whether an enum, fixed type or empty record repeats an earlier definition, which
-    /// Avro 1.12 allows.
-    private func repeats(
-        _ earlier: AvroDefinition?, _ kind: String, _ object: JSONObject, at location: String
-    ) throws(DataError) -> Bool {
-        switch earlier?.kind {
-        case .fixed(let size)?: return kind == "fixed" && object["size"]?.integer == size
-        case .enumeration(let known, _)? where kind == "enum":
-            return try symbols(object, at: location).symbols.hasSameBytes(as: known)
-        case .record(let fields, _)? where kind == "record" || kind == "error":
-            // A record that is still being parsed has no fields yet.
-            return fields.isEmpty && object["fields"]?.array?.isEmpty == true
-                && earlier.map { !unfinished.contains($0.name.full) } == true
-        default: return false
-        }
     }
 
     private func symbols(
