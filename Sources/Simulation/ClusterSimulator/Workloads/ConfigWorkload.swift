@@ -25,7 +25,7 @@ final class ConfigWorkload {
     /// Config values that change how the log is stored without affecting any guarantee.
     private static let choices: [(isTopic: Bool, name: String, values: [String])] = [
         (true, "index.interval.bytes", ["1", "256", "4096"]),
-        (true, "flush.messages", ["1", "10000"]),
+        (true, "compression.gzip.level", ["1", "9"]),
         (true, "compression.type", ["producer", "gzip", "lz4", "zstd", "snappy", "uncompressed"]),
         (true, "message.timestamp.type", ["CreateTime", "LogAppendTime"]),
         (true, "segment.ms", ["2000", "604800000"]),
