@@ -35,7 +35,7 @@ struct ProtobufDecoding: Decoder, SingleValueDecodingContainer {
         case is Bool.Type: scalar = json.boolean
         case is Double.Type: scalar = numberText.flatMap { Double($0) }
         case is Float.Type: scalar = numberText.flatMap { Float($0) }
-        case is Data.Type: scalar = json.string.flatMap { Data(base64Encoded: $0) }
+        case is Data.Type: scalar = json.string.flatMap { Base64.decode($0) }.map { Data($0) }
         case is Date.Type: scalar = try json.string.map { try Date(rfc3339: $0) }
         case is URL.Type: scalar = json.string.flatMap { URL(string: $0) }
         case let integer as any FixedWidthInteger.Type:

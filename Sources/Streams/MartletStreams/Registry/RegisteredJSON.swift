@@ -57,9 +57,9 @@ func registryJSON(_ value: some Encodable, allowsNonFinite: Bool = false) throws
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
     encoder.dateEncodingStrategy = .custom { date, encoder in
         var container = encoder.singleValueContainer()
-        // Formatting truncates, so round to the nearest millisecond first.
-        try container.encode(
-            Date.ISO8601FormatStyle(includingFractionalSeconds: true).format(date + 0.0005))
+        guard let milliseconds = Int64(exactly: (date.timeIntervalSince1970 * 1000).rounded())
+        else { throw FormatError("the date \(date.timeIntervalSince1970) s is out of range") }
+        try container.encode(ISOInstant(milliseconds: milliseconds).text(.milliseconds))
     }
     if allowsNonFinite {
         encoder.nonConformingFloatEncodingStrategy = .convertToString(
@@ -71,10 +71,10 @@ func registryJSON(_ value: some Encodable, allowsNonFinite: Bool = false) throws
 extension Date {
     /// Parses a date and time, with or without fractional seconds.
     init(rfc3339 text: String) throws(FormatError) {
-        guard
-            let date = (try? Date.ISO8601FormatStyle(includingFractionalSeconds: true).parse(text))
-                ?? (try? Date.ISO8601FormatStyle().parse(text))
-        else { throw FormatError("expected an RFC 3339 date and time, got \(text.prefix(40))") }
-        self = date
+        guard let instant = ISOInstant(text, .rfc3339) else {
+            throw FormatError("expected an RFC 3339 date and time, got \(text.prefix(40))")
+        }
+        self.init(
+            timeIntervalSince1970: Double(instant.seconds) + Double(instant.nanoseconds) / 1e9)
     }
 }
