@@ -1,6 +1,6 @@
 import StreamsCore
 
-/// The wait for async steps before a commit (ADR 38).
+/// The wait for async steps before a commit (ADR 36).
 struct Drain {
     /// The tasks that the commit waits for.
     let tasks: [TaskID]

@@ -20,7 +20,7 @@ public struct CallTimedOut: Error, Equatable, CustomStringConvertible {
     }
 }
 
-/// Async steps, which call a service or database for many records at once (ADR 38).
+/// Async steps, which call a service or database for many records at once (ADR 36).
 ///
 /// Each emits the same records in the same order as its synchronous form. A task stops reading
 /// while the step is saturated, and commits only records whose calls have completed. The `faults`

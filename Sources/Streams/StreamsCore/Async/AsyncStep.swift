@@ -1,7 +1,7 @@
 import ClientCore
 
 /// Runs the calls of one async step for one task. The core only orders calls and results; an
-/// implementation outside the core runs them concurrently (ADR 38).
+/// implementation outside the core runs them concurrently (ADR 36).
 package protocol CallRunner<Input, Output> {
     associatedtype Input
     associatedtype Output
