@@ -97,6 +97,7 @@ def test_other_tokens_do_not_let_in(node, provider, claims, words):
     producer = confluent_kafka.Producer(librdkafka(node, token) | {"error_cb": errors.append})
     wait_for(lambda: (producer.poll(0.1), errors)[1], "an error")
     assert errors[0].code() == confluent_kafka.KafkaError._AUTHENTICATION
+    assert '{"status":"invalid_token"}' in errors[0].str() and "password" not in errors[0].str()
     wait_for(lambda: words in node.tail(), f"'{words}' in the log")
     assert token not in node.output.read_text()
 

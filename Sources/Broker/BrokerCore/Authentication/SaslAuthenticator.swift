@@ -64,6 +64,14 @@ final class SaslAuthenticator {
     /// Whether SaslAuthenticate is valid now.
     var isRunning: Bool { if case .running = exchange { true } else { false } }
 
+    /// The mechanism of the exchange in progress; `nil` if there is none.
+    var currentMechanism: SaslServerMechanism? {
+        switch exchange {
+        case .running(let server, _), .checking(let server, _, _): server.mechanism
+        case .none, .refused: nil
+        }
+    }
+
     /// Starts an exchange with the named mechanism.
     ///
     /// - Throws: `AuthenticationFailure` if the mechanism is not enabled or differs from the
@@ -170,11 +178,15 @@ enum AuthenticationFailure: Error, CustomStringConvertible {
         }
     }
 
-    /// The message for the client, which does not reveal which users exist.
-    var clientMessage: String {
-        switch self {
-        case .credentials: "Authentication failed: wrong user name or password"
-        case .unknownMechanism, .otherMechanism, .otherUser: "Authentication failed: \(self)"
+    /// Returns the message for a client of `mechanism`. It reveals neither which users exist nor
+    /// why a token or ticket was rejected.
+    func clientMessage(for mechanism: SaslServerMechanism?) -> String {
+        guard case .credentials = self else { return "Authentication failed: \(self)" }
+        return switch mechanism {
+        // Kafka repeats the error of RFC 7628, which is all that a Java client reports.
+        case .oauthBearer?: #"{"status":"invalid_token"}"#
+        case .gssapi?: "Authentication failed: invalid Kerberos credentials"
+        default: "Authentication failed: wrong user name or password"
         }
     }
 }

@@ -102,7 +102,7 @@ struct SaslHandler {
         } catch {
             let response = SaslAuthenticateResponse(
                 errorCode: KafkaError.saslAuthenticationFailed.rawValue,
-                errorMessage: error.clientMessage)
+                errorMessage: error.clientMessage(for: login.currentMechanism))
             reject(login, error, isBare ? nil : response, context)
         }
     }
