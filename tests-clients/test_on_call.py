@@ -112,11 +112,11 @@ class SecuredCluster:
         wanted = NewTopic(topic, 3, replica_assignment=[[1, 2, 3], [2, 3, 1], [3, 1, 2]])
         admin.create_topics([wanted])[topic].result(30)
 
-    def doctor(self, *options):
+    def doctor(self, *options, user="admin"):
         config = self.folder / "client.properties"
         config.write_text(
             "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n"
-            f'sasl.jaas.config={SCRAM} username="admin" password="sesame";\n'
+            f'sasl.jaas.config={SCRAM} username="{user}" password="sesame";\n'
             f"ssl.truststore.type=PEM\nssl.truststore.location={self.authority.path('ca.pem')}\n")
         return Doctor(self.folder, self.nodes[0].bootstrap, "--command-config", config, *options)
 
@@ -172,6 +172,18 @@ def test_a_secured_cluster_is_quiet_until_something_fails(secured):
     for options in ([], without_metrics()):
         finding, = doctor.finds(("certificate", f"127.0.0.1:{third.internal}"), options=options)
         assert "listener INTERNAL of broker 3" in finding["cause"]
+
+
+def test_doctor_names_the_permission_that_it_needs_to_find_the_metrics(secured):
+    doctor = secured.start().doctor(user="guest")
+
+    def reasons(*options):
+        return [gap["reason"] for gap in doctor.look(*options)["notChecked"]
+                if "file-descriptors" in gap["checks"]]
+
+    assert all("grant DESCRIBE_CONFIGS" in reason for reason in wait_for(reasons, "skipped checks"))
+    assert reasons(*[part for node in secured.nodes
+                     for part in ("--metrics", f"{node.number}=127.0.0.1:{node.http}")]) == []
 
 
 def test_doctor_blames_the_broker_with_an_untrusted_certificate(secured, tmp_path):

@@ -102,6 +102,12 @@ extension NodeMetrics {
     static func listener(
         of broker: ClusterSnapshot.Broker
     ) throws(QueryError) -> BrokerAddress {
+        guard !broker.settings.isEmpty else {
+            throw .init(
+                reason: "the broker's configs, which name its HTTP listener, cannot be read; grant "
+                    + "DESCRIBE_CONFIGS on the cluster, or specify the listener with --metrics "
+                    + "\(broker.id)=HOST:PORT")
+        }
         guard let setting = broker.settings["martlet.admin.listener"] else {
             throw .init(reason: "the broker is not a Martlet node")
         }
