@@ -299,3 +299,14 @@ def test_mapping_rules_apply_only_without_sasl(new_server, old, tmp_path):
     without_sasl = create_token(port, old, tmp_path)
     assert without_sasl.returncode == 1
     assert "requires SASL; set security.protocol to SASL_SSL, sasl.mechanism to one of PLAIN" in without_sasl.stderr
+
+
+def test_a_tool_names_the_key_store_whose_key_does_not_match(old, new, tmp_path):
+    store, config = tmp_path / "mismatched.pem", tmp_path / "client.properties"
+    store.write_text((old.folder / "node.key").read_text() + (new.folder / "node.pem").read_text())
+    config.write_text(f"security.protocol=SSL\nssl.keystore.location={store}\n")
+    done = subprocess.run(
+        [BINARY, "topics", "--list", "--bootstrap-server", f"127.0.0.1:{free_port()}",
+         "--command-config", config], check=False, capture_output=True, text=True, timeout=60)
+    assert done.returncode == 1
+    assert f"ssl.keystore={store}: " in done.stderr and "does not match" in done.stderr, done.stderr

@@ -35,7 +35,8 @@ extension TLSSettings {
             identity: identity, trusted: trusted, verifiesHostName: verifiesHostName)
         let choice = try choice()
         do { return try choice.makeContext(configuration, identity: identity) } catch {
-            throw .invalidSetting(key: "ssl.keystore", value: "", reason: error.reason)
+            throw .invalidSetting(
+                key: "ssl.keystore", value: certificateChain?.label ?? "", reason: error.reason)
         }
     }
 
@@ -81,13 +82,15 @@ extension TLSSettings {
     ) throws(ClientError) -> Value? {
         guard let pem else { return nil }
         do { return try body(pem.source) } catch {
-            let value = if case .file(let path) = pem { path } else { "(hidden)" }
-            throw .invalidSetting(key: key, value: value, reason: error.description)
+            throw .invalidSetting(key: key, value: pem.label, reason: error.description)
         }
     }
 }
 
 extension TLSSettings.PEM {
+    /// Identifies the store in an error. Inline PEM is hidden, because it may contain a key.
+    fileprivate var label: String { if case .file(let path) = self { path } else { "(hidden)" } }
+
     fileprivate var source: StoreSource {
         switch self {
         case .text(let text): .text(text.text)
