@@ -132,7 +132,7 @@ def test_invalid_rotations_are_rejected(new_server, old, tmp_path):
     other.sign("node", hosts="DNS:localhost")
     for change, reason in [
         (f"{KEYSTORE}={tmp_path}/missing.pem", "missing.pem cannot be read"),
-        (f"{KEYSTORE}={old.path('node.p12')}", "the password is wrong"),
+        (f"{KEYSTORE}={old.path('node.p12')}", "it is encrypted, so set its password"),
         (f"{KEYSTORE}={other.path('stranger.store.pem')}", "DistinguishedName does not match"),
         (f"{KEYSTORE}={other.path('node.store.pem')}", "SubjectAltNames do not match"),
         (f"{TRUSTSTORE}={old.path('ca.pem')}", "cannot add a trust store"),

@@ -50,7 +50,8 @@ final class KeySelector {
             SSL_CREDENTIAL_free(credential)
             ERR_clear_error()
             throw StoreError(
-                "the private key does not match the certificate of \(identity.leaf.subject.text)")
+                "the private key does not match the certificate of \(identity.leaf.subject.text): "
+                    + "a chain must start with the key's own certificate")
         }
         return credential
     }

@@ -124,6 +124,9 @@ public struct KeyStore: Sendable {
     private static func privateKey(
         in pem: PEM, _ password: String?
     ) throws(StoreError) -> NIOSSLPrivateKey {
+        if password == nil, pem.text.contains("ENCRYPTED") {
+            throw StoreError("the private key in \(pem.name) is encrypted: set ssl.key.password")
+        }
         // BoringSSL supports fewer encryption schemes than Java.
         if let encrypted = try pem.encryptedKey() {
             return try privateKey(.encrypted(encrypted), [StorePassword(password ?? "")], pem.name)

@@ -60,6 +60,15 @@ enum StoreContents {
             let isPKCS12 = bytes.count > 1 && bytes[0] == 0x30 && bytes[1] >= 0x80
             if isPKCS12 || JavaStore.isFormat(of: bytes) {
                 do { self = .entries(try Self.entries(in: bytes, password)) } catch {
+                    if (try? X509Certificate(bytes)) != nil {
+                        throw StoreError(
+                            "\(path) is a DER certificate, not a store: convert it with openssl "
+                                + "x509 -inform der -in \(path) -out certificate.pem")
+                    }
+                    if password == nil, !(error is FormatError) {
+                        throw StoreError(
+                            "cannot open \(path): it is encrypted, so set its password")
+                    }
                     throw StoreError(error, reading: path)
                 }
             } else {

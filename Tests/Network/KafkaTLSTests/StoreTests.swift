@@ -97,6 +97,20 @@ import Testing
             try TrustStore(Self.golden("legacy.p12"), password: "sesame").certificates.count == 1)
     }
 
+    @Test func namesAMissingPassword() {
+        #expect(reason { _ = try keyStore("store.p12") }.contains("so set its password"))
+        for name in ["locked.pem", "old-lock.pem"] {
+            #expect(reason { _ = try keyStore(name) }.contains("set ssl.key.password"))
+        }
+    }
+
+    @Test func explainsHowToConvertADERCertificate() throws {
+        let path = files.path("certificate.der")
+        try Data(keyStore("store.pem").chain[0].toDERBytes()).write(to: URL(fileURLWithPath: path))
+        #expect(
+            reason { _ = try TrustStore(.file(path), password: nil) }.contains("x509 -inform der"))
+    }
+
     @Test func namesKeysThatNIOSSLCannotUse() throws {
         #expect(reason { _ = try keyStore("ed448.pem") }.contains("has the type Ed448"))
         #expect(reason { _ = try keyStore("agreement.pem") }.contains("digitalSignature"))

@@ -49,7 +49,8 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
 
     private func identify(_ subject: String, _ context: ChannelHandlerContext) throws {
         guard let name = rules.name(of: subject) else {
-            return reject("no rule in ssl.principal.mapping.rules matches \(subject)", context)
+            let shown = subject.isEmpty ? "the certificate's empty subject" : subject
+            return reject("no rule in ssl.principal.mapping.rules matches \(shown)", context)
         }
         context.fireUserInboundEventTriggered(Known(principal: Principal(user: name)))
     }
