@@ -68,6 +68,18 @@ import Testing
         #expect(error?.description.contains(message) == true, "\(error?.description ?? "")")
     }
 
+    /// Confluent's serializers omit the length only if the whole schema is `bytes`.
+    @Test(arguments: [
+        (#""bytes""#, #""abc""#, "616263"), (decimal, "253.97", "6335"),
+        (#"["null","bytes"]"#, #""abc""#, "0206616263"), (#""string""#, #""abc""#, "06616263"),
+    ])
+    func topLevelBytesHaveNoLength(_ schema: String, _ json: String, _ hex: String) throws {
+        let codec = try codec(schema)
+        let bytes = [0, 0, 0, 0, 1] + (try #require(Hex.decode(hex.utf8)))
+        #expect(String(decoding: try codec.decode(bytes), as: UTF8.self) == json)
+        #expect(try codec.encode(Array(json.utf8)) == bytes)
+    }
+
     @Test func aUnionBranchMayBeNamed() throws {
         let codec = try field(#"["int","long"]"#)
         #expect(try codec.encode(Array(#"{"f":{"long":1}}"#.utf8)).suffix(2) == [2, 2])

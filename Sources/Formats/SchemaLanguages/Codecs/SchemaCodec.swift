@@ -15,11 +15,19 @@ package struct SchemaCodec: Sendable {
     /// The schema's name for the record name strategies, if it has one.
     package let recordName: String?
     private let form: Form
+    /// Whether the schema is Avro's `bytes`, whose values Confluent's serializers write without
+    /// the length.
+    private let omitsLength: Bool
 
     package init(id: Int32, _ schema: ParsedSchema) {
         self.id = id
         language = schema.language
         recordName = schema.recordName
+        if case .avro(let avro) = schema, case .primitive(.bytes, _) = avro.root {
+            omitsLength = true
+        } else {
+            omitsLength = false
+        }
         form =
             switch schema {
             case .avro(let schema): .avro(AvroCodec(schema, namesBranches: true))
@@ -38,7 +46,9 @@ package struct SchemaCodec: Sendable {
         let value = try JSONValue(parsing: json)
         switch form {
         case .avro(let codec):
-            return MessagePrefix(schemaID: id).bytes + (try codec.encode(value, budget: budget))
+            var reader = ZigZagReader(try codec.encode(value, budget: budget))
+            if omitsLength { _ = reader.next() }
+            return MessagePrefix(schemaID: id).bytes + reader.bytes[reader.position...]
         case .json(let schema):
             try schema.check(value, budget: budget)
             return MessagePrefix(schemaID: id).bytes + json
@@ -60,7 +70,9 @@ package struct SchemaCodec: Sendable {
         guard let (prefix, count) = MessagePrefix.read(bytes, hasIndexes: isProtobuf) else {
             throw DataError("the data does not start with the magic byte and a schema ID")
         }
-        let data = Array(bytes[count...])
+        var data: [UInt8] = []
+        if omitsLength { data.append(zigZag: Int64(bytes.count - count)) }
+        data += bytes[count...]
         switch form {
         case .avro(let codec): return try codec.decode(data, budget: budget).bytes
         case .json: return data
