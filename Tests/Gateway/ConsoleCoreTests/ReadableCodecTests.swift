@@ -22,11 +22,18 @@ import Testing
     private static let fixed =
         #"{"type":"fixed","name":"F","size":4,"logicalType":"decimal","precision":9,"scale":3}"#
     private static let uuid = #"{"type":"fixed","name":"U","size":16,"logicalType":"uuid"}"#
+    private static let variable = """
+        {"type":"record","name":"io.debezium.data.VariableScaleDecimal",
+         "fields":[{"name":"scale","type":"int"},{"name":"value","type":"bytes"}]}
+        """
 
     /// The bytes follow from Avro's specification.
     @Test(arguments: [
         (decimal, "253.97", "046335"), (decimal, "-0.01", "02ff"), (decimal, "0.00", "0200"),
         (decimal, "1.28", "040080"), (decimal, "184467440737095516.16", "12010000000000000000"),
+        (variable, "253.97", "04046335"), (variable, "-0.10", "0402f6"), (variable, "0", "000200"),
+        (variable, #"{"scale":-1,"value":"c"}"#, "010263"),
+        (#"["null",\#(variable)]"#, "100", "02000264"),
         (fixed, "-0.002", "fffffffe"), (logical("int", "date"), #""1969-12-31""#, "01"),
         (logical("int", "time-millis"), #""00:00:00.001""#, "02"),
         (logical("long", "time-micros"), #""00:00:00.000001""#, "02"),
@@ -52,6 +59,7 @@ import Testing
 
     @Test(arguments: [
         (decimal, "1.234", "2 decimal places"), (fixed, "1000000", "9 digits"),
+        (variable, "1e-257", "256 decimal places"), (variable, "true", "not a valid decimal"),
         (decimal, #""c5""#, "not a valid decimal"), (decimal, "1e999999999", "30 digits"),
         (logical("int", "date"), #""2025-02-30""#, "not a valid date"),
         (logical("long", "timestamp-millis"), #""2025-02-30T00:00:00Z""#, "not a valid time"),

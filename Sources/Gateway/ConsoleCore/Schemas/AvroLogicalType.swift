@@ -6,6 +6,8 @@ import KafkaText
 enum AvroLogicalType: Equatable {
     /// `size` is that of a fixed type, and nil for bytes.
     case decimal(precision: Int?, scale: Int, size: Int?)
+    /// Debezium's record of a scale and an unscaled value, for a column without a fixed scale.
+    case variableScaleDecimal
     case date
     case time(unitsPerSecond: Int64)
     case timestamp(unitsPerSecond: Int64, isLocal: Bool)
@@ -64,6 +66,11 @@ enum AvroLogicalType: Equatable {
                 return nil
             }
             return .number(Self.text(ConnectDecimal(unscaled: bytes, scale: 0), scale))
+        case .variableScaleDecimal:
+            guard let scale = value["scale"]?.integer, 0...Self.maxDecimalBytes ~= scale,
+                let unscaled = value["value"]
+            else { return nil }
+            return Self.decimal(precision: nil, scale: scale, size: nil).readable(unscaled)
         case .uuid: return value.avroBytes.map { .string(Hex.uuid($0)) }
         case .date:
             guard let days = value.int64.flatMap(Int32.init(exactly:)) else { return nil }
@@ -99,6 +106,10 @@ enum AvroLogicalType: Equatable {
         switch self {
         case .decimal(let precision, let scale, let size):
             return .avroBytes(try Self.unscaled(value, precision, scale, size))
+        case .variableScaleDecimal:
+            let scale = min(Self.scale(of: value.string ?? value.description), Self.maxDecimalBytes)
+            let unscaled = try Self.unscaled(value, nil, scale, nil)
+            return ["scale": .integer(scale), "value": .avroBytes(unscaled)]
         case .uuid:
             guard let text = value.string, text.utf8.count == 36,
                 let bytes = Hex.decode(text.utf8.filter { $0 != UInt8(ascii: "-") }),
@@ -134,6 +145,13 @@ enum AvroLogicalType: Equatable {
             throw DataError("\(value) does not fit a type with \(units) units per second")
         }
         return .integer(count)
+    }
+
+    /// Returns the number of decimal places in `text`, including trailing zeros.
+    private static func scale(of text: String) -> Int {
+        let fraction = text.utf8.drop { $0 != UInt8(ascii: ".") }.dropFirst()
+        let written = fraction.allSatisfy(\.isDigit) ? fraction.count : 0
+        return max(written, ExactNumber(text.utf8).map { $0.digits.count - $0.exponent } ?? 0)
     }
 
     private static func unscaled(

@@ -6,14 +6,21 @@ import SchemaLanguages
 struct ReadableAvro {
     let schema: AvroSchema
 
-    /// Returns the logical type of a primitive or fixed type.
+    /// Returns the logical type of a primitive type, a fixed type or a record.
     func logicalType(_ type: AvroType) -> AvroLogicalType? {
         if case .primitive(let primitive, let attributes) = type {
             return AvroLogicalType(attributes, on: primitive.rawValue)
         }
-        guard case .named(let name) = type, let definition = schema.definitions[name],
-            case .fixed(let size) = definition.kind
-        else { return nil }
+        guard case .named(let name) = type, let definition = schema.definitions[name] else {
+            return nil
+        }
+        if name == "io.debezium.data.VariableScaleDecimal",
+            case .record(let fields, _) = definition.kind, fields.count == 2,
+            fields.map({ "\($0.type.name) \($0.name)" }) == ["int scale", "bytes value"]
+        {
+            return .variableScaleDecimal
+        }
+        guard case .fixed(let size) = definition.kind else { return nil }
         return AvroLogicalType(definition.properties, on: "fixed", size: size)
     }
 
@@ -58,9 +65,13 @@ struct ReadableAvro {
         guard depth <= 2 * SchemaLimits.depth else {
             throw DataError("the value is nested deeper than \(2 * SchemaLimits.depth) types")
         }
-        if let logical = logicalType(type) {
+        // A variable-scale decimal that is out of range is shown, and accepted, as its record.
+        if let logical = logicalType(type), logical != .variableScaleDecimal || value.object == nil
+        {
             try budget.spend(16)
-            return try checked(try logical.underlying(value), type, budget)
+            let converted = try logical.underlying(value)
+            return logical == .variableScaleDecimal
+                ? converted : try checked(converted, type, budget)
         }
         switch (type, value) {
         case (.array(let items, _), .array(let elements)):

@@ -73,6 +73,7 @@ struct SchemaExample {
         switch type {
         case .decimal(_, let scale, _):
             return .number(scale == 0 ? "0" : "0." + String(repeating: "0", count: scale))
+        case .variableScaleDecimal: return .integer(0)
         case .uuid: return .string(Self.uuid)
         case .date: return .string(String(time.prefix(10)))
         case .time: return .string(String(time.dropFirst(11).dropLast()))
