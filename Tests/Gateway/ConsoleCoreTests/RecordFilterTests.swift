@@ -84,6 +84,8 @@ import Testing
         (".items[-3].n>0", false), (".items.n=2", true), (".items[*].n=2", true),
         (".grid[1][0]=3", true), (".name[0]=dodo", false), (".at>2025-03-31T14:30:00Z", true),
         (".at<2025-04-01", true), (".at>2025-03-31T16:00:00+01:00", false),
+        (".at=2025-03-31T15:30:00.25+01:00", true), (".at!=2025-03-31T14:30:00.25Z", false),
+        (".at=2025-03-31T14:30:00Z", false), (".name!=2025-03-31T14:30:00Z", true),
         (".price > 1 .name:DOD", true), (".price > 1 .name:x", false),
     ])
     func comparesFields(_ filter: String, _ isMatch: Bool) throws {

@@ -78,11 +78,14 @@ struct FilterTerm: Sendable, Equatable {
         return compare(bytes, isNumber: isNumber)
     }
 
-    /// Only JSON numbers are equal by value, so that the string `007` does not equal `7`.
+    /// Only JSON numbers and times are equal by value, so the string `007` does not equal `7`.
     private func compare(_ bytes: [UInt8], isNumber: Bool) -> Bool {
         if relation == .equals || relation == .differs {
+            // An operand without a time of day, such as `2024-1`, may be an identifier.
+            let isTime = path != nil && instant != nil && operand.contains(UInt8(ascii: ":"))
             let isSame =
                 bytes == operand || isNumber && number != nil && ExactNumber(bytes) == number
+                || isTime && order(of: bytes) == 0
             return isSame == (relation == .equals)
         }
         guard let order = order(of: bytes) else { return false }
