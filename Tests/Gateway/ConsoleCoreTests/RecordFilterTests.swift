@@ -97,6 +97,14 @@ import Testing
         #expect(try RecordFilter(filter).matches(Array(json.utf8)) == isMatch)
     }
 
+    @Test(arguments: [
+        ("MÜLLER", "Herr Müller", true), ("москва", "МОСКВА", true), ("東京", "東京都", true),
+        ("müller", "Muller", false), ("müller", "Möller", false),
+    ])
+    func caseIsIgnoredOutsideASCII(_ filter: String, _ text: String, _ isMatch: Bool) throws {
+        #expect(try RecordFilter(filter).matches(Array(text.utf8)) == isMatch)
+    }
+
     @Test func matchesAtStartAndEnd() throws {
         func finds(_ text: String) throws -> Bool {
             try RecordFilter(text).matches(Array("The Dodo".utf8))

@@ -11,7 +11,7 @@ import KafkaText
 ///     .items[0].price >= 9.5  a comparison, and an array index
 ///     "two words"             quotes keep whitespace together
 ///
-/// `:` matches a substring, ignoring ASCII case. The other operators compare the whole value.
+/// `:` matches a substring, ignoring case. The other operators compare the whole value.
 package struct RecordFilter: Sendable {
     /// The maximum number of terms in a filter.
     package static let maxTerms = 20
