@@ -133,6 +133,20 @@ import Testing
         try registry.expect("POST /subjects/s", a, #"…"id":1"#)
     }
 
+    @Test func theNotationOfAnAvroDefaultIsIgnored() throws {
+        func body(_ value: String, doc: String = "1.0") -> String {
+            let field = #"{"name":"f","type":"double","doc":"\"\#(doc)","default":\#(value)}"#
+            return schemaBody(#"{"type":"record","name":"R","fields":[\#(field)]}"#)
+        }
+        var registry = TestRegistry()
+        try registry.expect("POST /subjects/s/versions", body("0.0001"), #"…"id":1"#)
+        try registry.expect("POST /subjects/s", body("1.0E-4"), #"…"id":1"#)
+        try registry.expect("POST /subjects/s/versions", body("1.0E-4"), #"…"id":1"#)
+        for other in [body("1.0E-3"), body("0"), body("0.0001", doc: "1.00")] {
+            try registry.expect("POST /subjects/s", other, "…40403", status: 404)
+        }
+    }
+
     @Test func contextsHaveTheirOwnIDs() throws {
         var registry = TestRegistry()
         try registry.call("POST /subjects/s/versions", one)

@@ -71,6 +71,13 @@ extension RegistryState {
             $0.content.text.hasSameBytes(as: content.text)
                 && $0.content.references == content.references
         }
+        // Avro's Java library rewrites a default such as 0.0001 as 1.0E-4.
+        if same.isEmpty, content.language == .avro {
+            same = versions.filter {
+                $0.content.references == content.references
+                    && $0.content.text.isSameJSONExceptForNotation(as: content.text)
+            }
+        }
         // The client may have inlined the schemas that an Avro version references.
         if same.isEmpty, content.language == .avro, content.references.isEmpty {
             same = versions.filter { version in
@@ -117,5 +124,33 @@ extension RegistryState {
         }
         let isThere = (subjects[subject] ?? []).contains { includesDeleted || !$0.isDeleted }
         throw isThere ? .schemaNotFound() : .subjectNotFound(subject)
+    }
+}
+
+extension String {
+    /// Returns whether two JSON texts differ at most in the notation of floating-point numbers.
+    fileprivate func isSameJSONExceptForNotation(as other: String) -> Bool {
+        func number(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+            text.prefix { "0123456789+-.eE".utf8.contains($0) }
+        }
+        func bits(_ number: ArraySlice<UInt8>) -> UInt64? {
+            guard number.contains(where: { ".eE".utf8.contains($0) }) else { return nil }
+            return Double(String(decoding: number, as: UTF8.self))?.bitPattern
+        }
+        var (own, others) = (ArraySlice(utf8), ArraySlice(other.utf8))
+        var (isInString, isEscaped) = (false, false)
+        while let byte = own.first {
+            if !isInString, "-0123456789".utf8.contains(byte) {
+                let (left, right) = (number(own), number(others))
+                guard left.elementsEqual(right) || bits(left) != nil && bits(left) == bits(right)
+                else { return false }
+                (own, others) = (own[left.endIndex...], others[right.endIndex...])
+                continue
+            }
+            guard own.popFirst() == others.popFirst() else { return false }
+            if byte == UInt8(ascii: "\""), !isEscaped { isInString.toggle() }
+            isEscaped = !isEscaped && byte == UInt8(ascii: "\\")
+        }
+        return others.isEmpty
     }
 }
