@@ -49,18 +49,20 @@ public struct Windows: Sendable {
 
     /// The validation error for the durations; `nil` if they are valid.
     @inlinable var problem: String? {
-        let isSound =
-            switch kind {
-            case .hopping(let size, let advance): size > 0 && advance > 0 && advance <= size
-            case .sliding(let difference): difference > 0
-            case .sessions(let gap): gap >= 0
-            }
-        guard isSound, grace >= 0 else {
-            return
-                "a window's size must be at least 1 ms, its advance must not exceed its size, "
-                + "and its gap and grace period must not be negative"
+        switch kind {
+        case .hopping(let size, _) where size < 1:
+            "a window's size is \(size) ms, but must be at least 1 ms"
+        case .hopping(let size, let advance) where advance < 1 || advance > size:
+            "a hopping window's advance (every:) is \(advance) ms, but must be between 1 ms and "
+                + "its size of \(size) ms"
+        case .sliding(let difference) where difference < 1:
+            "a sliding window's time difference is \(difference) ms, but must be at least 1 ms; "
+                + "to group records with equal timestamps, use .sessions(gap: .zero)"
+        case .sessions(let gap) where gap < 0:
+            "a session window's gap is \(gap) ms, but must not be negative"
+        default:
+            grace < 0 ? "a window's grace period is \(grace) ms, but must not be negative" : nil
         }
-        return nil
     }
 
     /// How long window state is retained, in ms of event time.
