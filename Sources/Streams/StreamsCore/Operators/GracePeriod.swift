@@ -29,10 +29,17 @@ extension Stream where Key: Hashable {
     /// Adds the step that buffers records for a join with a table that retains `history` ms.
     @inlinable func delayed(_ name: String, by grace: Duration, history: Int64?) -> Stream {
         let (stream, grace, store) = (together, grace.milliseconds, "\(name)-Buffer")
-        if grace < 0 || grace > history ?? -1 {
+        let subject = "the join \(name) has a grace period of \(grace) ms"
+        if grace < 0 {
+            flow.report("\(subject), but it must not be negative")
+        } else if let history, history < grace {
             flow.report(
-                "\(name) has a grace period of \(grace) ms: it must not be negative, and the "
-                    + "table needs a history: of at least that length")
+                "\(subject), but its table's history is \(history) ms: shorten the grace period "
+                    + "or lengthen the history")
+        } else if history == nil {
+            flow.report(
+                "\(subject), but its table is not versioned: create the table with a history: "
+                    + "of at least that length")
         }
         guard let values = stream.value else {
             flow.report("\(name) stores values that have no format: call values(as:) before it")
