@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.Properties;
 import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
@@ -81,7 +82,10 @@ public class StreamsJobs {
                 return null;
             });
             streams.start();
-            done.await();
+            if (!done.await(60, TimeUnit.SECONDS)) {
+                System.err.println(job + " did not process " + records + " records in 60 s; state " + streams.state());
+                Runtime.getRuntime().halt(1);
+            }
         }
         System.out.println("result " + (System.nanoTime() - startTime) / 1e9 + " " + (cpuNanoseconds() - startCpu) / 1e9);
     }

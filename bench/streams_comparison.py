@@ -4,7 +4,8 @@
 
 Both libraries run as applications against the same node, by turns, with their default settings and
 with state on disk. Each job has one JVM, whose first run is a warm-up. Without the class path, only
-the async step is measured. It needs the release builds of `martlet` and `streams-load`.
+the async step is measured. It needs the release builds of `martlet` and `streams-load`, whose paths
+the variables MARTLET and STREAMS_LOAD override. A job that fails is reported, and the others still run.
 """
 
 import argparse
@@ -18,6 +19,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import traceback
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
@@ -29,8 +31,10 @@ from topics import create  # noqa: E402
 
 PROGRAM = os.environ.get("STREAMS_LOAD", ROOT / ".build/release/streams-load")
 PARTITIONS = 6
-# A job starts no further round after this many seconds.
-JOB_SECONDS = 45
+# A job starts another round only if that is expected to end within this time, warm-up included.
+JOB_SECONDS = 40
+# The limit for one run, which StreamsJobs.java applies too.
+RUN_SECONDS = 60
 OUTPUT_NUMBERS = itertools.count()
 
 
@@ -77,9 +81,13 @@ def run(job: Job, bootstrap: str, folder: pathlib.Path, java: subprocess.Popen[s
     if java:
         assert java.stdin and java.stdout
         print(*words, file=java.stdin, flush=True)
-        line = next(line for line in java.stdout if line.startswith("result "))
+        while not (line := java.stdout.readline()).startswith("result "):
+            assert line, "the JVM exited without a result"
+            print(line, end="", file=sys.stderr)
     else:
-        line = subprocess.run([PROGRAM, *words], check=True, capture_output=True, text=True, timeout=120).stdout
+        ended = subprocess.run([PROGRAM, *words], check=False, capture_output=True, text=True, timeout=RUN_SECONDS)
+        assert ended.returncode == 0, f"streams-load exited with {ended.returncode}:\n{ended.stdout}{ended.stderr}"
+        line = ended.stdout
     seconds, cpu_seconds = map(float, line.split()[-2:])
     consumer = reader(bootstrap)
     ends = [consumer.get_watermark_offsets(TopicPartition(output, one), 30)[1] for one in range(PARTITIONS)]
@@ -94,9 +102,13 @@ def compare(job: Job, bootstrap: str, folder: pathlib.Path, class_path: str, rou
     theirs: list[Run] = []
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as java:
         run(job, bootstrap, folder, java)
-        while not ours or (len(ours) < rounds and time.monotonic() < deadline):
+        for _ in range(rounds):
+            start = time.monotonic()
             ours.append(run(job, bootstrap, folder))
             theirs.append(run(job, bootstrap, folder, java))
+            round_seconds = time.monotonic() - start
+            if time.monotonic() + round_seconds > deadline:
+                break
     assert all(one.results == job.results for one in ours), f"{job}: {ours}"
     # The record cache of Kafka Streams merges updates of aggregates.
     is_cached = job.name in ("count", "windows")
@@ -122,29 +134,37 @@ def check_key_order(bootstrap: str, topic: str, count: int) -> None:
     consumer.close()
 
 
-def measure(bootstrap: str, folder: pathlib.Path, options: argparse.Namespace) -> None:
+def measure(bootstrap: str, folder: pathlib.Path, options: argparse.Namespace) -> list[str]:
+    """Prints the figures, and returns the names of the comparisons that failed."""
+    failed = []
     count, now = options.records, int(time.time() * 1000)
-    keys = range(min(100_000, count // 10))
+    keys = range(min(100_000, count // 5))
     chance = random.Random(1)
     fill(bootstrap, "in", chance.choices(keys, k=count), now)
     if class_path := os.environ.get("KAFKA_STREAMS_CLASSPATH"):
         fill(bootstrap, "long", chance.choices(keys, k=3 * count), now)
         fill(bootstrap, "table", list(keys), now - 60_000)
-        subprocess.run(["javac", "-cp", class_path, "-d", folder, ROOT / "bench/StreamsJobs.java"], check=True)
+        subprocess.run(["javac", "-proc:none", "-cp", class_path, "-d", folder, ROOT / "bench/StreamsJobs.java"],
+                       check=True)
         print("| job | CPU per record | Java's | ratio | records/s | Java's | Java's share of results | rounds |")
         print("|---|--:|--:|--:|--:|--:|--:|--:|")
         for job in [Job("filter", "long", 3 * count, 3 * count // 2), Job("count", "in", count, count),
                     Job("windows", "in", count, count), Job("join", "in", count + len(keys), count)]:
-            compare(job, bootstrap, folder, class_path, options.rounds)
+            try:
+                compare(job, bootstrap, folder, class_path, options.rounds)
+            except (AssertionError, OSError, subprocess.SubprocessError):
+                traceback.print_exc()
+                failed.append(job.name)
     calls = run(Job("calls", "in", count, count), bootstrap, folder)
     check_key_order(bootstrap, calls.output, count)
     print(f"async step, 10 ms, concurrency 1,000, exactly-once, in key order: {count / calls.seconds:,.0f} records/s, "
           f"{calls.cpu_seconds / count * 1e6:.1f} µs of CPU per record")
+    return failed
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("--records", type=int, default=1_000_000, help="for each job; tripled for the filter")
+    parser.add_argument("--records", type=int, default=500_000, help="for each job; tripled for the filter")
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="streams-comparison-") as name:
@@ -153,9 +173,11 @@ def main() -> None:
                         group_streams_initial_rebalance_delay_ms=0)
         server.start()
         try:
-            measure(server.bootstrap, folder, options)
+            failed = measure(server.bootstrap, folder, options)
         finally:
             server.stop()
+    if failed:
+        sys.exit(f"these comparisons failed: {', '.join(failed)}")
 
 
 if __name__ == "__main__":

@@ -50,9 +50,18 @@ struct EndToEnd {
         }
         let watching = Task {
             defer { application.stop() }
-            try await wait(for: 1, application, interval: .milliseconds(1))
-            let start = (time: ContinuousClock.now, cpu: clock())
-            try await wait(for: records, application, interval: .milliseconds(20))
+            // Tasks count records only after a round, so the measurement starts at the last check
+            // that found none. Otherwise it would omit the first rounds.
+            var start = (time: ContinuousClock.now, cpu: clock())
+            while true {
+                let sample = (time: ContinuousClock.now, cpu: clock())
+                guard processed(by: application) == 0 else { break }
+                start = sample
+                try await Task.sleep(for: .milliseconds(1))
+            }
+            while processed(by: application) < records {
+                try await Task.sleep(for: .milliseconds(20))
+            }
             return start
         }
         try await application.run()
@@ -61,11 +70,7 @@ struct EndToEnd {
         print((.now - start.time) / .seconds(1), cpu)
     }
 
-    private func wait(for count: Int, _ application: StreamsApplication, interval: Duration)
-        async throws
-    {
-        while application.status.reduce(0, { $0 + $1.processed }) < count {
-            try await Task.sleep(for: interval)
-        }
+    private func processed(by application: StreamsApplication) -> Int {
+        application.status.reduce(0) { $0 + $1.processed }
     }
 }
