@@ -99,6 +99,13 @@ extension Stream {
 }
 
 extension TaskContext {
+    private func partitionCount(of topic: String) -> Int? {
+        if let last = lastPartitionCount, last.topic == topic { return last.count }
+        let count = partitionCounts[topic]
+        lastPartitionCount = (topic, count)
+        return count
+    }
+
     /// Returns the partition of a key without its last `suffix` bytes. If the topic's partition
     /// count is unknown, the result is negative, for `ProducerRecord.resolvePartition`.
     @usableFromInline func partition(
@@ -109,7 +116,7 @@ extension TaskContext {
         func remainder(_ count: Int) -> Int32 {
             Partitioning.murmur2.partition(of: base, count: count) ?? 0
         }
-        if let count = partitionCounts[topic] { return remainder(count) }
+        if let count = partitionCount(of: topic) { return remainder(count) }
         // The hash has 31 bits, so it equals this remainder, unless it is the odd number `max`.
         let hash = remainder(Int(Int32.max))
         return hash == 0 && remainder(2) == 1 ? ~Int32.max : ~hash
@@ -119,7 +126,7 @@ extension TaskContext {
     @usableFromInline func partition(
         in topic: String, _ choose: (Int32) throws -> Int32?
     ) throws -> Int32? {
-        guard let count = partitionCounts[topic] else {
+        guard let count = partitionCount(of: topic) else {
             throw PartitionerError(description: "the partition count of topic \(topic) is unknown")
         }
         guard let partition = try choose(Int32(count)) else { return nil }

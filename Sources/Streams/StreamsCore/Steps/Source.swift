@@ -22,7 +22,8 @@ import KafkaWire
         var origin = RecordOrigin()
         let (readKey, readValue, time) = (topic.key.read, topic.value.read, topic.time)
         let context = next.context
-        origin.source = RecordOrigin.Source(topic: topic.name, partition: context.partition)
+        let source = RecordOrigin.Source(topic: topic.name, partition: context.partition)
+        origin.source = source
         return SourceInput(
             load: { record in
                 message.key = try record.withKey(readKey)
@@ -39,7 +40,12 @@ import KafkaWire
                 return message.timestamp
             },
             send: {
-                context.origin = origin
+                // Assign only the fields that change, which avoids reference counting.
+                context.origin.offset = origin.offset
+                if context.origin.source !== source { context.origin.source = source }
+                if !origin.headers.isEmpty || !context.origin.headers.isEmpty {
+                    context.origin.headers = origin.headers
+                }
                 try next.send(message)
             })
     }

@@ -19,6 +19,8 @@ final class PartitionQueue {
     private(set) var count = 0
     /// The largest event time processed.
     private(set) var time = Int64.min
+    /// Whether the current `StreamTask.process` call found that no record remains to be fetched.
+    var isKnownComplete = false
     private var isSending = false
     private var nextOffset: Offset?
     private var leaderEpoch = LeaderEpoch.none

@@ -207,13 +207,17 @@ public final class StreamTask {
     /// Processes up to `limit` records.
     ///
     /// - Parameter isComplete: returns whether a partition with an empty queue has no more records
-    ///   to fetch. If it has, the task waits for them, since they may be older.
+    ///   to fetch. If it has, the task waits for them, since they may be older. A result of
+    ///   `true` holds for the rest of the call.
     /// - Returns: the number of records processed.
     /// - Throws: `TaskFailure`. The record's partial effects remain and must not be committed.
     public func process(
         upTo limit: Int, isComplete: (TopicPartition) -> Bool = { _ in true }
     ) throws -> Int {
-        for queue in queues { try queue.retry() }
+        for queue in queues {
+            queue.isKnownComplete = false
+            try queue.retry()
+        }
         try context.emitAsyncResults()
         var count = 0
         while count < limit, context.acceptsInput, let queue = next(isComplete) {
@@ -236,8 +240,10 @@ public final class StreamTask {
         var firstTime = Int64.max
         for queue in queues {
             guard let time = queue.headTime else {
-                if queue.obstacle == nil, isComplete(queue.partition) { continue }
-                return nil
+                if queue.isKnownComplete { continue }
+                guard queue.obstacle == nil, isComplete(queue.partition) else { return nil }
+                queue.isKnownComplete = true
+                continue
             }
             if first == nil || time < firstTime { (first, firstTime) = (queue, time) }
         }

@@ -57,7 +57,10 @@ public enum SkipCause: String, Sendable, CaseIterable {
     var limits = ResultLimits()
     var faults: any FaultRule = FaultDecision.stop
     /// The partition counts of the topics for which a sink chooses partitions.
-    var partitionCounts: [String: Int] = [:]
+    var partitionCounts: [String: Int] = [:] { didSet { lastPartitionCount = nil } }
+    /// The entry of `partitionCounts` that was looked up last, which saves hashing a topic name for
+    /// each record.
+    var lastPartitionCount: (topic: String, count: Int?)?
 
     @usableFromInline let globals: GlobalStates
     /// The persistent storage; `nil` if all stores are entirely in memory.
