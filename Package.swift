@@ -198,6 +198,7 @@ let swiftTargets: [Target] = [
             "ClusterController", "ConnectCore", "ConsoleCore", "Coordinators", "KafkaConfig",
             "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire",
             "LogStorage", "MetadataQuorum", "RESTCore", "Replication", "SchemaLanguages",
+            "StreamsCore",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(

@@ -25,7 +25,7 @@ public struct FuzzTarget: Sendable {
             + followerTargets
             + quorumTargets + quorumMemberTargets + peerTargets + coordinatorTargets + textTargets
             + securityTargets + clientTargets + metricsTargets + connectTargets
-            + certificateTargets + restTargets + schemaTargets + amqpTargets
+            + certificateTargets + restTargets + schemaTargets + amqpTargets + streamsTargets
     #endif
 
     /// Returns the target with this name, if any.

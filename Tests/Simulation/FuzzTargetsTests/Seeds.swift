@@ -15,6 +15,7 @@ enum Seeds {
         try all.merge(records()) { $0 + $1 }
         try all.merge(coordinators()) { $0 + $1 }
         all.merge(texts.mapValues { $0.map { Array($0.utf8) } }) { $0 + $1 }
+        all.merge(streams) { $0 + $1 }
         all["sasl"] = saslSeeds
         all["sasl-server"] = saslServerSeeds
         all["jaas"] = [
