@@ -117,10 +117,37 @@ struct Startup: Sendable {
         switch await admin.describeGroups([topology.name])[topology.name] {
         case .success(let group)? where group.protocolType == "stream": break
         case .failure(let error)? where error.kafkaError != .groupIDNotFound: throw error
-        default: return
+        default: return try await checkStreamsGroup(of: topology, missing, unused, admin)
         }
         guard missing.isEmpty else { throw topology.takeOverError(missing, unused: unused) }
         log.warning("this topology does not read these internal topics of Kafka Streams: \(unused)")
+    }
+
+    /// Checks the stores without a changelog against the topology that a streams group ran last.
+    ///
+    /// The group does not show which library ran it, and a program may replace a store on purpose.
+    /// Only a store name that Kafka Streams generated identifies a take-over.
+    private func checkStreamsGroup(
+        of topology: Topology, _ missing: [String], _ unused: [String], _ admin: Admin
+    ) async throws {
+        guard !missing.isEmpty, !unused.isEmpty else { return }
+        let previous: [String]
+        do {
+            let group = try await describeGroup(admin)
+            previous = group?.subtopologies.flatMap(\.changelogTopics) ?? []
+        } catch let error as ClientError where error.kafkaError == .groupIDNotFound { return }
+        let dropped = unused.filter { previous.contains($0) }
+        guard !dropped.isEmpty else { return }
+        let hasJavaName = dropped.contains { topic in
+            let store = topic.dropFirst(topology.name.count)
+            return store.hasPrefix("-KSTREAM-") || store.firstRange(of: "-STATE-STORE-0") != nil
+        }
+        if hasJavaName { throw topology.takeOverError(missing, unused: dropped) }
+        log.warning(
+            """
+            the stores \(missing) start empty, and the group's changelogs \(dropped) are no longer \
+            used; to continue with a store of Kafka Streams, name it in javaStores
+            """)
     }
 
     /// Sets the group's standby count, since the coordinator's default is zero.

@@ -50,6 +50,28 @@ import Testing
         await admin.close()
     }
 
+    @Test func rejectsAnEmptyStoreInPlaceOfAGeneratedOneOfAStreamsGroup() async throws {
+        let node = try #require(Martlet.current)
+        try await node.create("generated-in", "generated-out")
+        func counting(in store: String) throws -> StreamsApplication {
+            let topology = try Topology("generated") { flow in
+                flow.stream(Topic("generated-in", key: .utf8, value: .utf8)).count(store)
+                    .to(Topic("generated-out", key: .utf8, value: .int64))
+            }
+            return try StreamsApplication(topology, bootstrap: node.bootstrap, logger: log.logger)
+        }
+        let first = try counting(in: "KSTREAM-AGGREGATE-STATE-STORE-0000000001")
+        let work = Task { try await first.run() }
+        try await node.write([ProducerRecord(topic: "generated-in", key: "k", value: "v")])
+        _ = try await node.read("generated-out", count: 1)
+        first.stop()
+        try await work.value
+
+        let second = try counting(in: "s")
+        let error = await #expect(throws: TopologyError.self) { try await second.run() }
+        #expect(error?.problems.first?.hasPrefix("cannot take over the store s from") == true)
+    }
+
     @Test(.enabled(if: classPath != nil, "needs KAFKA_STREAMS_CLASSPATH"))
     func continuesRunningJavaApplications() async throws {
         let node = try #require(Martlet.current)
