@@ -132,6 +132,8 @@ extension NodeMetrics {
     /// Returns whether these metrics belong to the broker, and not to another node on the same
     /// machine.
     private func isOf(_ broker: ClusterSnapshot.Broker) -> Bool {
+        // Without the configs, the broker's other listeners are unknown.
+        guard !broker.settings.isEmpty else { return brokerID == broker.id }
         let known = [
             broker.address, broker.settings["listeners"], broker.settings["advertised.listeners"],
         ]
