@@ -99,6 +99,6 @@ public class Serializers {
 
     private static void tell(Throwable refusal) {
         while (refusal.getCause() != null) refusal = refusal.getCause();
-        System.out.println("refused: " + refusal.getMessage());
+        System.out.println("refused: " + refusal.getMessage().replace('\n', ' '));
     }
 }
