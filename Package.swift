@@ -154,7 +154,7 @@ let swiftTargets: [Target] = [
             "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork", "KafkaConfig", "KafkaSecurity",
             "KafkaTLS", "KafkaText", "Logging", "MartletConnect", "NIOSSL", "PostgresWire",
         ]),
-    core("Connectors/PostgresWire", ["Crypto", "KafkaSecurity", "KafkaText"]),
+    core("Connectors/PostgresWire", ["Crypto", "KafkaSASL", "KafkaSecurity", "KafkaText"]),
     shell(
         "Connectors/S3Connector",
         ["Crypto", "KafkaRecords", "KafkaText", "MartletConnect", "Parquet", "SchemaLanguages"]),
@@ -397,7 +397,7 @@ let testTargets: [Target] = [
             "ConnectCore", "KafkaText", "Logging", "MartletConnect", "PostgresConnector",
             "PostgresWire",
         ]),
-    tests("Connectors/PostgresWire", ["KafkaSecurity", "PostgresWire"]),
+    tests("Connectors/PostgresWire", ["KafkaSASL", "KafkaSecurity", "PostgresWire"]),
     tests("Connectors/S3Connector", ["MartletConnect", "Parquet", "S3Connector"]),
     tests("Gateway/ConsoleCore", ["ConsoleCore", "KafkaText", "SchemaLanguages"]),
     tests(

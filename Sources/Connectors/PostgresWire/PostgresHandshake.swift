@@ -1,4 +1,5 @@
-public import KafkaSecurity
+public import KafkaSASL
+import KafkaSecurity
 
 /// The startup and authentication state machine. It takes the server's messages and returns the
 /// responses to send.

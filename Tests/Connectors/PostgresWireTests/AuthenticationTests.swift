@@ -1,3 +1,4 @@
+import KafkaSASL
 import KafkaSecurity
 import Testing
 
