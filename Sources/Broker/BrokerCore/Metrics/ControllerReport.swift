@@ -87,7 +87,8 @@ struct ControllerCounts: Sendable {
         }
         if now.isr.contains(where: { !was.isr.contains($0) }) {
             isrExpansions += 1
-            events.append(.isrExpanded(name, from: was.isr, to: now.isr))
+            // An empty ISR is refilled by an election, for every partition of a restarted cluster.
+            if !was.isr.isEmpty { events.append(.isrExpanded(name, from: was.isr, to: now.isr)) }
         }
         return events
     }
