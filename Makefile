@@ -40,8 +40,9 @@ UNIT_TESTS := $(if $(TARGET),$(DEBUG)/debug,.build/release)/martletPackageTests.
 # The examples that client tests run.
 PROGRAMS := exactly-once-copy record-pipe word-count order-totals order-quotes
 
-SWIFT_SOURCES = $(shell git ls-files 'Package.swift' 'Sources/*.swift' 'Tests/*.swift' \
-    'Examples/*.swift' 'bench/*.swift' | grep -v /Generated/)
+# Passes the hand-written Swift files to a command. Their names exceed the size of one shell command.
+WITH_SWIFT_SOURCES := git ls-files 'Package.swift' 'Sources/*.swift' 'Tests/*.swift' \
+    'Examples/*.swift' 'bench/*.swift' | grep -v /Generated/ | xargs
 MINUTES ?= 3
 # `simulate-seeds` runs so many times as many.
 TIMES ?= 1
@@ -156,13 +157,13 @@ verify: lint-swift
 
 ## format: rewrite the sources as `swift format` wants them
 format:
-	swift format --in-place --parallel $(SWIFT_SOURCES)
+	$(WITH_SWIFT_SOURCES) swift format --in-place --parallel
 
 ## lint: `swift format` for Swift; linters and type checkers for Python, shell and JavaScript
 lint: lint-swift lint-scripts
 
 lint-swift:
-	@swift format lint --strict --parallel $(SWIFT_SOURCES)
+	@$(WITH_SWIFT_SOURCES) swift format lint --strict --parallel
 
 lint-scripts: clients
 	scripts/lint
