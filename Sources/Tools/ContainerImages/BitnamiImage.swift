@@ -63,10 +63,13 @@ struct BitnamiImage {
         return configs
     }
 
+    /// Whether formatting stores SCRAM credentials, which no JAAS or config file overrides.
+    var usesSCRAM: Bool { mechanisms.contains { $0.hasPrefix("SCRAM") } }
+
     /// Returns a warning if a user of a SASL listener has the image's well-known default password.
     func warnings() throws(Failure) -> [String] {
         let secured = listeners.filter { $0.securityProtocol.hasPrefix("SASL") }.map(\.name)
-        guard !secured.isEmpty, !hasJAASFile else { return [] }
+        guard !secured.isEmpty, !hasJAASFile || usesSCRAM else { return [] }
         var users = [("KAFKA_CLIENT_PASSWORDS", try clients())]
         if secured.contains(interBrokerListener) {
             users.append(("KAFKA_INTER_BROKER_PASSWORD", [try credentials("INTER_BROKER")]))

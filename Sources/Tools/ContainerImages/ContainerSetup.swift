@@ -92,7 +92,9 @@ package struct ContainerSetup {
         let bitnami = variables.isBitnami ? try BitnamiImage(container, given: merged) : nil
         self.bitnami = bitnami
         var derived = given.isEmpty ? [:] : try bitnami?.configs() ?? [:]
-        if !given.isEmpty { warnings += try bitnami?.warnings() ?? [] }
+        if let bitnami, !given.isEmpty || (formatsByDefault && bitnami.usesSCRAM) {
+            warnings += try bitnami.warnings()
+        }
         if merged["listeners"] == nil, let advertised = values["advertised.listeners"] {
             derived["listeners"] = ApacheImage.listeners(advertised: advertised)
         }
@@ -118,7 +120,9 @@ package struct ContainerSetup {
         let text = PropertiesFile.write(Self.entries(try bitnami.clientConfigs()))
         var warnings: [String] = []
         for path in BitnamiImage.clientFiles where container.firstExisting([path]) == nil {
-            do throws(Failure) { try TextFile.write(container.root + path, text) } catch {
+            do throws(Failure) {
+                try TextFile.write(container.root + path, text, isSecret: true)
+            } catch {
                 warnings.append(error.message)
             }
         }

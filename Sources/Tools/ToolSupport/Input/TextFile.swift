@@ -53,9 +53,16 @@ package enum TextFile {
     package static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 
     /// Creates or atomically replaces a file, through a temporary file with the suffix `.new`.
-    package static func write(_ path: String, _ text: String) throws(Failure) {
+    ///
+    /// - Parameter isSecret: whether only the owner may read the file.
+    package static func write(
+        _ path: String, _ text: String, isSecret: Bool = false
+    ) throws(Failure) {
         let fresh = path + ".new"
-        guard let file = fopen(fresh, "w") else { throw unwritable(path) }
+        unlink(fresh)
+        let flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC
+        let descriptor = open(fresh, flags, isSecret ? 0o600 : 0o666)
+        guard descriptor >= 0, let file = fdopen(descriptor, "w") else { throw unwritable(path) }
         let bytes = Array(text.utf8)
         let isWritten = fwrite(bytes, 1, bytes.count, file) == bytes.count
         guard fclose(file) == 0, isWritten, rename(fresh, path) == 0 else {

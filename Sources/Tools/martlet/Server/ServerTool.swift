@@ -55,7 +55,7 @@ enum ServerTool: Tool {
         let container = try container(options, config: files.first)
         if let container, let path = options.value("--configure-only") {
             for warning in container.warnings { console.error(warning) }
-            try TextFile.write(path, PropertiesFile.write(container.entries))
+            try TextFile.write(path, PropertiesFile.write(container.entries), isSecret: true)
             return 0
         }
         return try ServerLauncher.run(
