@@ -164,6 +164,16 @@ import Testing
         #expect(try codec(type).example(now: 0).bytes.count < SchemaExample.maxValues * 20)
     }
 
+    @Test func exampleDoesNotRepeatALargeConstant() throws {
+        let constant = String(repeating: "x", count: 400_000)
+        let properties = (0..<100).map { ##""p\##($0)":{"$ref":"#/definitions/a"}"## }
+        let schema = """
+            {"definitions":{"a":{"const":"\(constant)"}},
+            "properties":{\(properties.joined(separator: ","))}}
+            """
+        #expect(try codec(schema, .json).example(now: 0).bytes.count < 2 * constant.utf8.count)
+    }
+
     @Test func anyProtobufMessageCanBeEncoded() throws {
         let text = #"syntax = "proto3"; message A { int32 a = 1; } message B { int32 b = 1; }"#
         let codec = try codec(text, .protobuf)

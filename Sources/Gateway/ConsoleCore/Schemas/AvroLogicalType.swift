@@ -42,6 +42,8 @@ enum AvroLogicalType: Equatable {
         guard let name = (attributes["logicalType"] ?? attributes["connect.name"])?.string else {
             return nil
         }
+        // This runs for every value, and no known name is longer.
+        guard name.utf8.count <= 64 else { return nil }
         switch (name, type) {
         case ("decimal", "bytes"), ("decimal", "fixed"):
             let scale = attributes["scale"]?.integer ?? 0

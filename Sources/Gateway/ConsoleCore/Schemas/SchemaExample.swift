@@ -15,6 +15,9 @@ struct SchemaExample {
 
     init(now: ISOInstant) { self.now = now }
 
+    /// Counts text that is copied from the schema, so that it cannot multiply the example's size.
+    private mutating func count(_ text: String) { left -= text.utf8.count / 64 }
+
     /// Runs `body` inside a named type. Returns nil if it encloses itself or a limit is reached.
     private mutating func inside(
         _ name: String, _ body: (inout SchemaExample) -> JSONValue
@@ -30,6 +33,7 @@ struct SchemaExample {
     /// - Parameter name: the enclosing field's name, which is the example of a string.
     mutating func avro(_ type: AvroType, _ schema: AvroSchema, name: String) -> JSONValue {
         left -= 1
+        count(name)
         guard left >= 0 else { return .null }
         if let logical = ReadableAvro(schema: schema).logicalType(type) { return value(logical) }
         switch type {
@@ -54,7 +58,9 @@ struct SchemaExample {
 
     private mutating func named(_ name: String, _ schema: AvroSchema) -> JSONValue {
         switch schema.definitions[name]?.kind {
-        case .enumeration(let symbols, _)?: return .stringOrNull(symbols.first)
+        case .enumeration(let symbols, _)?:
+            count(symbols.first ?? "")
+            return .stringOrNull(symbols.first)
         case .fixed(let size)?: return .string(String(repeating: "0", count: min(size, 1024)))
         case .record(let fields, _)?:
             let record = inside(name) { example in
@@ -88,11 +94,14 @@ struct SchemaExample {
         _ schema: JSONValue, _ root: JSONValue, name: String, depth: Int = 0
     ) -> JSONValue {
         left -= 1
+        count(name)
         guard left >= 0, depth < Self.maxDepth else { return .null }
         let given =
             schema["const"] ?? schema["examples"]?.array?.first ?? schema["enum"]?.array?.first
-        if let given { return given }
-        if let given = schema["default"], given != .null { return given }
+        if let given = given ?? schema["default"].flatMap({ $0 == .null ? Optional.none : $0 }) {
+            left -= given.bytes.count / 64
+            return given
+        }
         if let reference = schema["$ref"]?.string {
             let target = Self.resolve(reference, root) ?? [:]
             return inside(reference) { $0.json(target, root, name: name, depth: depth + 1) }
@@ -136,9 +145,9 @@ struct SchemaExample {
             }
             return .object(object)
         case "array":
-            let count = min(max(schema["minItems"]?.integer ?? 1, 1), 10)
+            let length = min(max(schema["minItems"]?.integer ?? 1, 1), 10)
             let leading = (schema["prefixItems"] ?? schema["items"])?.array
-            let items = leading ?? Array(repeating: schema["items"] ?? [:], count: count)
+            let items = leading ?? Array(repeating: schema["items"] ?? [:], count: length)
             let elements = items.map { json($0, root, name: name, depth: depth) }
             return .array(elements.filter { $0 != .null })
         case "string": return .string(string(schema, name))
@@ -210,6 +219,7 @@ struct SchemaExample {
         _ type: String, _ name: String, in scope: String, _ schema: ProtobufSchema
     ) -> JSONValue? {
         left -= 1
+        count(name)
         guard left >= 0 else { return nil }
         switch ProtobufScalar(rawValue: type) {
         case .string?: return .string(name)
@@ -222,6 +232,7 @@ struct SchemaExample {
         guard case .enumeration(let values)? = schema.types[full]?.kind else {
             return message(full, schema)
         }
+        count(values.constants.first?.name ?? "")
         return values.constants.first.map { .string($0.name) }
     }
 }

@@ -47,7 +47,7 @@ final class SchemaCodecs: Sendable {
     }
 
     /// The maximum estimated memory of the cached codecs. The cache is cleared beyond it.
-    private static let maxBytes = 16 << 20
+    private static let maxBytes = 128 << 20
 
     private let registry: RegistryResponder
     private let state = Mutex(State())
