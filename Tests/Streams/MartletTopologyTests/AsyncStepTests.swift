@@ -71,6 +71,18 @@ import Testing
         #expect(found.map(\.timestamp) == expected.map(\.timestamp))
     }
 
+    @Test func rejectsAJoinWithOnlyOneSideBehindAnAsyncStep() throws {
+        let window = JoinWindow.within(.seconds(5))
+        let error = #expect(throws: TopologyError.self) {
+            _ = try test { $0.mapValues(concurrency: 2) { $0 }.join("j", $0, window) { $0 + $1 } }
+        }
+        #expect(error?.problems.map { $0.contains("join first") } == [true])
+        _ = try test {
+            let called = $0.mapValues(concurrency: 2) { $0 }
+            return called.join("j", called, window) { $0 + $1 }
+        }
+    }
+
     @Test func tombstonesKeepTheirPosition() async throws {
         let test = try test { $0.compactMapValues(concurrency: 4) { $0 == 2 ? nil : $0 } }
         for value: Int64? in [1, nil, 2, 3, nil] { try test.send(value, key: "k", to: input) }

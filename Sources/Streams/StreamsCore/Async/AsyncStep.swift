@@ -136,6 +136,7 @@ extension Stream {
             context.asyncSteps.append(calls)
             context.outlet(of: input, Key.self, Value.self).add { try calls.receive($0) }
         }
+        flow.asyncAncestors[number, default: []].insert(number)
         return Stream<Key, NewValue>(
             flow: flow, step: number, key: key, value: format ?? (value as? Format<NewValue>),
             repartition: repartition, processor: processor)

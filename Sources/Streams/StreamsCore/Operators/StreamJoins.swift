@@ -97,6 +97,7 @@ extension Stream where Key: Hashable {
                 "\(name) has a negative join window or grace period: the sum of before and after, "
                     + "and the grace period, must be at least 0")
         }
+        flow.checkSidesArriveTogether(of: name, one.step, two.step)
         for state in names {
             flow.declare(state, StateTopic.windowConfigs(retention: window.retention))
         }

@@ -13,6 +13,8 @@ public final class Flow {
 
     /// The sources that subscribe by pattern.
     var patterns: [PatternSource] = []
+    /// For each step, the async steps of its subtopology that its output has passed through.
+    var asyncAncestors: [Int: Set<Int>] = [:]
 
     @usableFromInline init(_ name: String) { self.name = name }
 
@@ -65,12 +67,22 @@ public final class Flow {
         install: @escaping @Sendable (TaskContext, Int) -> Void
     ) -> Int {
         let number = steps.count
+        asyncAncestors[number] = Set(inputs.flatMap { asyncAncestors[$0] ?? [] })
         steps.append(
             TopologyStep(
                 number: number, kind: kind, inputs: inputs, states: states,
                 copartitioned: copartitioned, ownTopic: ownTopic,
                 install: { install($0, number) }))
         return number
+    }
+
+    /// Reports a windowed join whose sides are delayed by different async steps. The side that is
+    /// ahead would expire the records that the other side has yet to join.
+    @usableFromInline func checkSidesArriveTogether(of join: String, _ one: Int, _ other: Int) {
+        guard asyncAncestors[one] != asyncAncestors[other] else { return }
+        report(
+            "\(join) joins streams of which one follows an async step, so it would lose matches: "
+                + "join first, then call the async step")
     }
 
     /// Declares a state store and its changelog configs. Reports a problem if its name is empty or
