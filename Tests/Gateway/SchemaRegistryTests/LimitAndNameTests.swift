@@ -20,6 +20,14 @@ import Testing
         #"{"type":"fixed","name":"F","doc":"\#(doc)","size":1}"#
     }
 
+    @Test mutating func findsAnEditionThatWasStoredWithQuotedReservedNames() throws {
+        let type = #","schemaType":"PROTOBUF""#
+        try store("s", id: 7, "edition = \"2023\";\n\nmessage M {\n  reserved \"foo\";\n}\n", type)
+        let body = schemaBody(#"edition = "2023"; message M { reserved foo; }"#, type)
+        try registry.expect("POST /subjects/s", body, #"…"id":7"#)
+        try registry.expect("POST /subjects/s/versions", body, #"…"id":7"#)
+    }
+
     @Test mutating func subjectsAndContextsDifferByBytes() throws {
         for (first, second) in [(composed, decomposed), (":.\(composed):s", ":.\(decomposed):s")] {
             try registry.expect("PUT /mode/\(first)", #"{"mode":"READWRITE"}"#, "…READWRITE")

@@ -78,6 +78,15 @@ extension RegistryState {
                     && $0.content.text.isSameJSONExceptForNotation(as: content.text)
             }
         }
+        // Martlet 0.1.0 stored the reserved names of an edition in quotes.
+        if same.isEmpty, content.language == .protobuf, content.text.hasBytePrefix("edition") {
+            same = versions.filter { version in
+                // A version that cannot be parsed differs from this schema, which can.
+                let other = try? parse(version.content, of: version.subject, budget: budget)
+                return version.content.references == content.references
+                    && (try? other?.text(format: ""))?.hasSameBytes(as: content.text) == true
+            }
+        }
         // The client may have inlined the schemas that an Avro version references.
         if same.isEmpty, content.language == .avro, content.references.isEmpty {
             same = versions.filter { version in
