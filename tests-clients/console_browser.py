@@ -78,7 +78,11 @@ class User:
     def confirm(self, name):
         """Presses a dialog's button, and waits until it is done."""
         dialog = self.page.get_by_role("dialog")
-        dialog.get_by_role("button", name=name, exact=True).click()
+        button = dialog.get_by_role("button", name=name, exact=True)
+        # The trial waits until the button can be clicked. A click could still miss it, because the result
+        # of validation while typing may move the button between the press and the release.
+        button.click(trial=True)
+        button.press("Enter")
         dialog.wait_for(state="detached")
 
     def rows(self, table):
