@@ -17,6 +17,8 @@ public struct PluginKey: Sendable {
     /// The key's names in older versions of the original plugin. They apply if the current name is
     /// not set.
     public let olderNames: [String]
+    /// Whether the key takes effect, is ignored, or is restricted to some values.
+    public internal(set) var keyClass = ConfigClass.implemented
     let check: Check?
 
     /// Creates an optional key.
@@ -73,12 +75,27 @@ public struct PluginKey: Sendable {
 public struct PluginConfig: Sendable, ConfigValues {
     private let values: [String: ConfigValue]
 
-    /// - Throws: `ConfigError` for the first key with an invalid value. Unknown keys are ignored.
+    /// - Throws: `ConfigError` for the first key with an invalid or unsupported value. Unknown keys
+    ///   are ignored.
     public init(_ properties: [String: String], _ keys: [PluginKey]) throws(ConfigError) {
+        if let rejection = keys.rejections(in: properties).first { throw rejection.error }
         var values: [String: ConfigValue] = [:]
-        for key in keys { values[key.definition.name] = try key.parse(properties) }
+        for key in keys where key.isOffered {
+            values[key.definition.name] = try key.parse(properties)
+        }
         self.values = values
     }
 
     public func value(_ name: String) -> ConfigValue? { values[name] }
+}
+
+extension [String: String] {
+    /// Returns the properties under `prefix`, with the prefix removed.
+    package func under(_ prefix: String) -> [String: String] {
+        var found: [String: String] = [:]
+        for (name, value) in self where name.hasPrefix(prefix) {
+            found[String(name.dropFirst(prefix.count))] = value
+        }
+        return found
+    }
 }

@@ -49,8 +49,15 @@ public struct ConfigCheck: Sendable {
             ConnectorKeys(catalog: catalog, worker: worker).keys(kind) + plugins.transforms
             + plugins.predicates + own.map { ConfigKeyInfo($0) } + plugins.converters
         let nulls = config.filter { $0.value == nil }.keys.sorted()
-        for key in keys where !entries.contains(where: { $0.name == key.name }) {
+        for key in keys where key.key.isOffered && !entries.contains(where: { $0.name == key.name })
+        {
             entries.append(Self.entry(key, resolved, catalog))
+        }
+        let scopes = Dictionary(grouping: keys, by: \.prefix).mapValues { $0.map(\.key) }
+        for (prefix, keys) in scopes.sorted(by: { $0.key < $1.key }) {
+            for (name, error) in keys.rejections(in: resolved, prefix: prefix) {
+                addError(name, error.description)
+            }
         }
         for (name, error) in plugins.errors { addError(name, error) }
         if kind == .sink { checkTopics(resolved) }
@@ -61,8 +68,18 @@ public struct ConfigCheck: Sendable {
             for (name, error) in together(resolved) { addError(name, error) }
         }
         hideResolved(config, resolved)
-        let known = Set(keys.flatMap { [$0.name] + $0.key.olderNames })
-        unknown = config.keys.filter { !known.contains($0) && !Self.isDelegatedKey($0) }.sorted()
+        unknown = config.keys.filter { name in
+            !Self.isDelegatedKey(name)
+                && !scopes.contains { prefix, keys in
+                    name.hasPrefix(prefix)
+                        && keys.key(for: String(name.dropFirst(prefix.count))) != nil
+                }
+        }.sorted()
+    }
+
+    /// Adds the errors that a connector found by contacting its external system.
+    public mutating func add(_ errors: [(key: String, error: String)]) {
+        for (name, error) in errors { addError(name, error) }
     }
 
     /// Returns the keys common to all connectors of a kind.

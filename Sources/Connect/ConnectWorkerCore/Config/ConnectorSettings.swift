@@ -22,6 +22,9 @@ public import KafkaConfig
 public protocol ConnectorSettings: Codable, Sendable {
     /// The documentation of the keys. Keys not listed here have no description.
     static var documentation: [SettingText] { get }
+    /// The keys that have no property: those that `take` reads, and the irrelevant and unsupported
+    /// keys of the connector whose configs this one accepts.
+    static var otherKeys: [PluginKey] { get }
     /// The prefixes of additional keys that `take` reads, such as client settings.
     static var prefixes: [String] { get }
     /// Receives the complete config, for reading keys that have no property.
@@ -30,6 +33,7 @@ public protocol ConnectorSettings: Codable, Sendable {
 
 extension ConnectorSettings {
     public static var documentation: [SettingText] { [] }
+    public static var otherKeys: [PluginKey] { [] }
     public static var prefixes: [String] { [] }
     public mutating func take(_ config: [String: String]) {}
 }
@@ -84,8 +88,10 @@ public struct HiddenText: Sendable, Hashable, Codable, CustomStringConvertible {
 }
 
 extension ConnectorSettings {
-    /// The config keys, in the order of the properties.
-    public static var keys: [PluginKey] {
+    /// The config keys, in the order of the properties, followed by `otherKeys`.
+    public static var keys: [PluginKey] { propertyKeys + otherKeys }
+
+    private static var propertyKeys: [PluginKey] {
         let shape = SettingsShape()
         do { _ = try Self(from: ShapeDecoder(shape: shape)) } catch {
             preconditionFailure("cannot derive the config keys of \(Self.self): \(error)")

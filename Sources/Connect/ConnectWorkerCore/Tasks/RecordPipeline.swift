@@ -182,14 +182,3 @@ extension PluginTable {
     /// The plugins' simple names, for error messages.
     var simpleNames: String { plugins.map(\.simpleName).sorted().joined(separator: ", ") }
 }
-
-extension [String: String] {
-    /// Returns the properties under `prefix`, with the prefix removed.
-    package func under(_ prefix: String) -> [String: String] {
-        var found: [String: String] = [:]
-        for (name, value) in self where name.hasPrefix(prefix) {
-            found[String(name.dropFirst(prefix.count))] = value
-        }
-        return found
-    }
-}

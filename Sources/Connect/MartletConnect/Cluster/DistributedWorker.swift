@@ -104,7 +104,8 @@ public final class DistributedWorker: Sendable {
                 while cluster.worker.update({ $0.config(of: name) }) != config {
                     let isLeader = cluster.worker.updateCluster { cluster, _ in cluster.isLeader }
                     if isLeader {
-                        let request = ConnectAPI.Request(name: name, config: config)
+                        let request = ConnectAPI.Request(
+                            name: name, config: config, checksConnection: false)
                         do throws(APIError) { _ = try await api.put(request, replaces: true) } catch
                         {
                             api.worker.environment.log.error(

@@ -17,8 +17,13 @@ public protocol Connector: Sendable {
     static var version: String { get }
 
     /// Validates settings that are individually valid, and returns each offending key with its
-    /// error. May contact the external system.
+    /// error.
     static func check(_ settings: Settings) -> [(key: String, error: String)]
+
+    /// Contacts the external system with settings that have passed `check`, and returns each
+    /// offending key with its error. Called when the REST API validates or stores a config, but not
+    /// when a worker starts. Must change nothing, and must time out.
+    static func checkConnection(_ settings: Settings) async -> [(key: String, error: String)]
 
     /// Divides the work into tasks. Returns each task's overrides of the connector's config.
     ///
@@ -40,6 +45,8 @@ public protocol Connector: Sendable {
 extension Connector {
     public static var version: String { ConnectVersion.kafka }
     public static func check(_ settings: Settings) -> [(key: String, error: String)] { [] }
+    public static func checkConnection(_ settings: Settings) async -> [(key: String, error: String)]
+    { [] }
     public static func refreshInterval(_ settings: Settings) -> Duration? { nil }
     public func stop() async {}
 }

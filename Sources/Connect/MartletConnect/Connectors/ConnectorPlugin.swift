@@ -13,6 +13,7 @@ public struct ConnectorPlugin: Sendable {
     /// The prefixes of additional keys that the connector reads.
     let prefixes: [String]
     let check: @Sendable ([String: String]) -> [(key: String, error: String)]
+    let checkConnection: @Sendable ([String: String]) async -> [(key: String, error: String)]
     /// Returns each task's overrides of the connector's config.
     let tasks: @Sendable ([String: String], Int) async throws -> [[String: String]]
     let refreshInterval: @Sendable ([String: String]) throws -> Duration?
@@ -59,6 +60,11 @@ public struct ConnectorPlugin: Sendable {
             do throws(ConfigError) { return Kind.check(try Kind.Settings(config: config)) } catch {
                 return [(key: "connector.class", error: error.description)]
             }
+        }
+        checkConnection = { config in
+            do throws(ConfigError) {
+                return await Kind.checkConnection(try Kind.Settings(config: config))
+            } catch { return [(key: "connector.class", error: error.description)] }
         }
         tasks = { try await Kind.tasks(try Kind.Settings(config: $0), atMost: $1) }
         refreshInterval = { Kind.refreshInterval(try Kind.Settings(config: $0)) }

@@ -52,7 +52,7 @@ final class ConnectAPI: Sendable {
                     "status": "healthy",
                     "message": "The worker has started and is ready to handle requests.",
                 ]))
-        case .plugins, .pluginConfig, .validate: return try plugins(route, body)
+        case .plugins, .pluginConfig, .validate: return try await plugins(route, body)
         case .loggers, .logger, .setLogger: return try await loggers(route, body)
         case .offsets, .setOffsets, .deleteOffsets: return try await offsets(route, body)
         case .create, .setConfig, .patchConfig, .setTasks:

@@ -12,6 +12,9 @@ extension ConnectAPI {
         /// JSON nulls are kept as nil values.
         var config: [String: String?]
         var target = TargetState.started
+        /// Whether validation contacts the external system. A worker that starts does not, so that
+        /// an outage there cannot stop it.
+        var checksConnection = true
     }
 
     func configure(_ route: APIRoute, _ body: ConnectValue?) async throws(APIError) -> Reply {
@@ -68,7 +71,7 @@ extension ConnectAPI {
         let given = request.config.compactMapValues { $0 }
         let config = old.map { Secrets.restored(given, from: $0) } ?? given
         request.config.merge(config.mapValues { $0 as String? }) { $1 }
-        let check = try check(request.config)
+        let check = try await check(request.config, connects: request.checksConnection)
         guard check.errors.isEmpty else {
             let count = check.errors.count
             throw APIError(
@@ -96,8 +99,9 @@ extension ConnectAPI {
 
     /// Validates each key of a config.
     ///
+    /// - Parameter connects: whether to contact the external system if all keys are valid.
     /// - Throws: 400 if the connector class is missing or unknown.
-    func check(_ config: [String: String?]) throws(APIError) -> ConfigCheck {
+    func check(_ config: [String: String?], connects: Bool) async throws(APIError) -> ConfigCheck {
         let given = config.compactMapValues { $0 }
         guard given["connector.class"] != nil else {
             throw APIError(400, "Connector config contains no connector type")
@@ -106,7 +110,7 @@ extension ConnectAPI {
         do throws(ConfigError) {
             let resolved = try environment.variables.resolve(given)
             let plugin = try environment.plugins.connector(resolved)
-            return ConfigCheck(
+            var check = ConfigCheck(
                 config, resolved: resolved, plugin.kind, own: plugin.keys,
                 catalog: environment.catalog, worker: environment.settings.properties,
                 together: { config in
@@ -114,6 +118,8 @@ extension ConnectAPI {
                     guard forbidden.isEmpty else { return forbidden }
                     return plugin.check(config) + exactlyOnceErrors(plugin, config)
                 })
+            if connects, check.errors.isEmpty { check.add(await plugin.checkConnection(resolved)) }
+            return check
         } catch { throw APIError(400, error.description) }
     }
 

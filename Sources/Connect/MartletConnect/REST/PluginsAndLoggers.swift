@@ -4,7 +4,7 @@ import ConnectWorkerCore
 extension ConnectAPI {
     // MARK: Plugins
 
-    func plugins(_ route: APIRoute, _ body: ConnectValue?) throws(APIError) -> Reply {
+    func plugins(_ route: APIRoute, _ body: ConnectValue?) async throws(APIError) -> Reply {
         switch route {
         case .plugins(let onlyConnectors): return Reply(body: pluginList(onlyConnectors))
         case .pluginConfig(let name):
@@ -17,7 +17,7 @@ extension ConnectAPI {
                 throw APIError(
                     400, "Included connector type \(given) does not match request type \(name)")
             }
-            return Reply(body: APIBody.check(try check(config), of: given))
+            return Reply(body: APIBody.check(try await check(config, connects: true), of: given))
         default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }
@@ -44,13 +44,13 @@ extension ConnectAPI {
         let environment = worker.environment
         let catalog = environment.catalog
         if let plugin = try? environment.plugins.connector(["connector.class": name]) {
-            return plugin.keys.map { ConfigKeyInfo($0) }
+            return plugin.keys.filter(\.isOffered).map { ConfigKeyInfo($0) }
                 + ConfigCheck.commonKeys(plugin.kind, catalog: catalog)
         }
         let keys =
             catalog.transformations[name]?.keys ?? catalog.predicates[name]?.keys
             ?? catalog.converters[name]?.keys ?? catalog.headerConverters[name]?.keys
-        return keys?.map { ConfigKeyInfo($0) }
+        return keys?.filter(\.isOffered).map { ConfigKeyInfo($0) }
     }
 
     // MARK: Loggers

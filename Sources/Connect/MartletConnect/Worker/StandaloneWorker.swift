@@ -94,7 +94,8 @@ public final class StandaloneWorker: Sendable {
     ///
     /// - Throws: `RunFailure` listing all errors of an invalid config.
     public func add(file: String) async throws(RunFailure) {
-        let request = try ConnectorFile.connector(file)
+        var request = try ConnectorFile.connector(file)
+        request.checksConnection = false
         do throws(APIError) { _ = try await api.put(request, replaces: false) } catch {
             throw RunFailure("\(file): \(error.message)")
         }
