@@ -15,7 +15,7 @@ import Testing
                 "martlet.internal.topics", "martlet.log.format", "martlet.memory.max",
                 "martlet.otlp.endpoint", "martlet.schema.compatibility.level",
                 "martlet.otlp.interval.ms", "martlet.unauthenticated.connections.max",
-                "martlet.dynamic.configs.ignored",
+                "martlet.dynamic.configs.ignored", "martlet.share.memory.max",
             ])
     }
 

@@ -114,38 +114,38 @@ extension BrokerConfigs {
             .readOnly,
             "Milliseconds between refreshes of regular expression subscriptions."
         ).hidden,
-        irrelevant(
+        implemented(
             "group.share.session.timeout.ms", .int, "45000", .atLeast(1), .medium, .readOnly,
             "Milliseconds without a heartbeat after which a share group member is removed."),
-        irrelevant(
+        implemented(
             "group.share.min.session.timeout.ms", .int, "45000", .atLeast(1), .medium, .readOnly,
             "Minimum `share.session.timeout.ms` that a group may set."),
-        irrelevant(
+        implemented(
             "group.share.max.session.timeout.ms", .int, "60000", .atLeast(1), .medium, .readOnly,
             "Maximum `share.session.timeout.ms` that a group may set."),
-        irrelevant(
+        implemented(
             "group.share.heartbeat.interval.ms", .int, "5000", .atLeast(1), .medium, .readOnly,
             "Milliseconds between heartbeats of a share group member."),
-        irrelevant(
+        implemented(
             "group.share.min.heartbeat.interval.ms", .int, "5000", .atLeast(1), .medium, .readOnly,
             "Minimum `share.heartbeat.interval.ms` that a group may set."),
-        irrelevant(
+        implemented(
             "group.share.max.heartbeat.interval.ms", .int, "15000", .atLeast(1), .medium, .readOnly,
             "Maximum `share.heartbeat.interval.ms` that a group may set."),
-        irrelevant(
+        implemented(
             "group.share.max.size", .int, "200", .between(1, 1000), .medium, .readOnly,
             "Maximum number of members in a share group."),
-        irrelevant(
+        implemented(
             "group.share.assignors", .list, "simple", .list(of: [], allowsEmpty: false), .medium,
             .readOnly,
             "Server-side assignor for share groups. The list must have exactly one entry."),
-        irrelevant(
+        implemented(
             "group.share.assignment.interval.ms", .int, "1000", .atLeast(0), .medium, .clusterWide,
             "Minimum milliseconds between assignment updates of a share group."),
-        irrelevant(
+        implemented(
             "group.share.min.assignment.interval.ms", .int, "0", .atLeast(0), .medium, .readOnly,
             "Minimum `share.assignment.interval.ms` that a group may set."),
-        irrelevant(
+        implemented(
             "group.share.max.assignment.interval.ms", .int, "15000", .atLeast(0), .medium,
             .readOnly,
             "Maximum `share.assignment.interval.ms` that a group may set."),
@@ -153,15 +153,15 @@ extension BrokerConfigs {
             "group.share.assignor.offload.enable", .boolean, "true", .any, .medium, .clusterWide,
             "Computes share group assignments on a background thread."
         ).hidden,
-        irrelevant(
+        implemented(
             "group.share.initialize.retry.interval.ms", .int, "30000", .atLeast(1), .low, .readOnly,
             "Milliseconds before the initialization of share group state is retried."
         ).hidden,
-        irrelevant(
+        implemented(
             "errors.deadletterqueue.auto.create.topics.enable", .boolean, "false", .any, .medium,
             .clusterWide,
             "Creates a share group's dead-letter topic if it does not exist (KIP-1191)."),
-        irrelevant(
+        implemented(
             "errors.deadletterqueue.topic.name.prefix", .string, "dlq.", .any, .medium,
             .clusterWide,
             "Required prefix of dead-letter topic names; empty allows any name (KIP-1191)."),

@@ -88,6 +88,10 @@ extension BrokerConfigs {
             "Compatibility level of the subjects in the gateway's schema registry for which none "
                 + "is configured."),
         implemented(
+            "martlet.share.memory.max", .long, "134217728", .atLeast(1_048_576), .low, .readOnly,
+            "Memory limit in bytes for the records that the node's share-partitions track. At the "
+                + "limit, they stop reading ahead."),
+        implemented(
             "martlet.unauthenticated.connections.max", .int, "1000", .atLeast(1), .medium,
             .readOnly,
             "Maximum number of connections to SASL listeners that have not authenticated yet. "

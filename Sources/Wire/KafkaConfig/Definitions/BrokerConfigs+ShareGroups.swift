@@ -1,43 +1,43 @@
 extension BrokerConfigs {
     /// Keys of share groups and their coordinator (KIP-932).
     static let shareGroups: [ConfigDefinition] = [
-        irrelevant(
+        implemented(
             "group.share.delivery.count.limit", .int, "5", .between(2, 10), .medium, .readOnly,
             "Maximum number of delivery attempts for a record in a share group."),
-        irrelevant(
+        implemented(
             "group.share.max.delivery.count.limit", .int, "10", .between(5, 25), .medium, .readOnly,
             "Maximum `share.delivery.count.limit` that a group may set."),
-        irrelevant(
+        implemented(
             "group.share.min.delivery.count.limit", .int, "2", .between(2, 5), .medium, .readOnly,
             "Minimum `share.delivery.count.limit` that a group may set."),
-        irrelevant(
+        implemented(
             "group.share.record.lock.duration.ms", .int, "30000", .between(1000, 3600000), .medium,
             .readOnly,
             "Milliseconds that a share group member holds the lock on an acquired record."),
-        irrelevant(
+        implemented(
             "group.share.min.record.lock.duration.ms", .int, "15000", .between(1000, 30000),
             .medium, .readOnly,
             "Minimum `share.record.lock.duration.ms` that a group may set."),
-        irrelevant(
+        implemented(
             "group.share.max.record.lock.duration.ms", .int, "60000", .between(30000, 3600000),
             .medium, .readOnly,
             "Maximum `share.record.lock.duration.ms` that a group may set."),
-        irrelevant(
+        implemented(
             "group.share.partition.max.record.locks", .int, "2000", .between(100, 10000), .medium,
             .readOnly,
             "Maximum number of record locks per share partition."),
-        irrelevant(
+        implemented(
             "group.share.max.partition.max.record.locks", .int, "4000", .between(2000, 10000),
             .medium, .readOnly,
             "Maximum `share.partition.max.record.locks` that a group may set."),
-        irrelevant(
+        implemented(
             "group.share.min.partition.max.record.locks", .int, "100", .between(100, 2000), .medium,
             .readOnly,
             "Minimum `share.partition.max.record.locks` that a group may set."),
         irrelevant(
             "share.fetch.purgatory.purge.interval.requests", .int, "1000", .any, .medium, .readOnly,
             "Number of completed requests after which the share fetch purgatory is purged."),
-        irrelevant(
+        implemented(
             "group.share.max.share.sessions", .int, "2000", .atLeast(1), .medium, .readOnly,
             "Maximum number of share sessions per broker."),
         irrelevant(
@@ -52,25 +52,25 @@ extension BrokerConfigs {
             .readOnly,
             "Class that writes share group records to dead-letter topics."
         ).hidden,
-        irrelevant(
+        implemented(
             "share.coordinator.state.topic.num.partitions", .int, "50", .atLeast(1), .high,
             .readOnly,
             "Number of partitions of `__share_group_state`. Do not change it after deployment."),
-        irrelevant(
+        implemented(
             "share.coordinator.state.topic.replication.factor", .short, "3", .atLeast(1), .high,
             .readOnly,
             "Replication factor of `__share_group_state`."),
-        irrelevant(
+        implemented(
             "share.coordinator.state.topic.min.isr", .short, "2", .atLeast(1), .high, .readOnly,
             "Minimum number of in-sync replicas for a write to `__share_group_state`."),
-        irrelevant(
+        implemented(
             "share.coordinator.state.topic.segment.bytes", .int, "104857600", .atLeast(1), .high,
             .readOnly,
             "Segment size of `__share_group_state`, in bytes."),
         irrelevant(
             "share.coordinator.threads", .int, "1", .atLeast(1), .medium, .readOnly,
             "Number of share coordinator threads."),
-        irrelevant(
+        implemented(
             "share.coordinator.snapshot.update.records.per.snapshot", .int, "500", .between(0, 500),
             .medium, .readOnly,
             "Number of update records between snapshots of a share partition."),
@@ -85,15 +85,15 @@ extension BrokerConfigs {
             "Milliseconds that the share coordinator accumulates writes before appending them; -1 "
                 + "adapts to the load."
         ),
-        irrelevant(
+        implemented(
             "share.coordinator.write.timeout.ms", .int, "5000", .atLeast(1), .high, .readOnly,
             "Milliseconds that a write of share group state waits to be replicated."),
-        irrelevant(
+        implemented(
             "share.coordinator.state.topic.prune.interval.ms", .int, "300000", .atLeast(1), .low,
             .readOnly,
             "Milliseconds between deletions of obsolete records from `__share_group_state`."
         ).hidden,
-        irrelevant(
+        implemented(
             "share.coordinator.cold.partition.snapshot.interval.ms", .int, "300000", .atLeast(1),
             .low, .readOnly,
             "Milliseconds after which a snapshot of an idle share partition is written."

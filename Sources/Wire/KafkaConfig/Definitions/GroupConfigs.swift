@@ -15,34 +15,34 @@ public enum GroupConfigs {
             "consumer.assignor.offload.enable", .boolean, "true", .any, .medium, .resource,
             "Computes assignments on a background thread."
         ).hidden,
-        irrelevant(
+        implemented(
             "share.session.timeout.ms", .int, "45000", .atLeast(1), .medium, .resource,
             "Milliseconds without a heartbeat after which a member is removed."),
-        irrelevant(
+        implemented(
             "share.heartbeat.interval.ms", .int, "5000", .atLeast(1), .medium, .resource,
             "Milliseconds between heartbeats of a member."),
-        irrelevant(
+        implemented(
             "share.record.lock.duration.ms", .int, "30000", .atLeast(1000), .medium, .resource,
             "Milliseconds that a member holds the lock on an acquired record."),
-        irrelevant(
+        implemented(
             "share.delivery.count.limit", .int, "5", .atLeast(2), .medium, .resource,
             "Maximum number of delivery attempts for a record."),
-        irrelevant(
+        implemented(
             "share.partition.max.record.locks", .int, "2000", .atLeast(100), .medium, .resource,
             "Maximum number of record locks per share partition."),
-        irrelevant(
+        implemented(
             "share.auto.offset.reset", .string, "latest", .shareOffsetReset, .medium, .resource,
             "Initial offset of a share partition: `earliest`, `latest`, or `by_duration:` "
                 + "followed by an ISO 8601 duration."
         ),
-        irrelevant(
+        implemented(
             "share.isolation.level", .string, "read_uncommitted",
             .oneOf(["read_committed", "read_uncommitted"]), .medium, .resource,
             "Whether records of open and aborted transactions are delivered."),
-        irrelevant(
+        implemented(
             "share.renew.acknowledge.enable", .boolean, "true", .any, .medium, .resource,
             "Allows members to renew the lock on a record."),
-        irrelevant(
+        implemented(
             "share.assignment.interval.ms", .int, "1000", .atLeast(0), .medium, .resource,
             "Minimum milliseconds between assignment updates."),
         irrelevant(
@@ -88,12 +88,42 @@ public enum GroupConfigs {
             "streams.assignor.name", .string, nil, .any, .medium, .resource,
             "Assignor of this group, one of `group.streams.assignors`.",
             instead: "Use the `sticky` assignor", accepts: ["sticky"]),
-        irrelevant(
+        implemented(
             "errors.deadletterqueue.topic.name", .string, "", .any, .medium, .resource,
             "Dead-letter topic of this share group; empty for none (KIP-1191)."),
-        irrelevant(
+        implemented(
             "errors.deadletterqueue.copy.record.enable", .boolean, "false", .any, .medium,
             .resource,
             "Copies the original key, value and headers into the dead-letter record (KIP-1191)."),
+        implemented(
+            "martlet.share.retry.backoff.ms", .long, "0", .between(0, 86_400_000), .medium,
+            .resource,
+            "Milliseconds that a record waits after its first failed delivery; 0 for no backoff."),
+        implemented(
+            "martlet.share.retry.backoff.multiplier", .double, "2", .realBetween(1, 100), .low,
+            .resource, "Factor by which the retry backoff grows with each further delivery."),
+        implemented(
+            "martlet.share.retry.backoff.max.ms", .long, "300000", .between(1, 86_400_000), .low,
+            .resource, "Maximum retry backoff in milliseconds."),
+        implemented(
+            "martlet.share.order", .string, "none", .oneOf(["none", "key"]), .medium, .resource,
+            "With `key`, a record is first delivered only after all earlier records with its key "
+                + "in the partition are finished."),
+        implemented(
+            "martlet.share.delay.ms", .long, "0", .between(0, 31_536_000_000), .medium, .resource,
+            "Milliseconds after its batch's largest timestamp before a record is delivered."),
+        implemented(
+            "martlet.share.delay.max.ms", .long, "0", .between(0, 31_536_000_000), .medium,
+            .resource,
+            "Maximum milliseconds after its timestamp by which the header `martlet.deliver.at` "
+                + "delays a record; 0 ignores the header."),
+        implemented(
+            "martlet.share.look.ahead.records", .int, "50000", .between(100, 1_000_000), .low,
+            .resource,
+            "Maximum number of unfinished records that a partition tracks for backoff, key order "
+                + "and header delays."),
+        implemented(
+            "martlet.share.fairness.enable", .boolean, "false", .any, .medium, .resource,
+            "Limits each member to an equal part of a partition's in-flight records."),
     ]
 }

@@ -132,7 +132,7 @@ public enum TopicConfigs {
         irrelevant(
             "remote.log.delete.on.disable", .boolean, "false", .any, .medium, .resource,
             "Deletes the remote data when tiered storage is turned off for the topic."),
-        irrelevant(
+        implemented(
             "errors.deadletterqueue.group.enable", .boolean, "false", .any, .medium, .resource,
             "Allows share groups to use this topic as their dead-letter queue (KIP-1191)."),
         implemented(
