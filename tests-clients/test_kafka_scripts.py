@@ -49,6 +49,24 @@ def create(node, topic, partitions=1, **configs):
     admin.create_topics([NewTopic(topic, partitions, 1, config=configs)])[topic].result(60)
 
 
+def produce(node, topic, partition, values):
+    def is_appended():
+        with wire.connect(node.port) as connection:
+            connection.sendall(wire.produce(topic, partition, wire.record_batch(values)))
+            return wire.produce_result(wire.read_frame(connection))[0] == 0
+
+    wait_for(is_appended, "leader")
+
+
+def commit(admin, group, offset):
+    """Retries while the coordinator loads, which librdkafka reports only in the partition's result."""
+    def is_committed():
+        request = confluent_kafka.ConsumerGroupTopicPartitions(group, [offset])
+        return admin.alter_consumer_group_offsets([request])[group].result(60).topic_partitions[0].error is None
+
+    wait_for(is_committed, "coordinator")
+
+
 def compare(name, output):
     """Compares the output with Kafka's, apart from times, rates and the wording of error messages."""
     output = re.sub(r'"(timestamp|avg_throughput|message)":([\d.E]+|"[^"]*")', r'"\1":*', output)
@@ -72,9 +90,7 @@ def test_producer_reports_each_send(node):
 def test_consumer_reports_rebalances_records_and_commits(node, protocol):
     topic = f"read-{protocol}"
     create(node, topic)
-    with wire.connect(node.port) as connection:
-        connection.sendall(wire.produce(topic, 0, wire.record_batch([b"a", b'"b"', b"c"])))
-        wire.read_frame(connection)
+    produce(node, topic, 0, [b"a", b'"b"', b"c"])
     line = f"verifiable-consumer --topic {topic} --group-id {topic} --group-protocol {protocol}"
     outputs = run(node, f"{line} --max-messages 2 --verbose")
     outputs += run(node, f"{line} --max-messages 1 --enable-autocommit")
@@ -125,15 +141,12 @@ def join_streams_group(node, group, topics):
 def test_streams_groups_prints_kafkas_columns(node):
     topic = "source-with-a-long-name"
     create(node, topic, 2)
-    with wire.connect(node.port) as connection:
-        for partition in 0, 1:
-            connection.sendall(wire.produce(topic, partition, wire.record_batch([b"a", b"b", b"c"])))
-            wire.read_frame(connection)
+    for partition in 0, 1:
+        produce(node, topic, partition, [b"a", b"b", b"c"])
     admin = AdminClient({"bootstrap.servers": node.bootstrap})
     for future in admin.delete_records([confluent_kafka.TopicPartition(topic, 1, 2)]).values():
         future.result(60)
-    committed = confluent_kafka.ConsumerGroupTopicPartitions("app", [confluent_kafka.TopicPartition(topic, 0, 1)])
-    admin.alter_consumer_group_offsets([committed])["app"].result(60)
+    commit(admin, "app", confluent_kafka.TopicPartition(topic, 0, 1))
     wait_for(lambda: join_streams_group(node, "app", [topic]), "membership")
     for report in "--offsets", "--members", "--state":
         for flags in report, f"{report} --verbose":
