@@ -140,13 +140,13 @@ def test_a_secured_cluster_is_quiet_until_something_fails(secured):
     assert warnings(secured) == []
     assert events(first, "configs-irrelevant")[0]["configs"] == "num.recovery.threads.per.data.dir"
     wait_for(lambda: sum(samples(first, SUCCEEDED, listener="CLIENTS")) > 0, "counted authentication")
-    assert sum(samples(first, SUCCEEDED, listener="INTERNAL")) > 0
+    wait_for(lambda: sum(samples(first, SUCCEEDED, listener="INTERNAL")) > 0, "counted follower")
     assert set(samples(first, FAILED)) == {0} and samples(first, "martlet_authorizer_denials_total") == [0]
 
     with pytest.raises(KafkaException):
         secured.admin(password="wrong").list_topics(timeout=1)
     wait_for(lambda: sum(samples(first, FAILED, listener="CLIENTS")) > 0, "counted SASL failure")
-    assert events(first, "authentication-failed")[0]["listener"] == "CLIENTS"
+    assert wait_for(lambda: events(first, "authentication-failed"), "log line")[0]["listener"] == "CLIENTS"
     # This client has no certificate.
     subprocess.run(["openssl", "s_client", "-quiet", "-connect", f"127.0.0.1:{first.internal}"],
                    stdin=subprocess.DEVNULL, capture_output=True, check=False, timeout=60)
@@ -154,11 +154,11 @@ def test_a_secured_cluster_is_quiet_until_something_fails(secured):
 
     with pytest.raises(KafkaException, match="AUTHORIZATION_FAILED"):
         secured.create("secret", user="guest")
-    denial, = [one for node in secured.nodes for one in events(node, "access-denied")
-               if one["resource"] == "TOPIC secret"]
+    denial, = wait_for(lambda: [one for node in secured.nodes for one in events(node, "access-denied")
+                                if one["resource"] == "TOPIC secret"], "log line")
     assert (denial["principal"], denial["operation"]) == ("User:guest", "CREATE")
-    assert sum(sum(samples(node, "martlet_authorizer_operation_denials_total", resource_type="TOPIC"))
-               for node in secured.nodes) == 1
+    wait_for(lambda: sum(sum(samples(node, "martlet_authorizer_operation_denials_total", resource_type="TOPIC"))
+                         for node in secured.nodes) == 1, "counted denial")
 
     third = secured.nodes[2]
     assert len(samples(third, EXPIRY)) == 6
