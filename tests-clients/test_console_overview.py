@@ -57,7 +57,7 @@ def test_the_overview_shows_health_charts_and_findings(user, node, tmp_path):
     chart = page.get_by_role("img", name=re.compile("^Consumer lag"))
     expect(chart).to_have_accessible_name("Consumer lag: 40 records")
     chart.focus()
-    for _ in history["times"] * 5:
+    for _ in range(len(node.call("GET", "/console/api/history")["times"]) + 20):
         page.keyboard.press("ArrowLeft")
     expect(chart).to_have_accessible_name("Consumer lag: 0 records")
     check_looks(user, "topic-charts")
