@@ -29,13 +29,14 @@ import Testing
 
     /// Runs `body`, resolving a schema lookup like a registry that assigns id 1 to every schema.
     private func convert<Value>(
-        _ converter: inout any Converter, _ text: inout String,
+        _ converter: inout any Converter, _ text: inout String, versions: [String: Int32] = [:],
         _ body: (inout any Converter) throws -> Value
     ) throws -> Value {
         do { return try body(&converter) } catch {
             guard let lookup = converter.takeLookup() else { throw error }
             if case .id(let new) = lookup.query { text = new.text }
-            try converter.applyLookup(lookup, SchemaLookupResult(id: 1, text: text))
+            try converter.applyLookup(
+                lookup, SchemaLookupResult(id: 1, text: text, versions: versions))
             return try body(&converter)
         }
     }
@@ -70,6 +71,28 @@ import Testing
                 return [String(decoding: bytes ?? [], as: UTF8.self)]
             }
             #expect(outputs == [line[2]], "\(line[0])")
+        }
+    }
+
+    @Test func `Avro matches Confluent's converter for random schemas and options`() throws {
+        let plugin = try GoldenFile.plugin(ConnectPlugins.converters["AvroConverter"])
+        let lines = try GoldenFile.lines("random-avro.tsv", inputs: 2)
+        #expect(lines.count > 50)
+        for line in lines {
+            let outputs = outputs {
+                var config = try GoldenFile.config(line[0])
+                config["schema.registry.url"] = "http://localhost:8081"
+                var (converter, text) = (try plugin.make(config), "")
+                let data = try GoldenFile.read(line[1])
+                let written = try convert(&converter, &text) {
+                    try $0.fromConnect(topic: "t", data)
+                }
+                let again = try convert(&converter, &text, versions: ["t-value": 1]) {
+                    try $0.toConnect(topic: "t", written)
+                }
+                return [text, Hex.encode(written?.dropFirst(5) ?? []), try GoldenFile.write(again)]
+            }
+            #expect(outputs == Array(line[2...]), "\(line[0]) \(line[1])")
         }
     }
 
@@ -126,13 +149,13 @@ import Testing
         }
     }
 
-    @Test(arguments: ["transforms.tsv", "debezium.tsv"])
+    @Test(arguments: ["transforms.tsv", "debezium.tsv", "random-transforms.tsv"])
     func `transforms produce the same records as in Java`(file: String) throws {
         let lines = try GoldenFile.lines(file, inputs: 5)
         #expect(lines.count > 50)
         for line in lines {
             let outputs = outputs { try transform(line) }
-            #expect(outputs == Array(line[5...]), "\(line[0]) \(line[1]) \(line[4])")
+            #expect(outputs == Array(line[5...]), "\(line[0]) \(line[1]) \(line[3]) \(line[4])")
         }
     }
 

@@ -86,6 +86,6 @@ import Testing
         // Many classes are called `Value`.
         #expect(ConnectPlugins.transformations["Value"] == nil)
         #expect(ConnectPlugins.transformations["Cast"] == nil)
-        #expect(ConnectPlugins.transformations.plugins.count == 29)
+        #expect(ConnectPlugins.transformations.plugins.count == 38)
     }
 }

@@ -7,26 +7,28 @@ import SchemaLanguages
 struct AvroConverter: Converter {
     private var link: RegistryCache
     private var texts = BoundedCache<ConnectSchema?, String>(limit: RegistryCache.limit)
-    private var readers = BoundedCache<Int32, AvroReader>(limit: RegistryCache.limit)
+    private var sources = BoundedCache<Int32, RegistryCache.Source>(limit: RegistryCache.limit)
+    private var readers = BoundedCache<TopicSchema, AvroReader>(limit: RegistryCache.limit)
+    private let options: AvroOptions
+
+    /// A registered schema in a topic, whose subject determines the schema's version.
+    private struct TopicSchema: Hashable {
+        let id: Int32
+        let topic: UTF8Key
+    }
 
     static let keys: [PluginKey] =
-        RegistryKeys.all + [
+        RegistryKeys.all + AvroOptions.keys + [
             PluginKey(
                 "use.latest.version", .boolean, default: "false", importance: .low,
-                "Not supported: records are always serialized with their own schema.")
+                "Whether to use the subject's latest schema."
+            ).restricted(to: ["false"], instead: "Avro records always use their own schema")
         ]
 
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
-        guard !config.flag("use.latest.version") else {
-            throw .invalidValue(
-                name: "use.latest.version", value: "true",
-                reason:
-                    "The Avro converter always serializes records with their own schema; set it to "
-                    + "false"
-            )
-        }
-        link = try RegistryCache(properties, config, .avro)
+        options = AvroOptions(config)
+        link = RegistryCache(properties, config, .avro)
     }
 
     // MARK: Serialization
@@ -36,8 +38,8 @@ struct AvroConverter: Converter {
     ) throws(DataError) -> [UInt8]? {
         // A null value stays a tombstone, even if it has a schema.
         if data.value.isNull { return nil }
-        let text = try texts.value(data.schema) { schema throws(DataError) in
-            try AvroSchemaGenerator.text(schema)
+        let text = try texts.value(data.schema) { [options] schema throws(DataError) in
+            try AvroSchemaGenerator.text(schema, options)
         }
         // Only Avro records (structs) have a name that a subject naming strategy can use. Other
         // types always use the topic's subject.
@@ -48,14 +50,16 @@ struct AvroConverter: Converter {
         var bytes = MessagePrefix(schemaID: try link.target(of: text, under: subject).id).bytes
         // A top-level `bytes` value is written without Avro's length prefix; it fills the rest of
         // the message.
-        if let schema = data.schema, schema.type == .bytes, !schema.isOptional {
+        if let schema = data.schema, schema.type == .bytes, !schema.isOptional,
+            schema.avroFixedSize == nil
+        {
             switch data.value {
             case .bytes(let data): return bytes + data
             case .decimal(let value): return bytes + (try schema.unscaled(value))
             default: break
             }
         }
-        try AvroWriter.write(data.value, data.schema, to: &bytes)
+        try AvroWriter.write(data.value, data.schema, options, to: &bytes)
         return bytes
     }
 
@@ -69,9 +73,14 @@ struct AvroConverter: Converter {
                     + "not written by an Avro serializer; check the converter setting"
             )
         }
-        guard let reader = readers[prefix.schemaID] else {
-            throw link.requestLookup(.schema(id: prefix.schemaID, withVersions: false))
+        let key = TopicSchema(id: prefix.schemaID, topic: UTF8Key(topic))
+        if let reader = readers[key] { return try reader.read(bytes, from: start) }
+        guard let source = sources[prefix.schemaID], case .avro(let schema) = source.schema else {
+            throw link.requestLookup(.schema(id: prefix.schemaID, withVersions: true))
         }
+        let subject = try link.subject(topic, record: schema.root.name)
+        let reader = try AvroReader(schema, options, version: source.versions[subject])
+        readers[key] = reader
         return try reader.read(bytes, from: start)
     }
 
@@ -82,9 +91,8 @@ struct AvroConverter: Converter {
     mutating func applyLookup(_ lookup: SchemaLookup, _ answer: SchemaLookupResult)
         throws(DataError)
     {
-        guard let (id, source) = try link.applyLookup(lookup, answer),
-            case .avro(let schema) = source.schema
-        else { return }
-        readers[id] = try AvroReader(schema)
+        guard let (id, source) = try link.applyLookup(lookup, answer) else { return }
+        guard case .avro = source.schema else { throw DataError("schema \(id) is not Avro") }
+        sources[id] = source
     }
 }

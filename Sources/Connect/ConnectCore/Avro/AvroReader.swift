@@ -32,16 +32,19 @@ package struct AvroReader: Sendable {
 
     private let root: Node
 
+    /// - Parameter version: the version for a top-level schema without `connect.version`.
     /// - Throws: `DataError` for a recursive type, which Connect cannot represent, or if
     ///   `SchemaBudget` is exceeded.
-    init(_ schema: AvroSchema) throws(DataError) {
-        var builder = Builder(schema: schema)
+    init(
+        _ schema: AvroSchema, _ options: AvroOptions = AvroOptions(), version: Int32? = nil
+    ) throws(DataError) {
+        var builder = Builder(schema: schema, options: options, version: version)
         root = try builder.node(schema.root, isOptional: false, defaultValue: nil)
     }
 
     /// Creates a reader for data that carries its schema as JSON, such as a container file.
-    package init(schema text: String) throws(DataError) {
-        try self.init(try AvroSchema(text, checks: .structure))
+    package init(schema text: String, _ options: AvroOptions = AvroOptions()) throws(DataError) {
+        try self.init(try AvroSchema(text, checks: .structure), options)
     }
 
     /// Decodes a block of a container file, which holds `count` consecutive values.
@@ -79,7 +82,26 @@ package struct AvroReader: Sendable {
         private var budget = SchemaBudget()
         private var depth = 0
 
-        init(schema: AvroSchema) { self.schema = schema }
+        private let options: AvroOptions
+        private let version: Int32?
+
+        init(schema: AvroSchema, options: AvroOptions, version: Int32?) {
+            self.schema = schema
+            self.options = options
+            self.version = version
+        }
+
+        /// Returns the key and value fields if the type is the record of a map's entries. Earlier
+        /// versions numbered its name without marking it.
+        private func entryFields(_ type: AvroType) -> [AvroField]? {
+            guard case .named(let name) = type, let definition = schema.definitions[name],
+                case .record(let fields, _) = definition.kind, fields.count == 2
+            else { return nil }
+            let isEntry =
+                name.hasPrefix(AvroSchemaGenerator.namespace + ".MapEntry")
+                || definition.properties[AvroParameters.internalType]?.string == "MapEntry"
+            return isEntry ? fields : nil
+        }
 
         mutating func node(
             _ type: AvroType, isOptional: Bool, defaultValue: JSONValue?
@@ -99,18 +121,14 @@ package struct AvroReader: Sendable {
             func finish(_ builder: SchemaBuilder, _ properties: JSONObject) throws(DataError)
                 -> ConnectSchema
             {
-                try Self.finish(builder, properties, isOptional, defaultValue)
+                try self.finish(builder, properties, isOptional, defaultValue)
             }
             switch type {
             case .primitive(let primitive, let properties):
                 return .primitive(
                     primitive, try finish(Self.builder(primitive, properties), properties))
             case .array(let items, let properties):
-                if case .named(let name) = items,
-                    name == AvroSchemaGenerator.namespace + ".MapEntry",
-                    case .record(let fields, _)? = schema.definitions[name]?.kind,
-                    fields.count == 2
-                {
+                if let fields = entryFields(items) {
                     let key = try node(fields[0].type, isOptional: false, defaultValue: nil)
                     let value = try node(fields[1].type, isOptional: false, defaultValue: nil)
                     let builder = SchemaBuilder(
@@ -125,19 +143,18 @@ package struct AvroReader: Sendable {
                 return .map(
                     value,
                     try finish(SchemaBuilder(map: .string, value.schema ?? .string), properties))
-            case .union(let branches): return try union(branches, defaultValue)
+            case .union(let branches): return try union(branches)
             case .named(let name):
                 return try named(name, isOptional: isOptional, defaultValue: defaultValue)
             }
         }
 
-        private mutating func union(
-            _ branches: [AvroType], _ defaultValue: JSONValue?
-        ) throws(DataError) -> Node {
+        private mutating func union(_ branches: [AvroType]) throws(DataError) -> Node {
             let nullIndex = branches.firstIndex { $0.name == "null" }
             if branches.count == 2, let nullIndex {
-                let node = try node(
-                    branches[1 - nullIndex], isOptional: true, defaultValue: defaultValue)
+                // As in Confluent's converter, the field's default is dropped, so that it cannot
+                // replace a null that was written.
+                let node = try node(branches[1 - nullIndex], isOptional: true, defaultValue: nil)
                 return .optional(node, nullIndex: nullIndex)
             }
             var builder = SchemaBuilder(.struct)
@@ -150,8 +167,9 @@ package struct AvroReader: Sendable {
                     continue
                 }
                 let node = try node(branch, isOptional: true, defaultValue: nil)
-                let name = branch.name.split(separator: ".").last.map(String.init) ?? branch.name
-                builder.field(name, node.schema ?? .optionalString)
+                let short = branch.name.split(separator: ".").last.map(String.init) ?? branch.name
+                builder.field(
+                    options.isEnhanced ? branch.name : short, node.schema ?? .optionalString)
                 nodes.append(node)
             }
             return .union(nodes, try builder.build())
@@ -166,21 +184,23 @@ package struct AvroReader: Sendable {
             }
             let properties = definition.properties
             switch definition.kind {
-            case .enumeration(let symbols, _):
+            case .enumeration(let symbols, let defaultSymbol):
                 var builder = SchemaBuilder(SchemaType.string)
                 builder.name = name
-                builder.parameters = [.init(AvroSchemaGenerator.namespace + ".Enum", name)]
+                note(AvroParameters.enumDoc(definition.name.name), definition.doc, in: &builder)
+                note(AvroParameters.enumDefault(definition.name.name), defaultSymbol, in: &builder)
+                builder.parameters.append(.init(AvroParameters.enumeration, name))
                 builder.parameters += symbols.map {
-                    .init("\(AvroSchemaGenerator.namespace).Enum.\($0)", $0)
+                    .init("\(AvroParameters.enumeration).\($0)", $0)
                 }
                 return .enumeration(
-                    symbols, try Self.finish(builder, properties, isOptional, defaultValue))
+                    symbols, try self.finish(builder, properties, isOptional, defaultValue))
             case .fixed(let size):
                 var builder = SchemaBuilder(SchemaType.bytes)
                 builder.name = name
-                builder.parameters = [.init("connect.fixed.size", "\(size)")]
+                builder.parameters = [.init(AvroParameters.fixedSize, "\(size)")]
                 return .fixed(
-                    size, try Self.finish(builder, properties, isOptional, defaultValue))
+                    size, try self.finish(builder, properties, isOptional, defaultValue))
             case .record(let fields, _):
                 guard open.insert(name).inserted else {
                     throw DataError(
@@ -194,8 +214,10 @@ package struct AvroReader: Sendable {
                 if name.hasPrefix(AvroSchemaGenerator.namespace + ".ConnectDefault") {
                     builder.name = nil
                 }
+                note(AvroParameters.recordDoc, definition.doc, in: &builder)
                 var nodes: [Node] = []
                 for field in fields {
+                    note(AvroParameters.fieldDoc(field.name), field.doc, in: &builder)
                     let node = try node(
                         field.type, isOptional: false, defaultValue: field.defaultValue)
                     guard let schema = node.schema else {
@@ -208,8 +230,13 @@ package struct AvroReader: Sendable {
                     nodes.append(node)
                 }
                 return .record(
-                    nodes, try Self.finish(builder, properties, isOptional, nil))
+                    nodes, try self.finish(builder, properties, isOptional, nil))
             }
+        }
+
+        /// Preserves a detail of the Avro schema as a parameter, if `connect.meta.data` is set.
+        private func note(_ name: String, _ value: String?, in builder: inout SchemaBuilder) {
+            if options.keepsMetadata, let value { builder.parameters.append(.init(name, value)) }
         }
 
         private static func builder(
@@ -244,25 +271,31 @@ package struct AvroReader: Sendable {
 
         /// Builds the Connect schema, restoring its name, doc, version, parameters and default from
         /// the `connect.*` properties of the Avro schema.
-        private static func finish(
+        private func finish(
             _ builder: SchemaBuilder, _ properties: JSONObject, _ isOptional: Bool,
             _ defaultValue: JSONValue?
         ) throws(DataError) -> ConnectSchema {
             var builder = builder
             builder.isOptional = isOptional
             if let name = properties["connect.name"]?.string { builder.name = name }
-            if let doc = properties["connect.doc"]?.string { builder.doc = doc }
+            if options.keepsMetadata { builder.doc = properties["connect.doc"]?.string }
             if let version = properties["connect.version"]?.integer {
                 builder.version = Int32(truncatingIfNeeded: version)
+            } else if depth == 1, builder.version == nil {
+                builder.version = version
             }
-            if let parameters = properties["connect.parameters"]?.object {
-                builder.parameters = parameters.members.map {
-                    .init($0.name, $0.value.string ?? "")
-                }
+            if options.keepsMetadata, let stored = properties["connect.parameters"]?.object {
+                let names = Set(stored.members.map(\.name))
+                builder.parameters.removeAll { names.contains($0.name) }
+                builder.parameters += stored.members.map { .init($0.name, $0.value.string ?? "") }
             }
             let plain = builder.unchecked
             let json = properties["connect.default"] ?? defaultValue
-            if let json, json != .null { builder.defaultValue = AvroDefault.value(json, plain) }
+            if let json, json != .null {
+                builder.defaultValue = AvroDefault.value(json, plain)
+                let isOfField = properties["connect.default"] == nil && !builder.defaultValue.isNull
+                note(AvroParameters.fieldDefault, isOfField ? "true" : nil, in: &builder)
+            }
             return try builder.build()
         }
     }

@@ -11,12 +11,19 @@ package struct AvroSchemaGenerator {
     /// same struct refers to its record by name.
     private var written: [ConnectSchema: String] = [:]
     private var names: Set<String> = []
+    /// The symbols of the enums and the sizes of the fixed types already defined, by full name.
+    private var definitions: [String: JSONValue] = [:]
+    private let options: AvroOptions
+
+    private init(_ options: AvroOptions) { self.options = options }
 
     /// - Parameter schema: nil for schemaless data.
     /// - Throws: `DataError` for a name that Avro does not allow.
-    package static func text(_ schema: ConnectSchema?) throws(DataError) -> String {
+    package static func text(
+        _ schema: ConnectSchema?, _ options: AvroOptions = AvroOptions()
+    ) throws(DataError) -> String {
         guard let schema else { return anything }
-        var form = AvroSchemaGenerator()
+        var form = AvroSchemaGenerator(options)
         return try form.type(schema, in: "").description
     }
 
@@ -35,20 +42,20 @@ package struct AvroSchemaGenerator {
     ) throws(DataError) -> JSONValue {
         var members = JSONObject()
         switch schema.type {
-        case .int8, .int16:
-            members["type"] = .string("int")
-            members["connect.type"] = .string(schema.type.rawValue)
-        case .int32: members["type"] = .string("int")
+        case .int8, .int16, .int32: members["type"] = .string("int")
         case .int64: members["type"] = .string("long")
         case .float32: members["type"] = .string("float")
         case .float64: members["type"] = .string("double")
-        case .boolean, .string, .bytes: members["type"] = .string(schema.type.rawValue)
+        case .boolean, .string, .bytes:
+            let type = try enumOrFixed(schema, in: namespace)
+            if case .string? = type, let type { return type }
+            members = type?.object ?? JSONObject([("type", .string(schema.type.rawValue))])
         case .array:
             members["type"] = .string("array")
             members["items"] = try type(schema.valueSchema ?? .string, in: namespace)
         case .map: members = try map(schema, in: namespace)
         case .struct:
-            if schema.isAvroUnion { return try union(schema, in: namespace) }
+            if schema.isAvroUnion(options) { return try union(schema, in: namespace) }
             if let known = written[ConnectSchema.required(schema)] {
                 return .string(Self.relative(known, to: namespace))
             }
@@ -59,7 +66,8 @@ package struct AvroSchemaGenerator {
             members["precision"] = .integer(
                 schema.parameter("connect.decimal.precision").flatMap { Int($0) } ?? 64)
         }
-        addProperties(of: schema, to: &members)
+        if options.keepsMetadata { addMetadata(of: schema, to: &members) }
+        addLogicalType(of: schema, to: &members)
         return members.members.count == 1 && schema.type != .struct
             ? members["type"] ?? .null : .object(members)
     }
@@ -72,17 +80,24 @@ package struct AvroSchemaGenerator {
         return .array(branches)
     }
 
-    private func addProperties(of schema: ConnectSchema, to members: inout JSONObject) {
+    private func addMetadata(of schema: ConnectSchema, to members: inout JSONObject) {
         if let doc = schema.doc { members["connect.doc"] = .string(doc) }
         if let version = schema.version { members["connect.version"] = .integer(version) }
-        if !schema.parameters.isEmpty {
+        let parameters = schema.parameters.filter { $0.name != AvroParameters.fieldDefault }
+        if !parameters.isEmpty {
             members["connect.parameters"] = .object(
-                JSONObject(schema.parameters.map { ($0.name, .string($0.value)) }))
+                JSONObject(parameters.map { ($0.name, .string($0.value)) }))
         }
-        if !schema.defaultValue.isNull {
+        if !schema.defaultValue.isNull, parameters.count == schema.parameters.count {
             members["connect.default"] = AvroDefault.json(schema.defaultValue, schema)
         }
         if let name = schema.name { members["connect.name"] = .string(name) }
+        if schema.type == .int8 || schema.type == .int16 {
+            members["connect.type"] = .string(schema.type.rawValue)
+        }
+    }
+
+    private func addLogicalType(of schema: ConnectSchema, to members: inout JSONObject) {
         let logical: String? =
             switch schema.logicalType {
             case .decimal?: "decimal"
@@ -103,10 +118,20 @@ package struct AvroSchemaGenerator {
         return rest.contains(".") ? name : String(rest)
     }
 
-    /// Starts a record definition. Returns its initial members, full name and namespace.
+    /// Returns a name that is valid in Avro if `scrub.invalid.names` is set.
+    private func scrubbed(_ name: String) -> String {
+        guard options.scrubsNames, !Self.isName(name) else { return name }
+        // Unlike Protobuf, Avro allows a leading underscore.
+        let text = ProtobufNames.scrubbed(name)
+        return name.utf8.first == UInt8(ascii: "_") ? String(text.dropFirst()) : text
+    }
+
+    /// Starts the definition of a named type. Returns its initial members, full name and namespace.
     private mutating func begin(
-        _ name: String, in namespace: String
+        _ name: String, as kind: String = "record", in namespace: String
     ) throws(DataError) -> (members: JSONObject, full: String, namespace: String) {
+        let name = name.split(separator: ".", omittingEmptySubsequences: false)
+            .map { scrubbed(String($0)) }.joined(separator: ".")
         var full = name
         var number = 1
         // Append a number to a generated name (an unnamed struct or a map entry) that is already in
@@ -121,16 +146,16 @@ package struct AvroSchemaGenerator {
         for part in full.split(separator: ".", omittingEmptySubsequences: false)
         where !Self.isName(part) {
             throw DataError(
-                "the schema name \(full) is not valid in Avro; rename the schema with the "
-                    + "SetSchemaMetadata transform, or set Debezium's "
+                "the schema name \(full) is not valid in Avro; set scrub.invalid.names=true, rename "
+                    + "the schema with the SetSchemaMetadata transform, or set Debezium's "
                     + "schema.name.adjustment.mode=avro"
             )
         }
         guard names.insert(full).inserted else {
-            throw DataError("two different structs are named \(full), which Avro does not allow")
+            throw DataError("two different types are named \(full), which Avro does not allow")
         }
         var members = JSONObject()
-        members["type"] = .string("record")
+        members["type"] = .string(kind)
         members["name"] = .string(short)
         if own != namespace { members["namespace"] = .string(own) }
         return (members, full, own)
@@ -149,46 +174,93 @@ package struct AvroSchemaGenerator {
         let name = schema.name.flatMap { $0.isEmpty ? nil : $0 } ?? Self.unnamed
         var (members, full, own) = try begin(name, in: namespace)
         written[ConnectSchema.required(schema)] = full
+        if let doc = schema.parameter(AvroParameters.recordDoc) { members["doc"] = .string(doc) }
         var fields: [JSONValue] = []
         for field in schema.fields {
-            guard Self.isName(field.name) else {
+            let name = scrubbed(field.name)
+            guard Self.isName(name) else {
                 throw DataError(
-                    "the name of field \(field.name) in \(full) is not valid in Avro; rename the "
-                        + "field with the ReplaceField transform"
+                    "the name of field \(name) in \(full) is not valid in Avro; set "
+                        + "scrub.invalid.names=true, or rename it with the ReplaceField transform"
                 )
             }
-            var member = JSONObject()
-            member["name"] = .string(field.name)
-            member["type"] = try type(field.schema, in: own)
-            if !field.schema.defaultValue.isNull {
-                member["default"] = AvroDefault.json(field.schema.defaultValue, field.schema)
-            } else if field.schema.isOptional {
-                member["default"] = .null
-            }
-            fields.append(.object(member))
+            let doc = schema.parameter(AvroParameters.fieldDoc(field.name))
+            fields.append(try self.field(name, field.schema, doc: doc, in: own))
         }
         members["fields"] = .array(fields)
         return members
     }
 
-    /// Converts a map schema to an Avro map if its keys are non-optional strings, and otherwise to
-    /// an array of key-value records.
+    private mutating func field(
+        _ name: String, _ schema: ConnectSchema, doc: String? = nil, in namespace: String
+    ) throws(DataError) -> JSONValue {
+        var member = JSONObject()
+        member["name"] = .string(name)
+        member["type"] = try type(schema, in: namespace)
+        if let doc { member["doc"] = .string(doc) }
+        if !schema.defaultValue.isNull {
+            member["default"] = AvroDefault.json(schema.defaultValue, schema)
+        } else if schema.isOptional {
+            member["default"] = .null
+        }
+        return .object(member)
+    }
+
+    /// Returns the definition of an enum or a fixed type, or its name if it is already defined.
+    /// Returns nil for other schemas.
+    private mutating func enumOrFixed(
+        _ schema: ConnectSchema, in namespace: String
+    ) throws(DataError) -> JSONValue? {
+        let symbols = schema.avroSymbols(options).map { JSONValue.array($0.map { .string($0) }) }
+        guard let content = symbols ?? schema.avroFixedSize.map({ JSONValue.integer($0) }),
+            let name = schema.parameter(AvroParameters.enumeration) ?? schema.name
+        else { return nil }
+        if definitions[name] == content { return .string(Self.relative(name, to: namespace)) }
+        var (members, full, _) = try begin(
+            name, as: symbols == nil ? "fixed" : "enum", in: namespace)
+        definitions[full] = content
+        let short = members["name"]?.string ?? name
+        if let doc = schema.parameter(AvroParameters.enumDoc(short)) {
+            members["doc"] = .string(doc)
+        }
+        members[symbols == nil ? "size" : "symbols"] = content
+        if let symbol = schema.parameter(AvroParameters.enumDefault(short)) {
+            members["default"] = .string(symbol)
+        }
+        return .object(members)
+    }
+
+    /// Converts a map schema to an Avro map, or to an array of key-value records.
     private mutating func map(
         _ schema: ConnectSchema, in namespace: String
     ) throws(DataError) -> JSONObject {
         let (keys, values) = (schema.keySchema ?? .string, schema.valueSchema ?? .string)
         var members = JSONObject()
-        if keys.type == .string, !keys.isOptional {
+        if schema.isAvroMap(options) {
             members["type"] = .string("map")
             members["values"] = try type(values, in: namespace)
             return members
         }
-        var (entry, _, own) = try begin(Self.namespace + ".MapEntry", in: namespace)
-        entry["fields"] = .array([
-            .members(["name": .string("key"), "type": try type(keys, in: own)]),
-            .members(["name": .string("value"), "type": try type(values, in: own)]),
-        ])
         members["type"] = .string("array")
+        var pair = SchemaBuilder(map: keys, values)
+        pair.name = schema.name
+        let identity = pair.unchecked
+        if let known = written[identity] {
+            members["items"] = .string(Self.relative(known, to: namespace))
+            return members
+        }
+        let unnamed = Self.namespace + ".MapEntry"
+        // A map's name is used only if Avro allows it and no other type has it.
+        let name = schema.name.flatMap { name in
+            let parts = name.split(separator: ".", omittingEmptySubsequences: false)
+            return parts.allSatisfy(Self.isName) && !names.contains(name) ? name : nil
+        }
+        var (entry, full, own) = try begin(name ?? unnamed, in: namespace)
+        written[identity] = full
+        entry["fields"] = .array([
+            try field("key", keys, in: own), try field("value", values, in: own),
+        ])
+        if full != unnamed { entry[AvroParameters.internalType] = .string("MapEntry") }
         members["items"] = .object(entry)
         return members
     }
@@ -229,101 +301,5 @@ extension ConnectSchema {
         var builder = SchemaBuilder(schema)
         builder.isOptional = false
         return builder.unchecked
-    }
-}
-
-extension ConnectSchema {
-    /// Whether this struct is written as an Avro union.
-    ///
-    /// Avro forbids two branches of one unnamed type, which a string and an enum become in Connect.
-    /// Such a union is written as a record with one optional field for each branch.
-    var isAvroUnion: Bool {
-        guard name == AvroSchemaGenerator.union else { return false }
-        let types = fields.map(\.schema).filter { $0.type != .struct }.map { branch -> SchemaType in
-            switch branch.type {
-            case .int8, .int16: .int32
-            case .map where branch.keySchema?.type != .string: .array
-            case .map where branch.keySchema?.isOptional == true: .array
-            default: branch.type
-            }
-        }
-        return Set(types).count == types.count
-    }
-}
-
-/// Converts default values to and from Avro's JSON encoding, in which bytes are a string with one
-/// character per byte.
-enum AvroDefault {
-    static func json(_ value: ConnectValue, _ schema: ConnectSchema) -> JSONValue {
-        switch value {
-        case .null: .null
-        case .boolean(let value): .boolean(value)
-        case .int8, .int16, .int32, .int64: .integer(value.integer ?? 0)
-        case .float32(let value): .number("\(value)")
-        case .float64(let value): .number("\(value)")
-        case .string(let value): .string(value)
-        case .bytes(let value): text(value)
-        case .decimal(let value): text(value.unscaled)
-        case .date(let value):
-            .integer((try? schema.logicalType?.number(ofDate: value)) ?? value)
-        case .array(let elements):
-            .array(elements.map { json($0, schema.valueSchema ?? schema) })
-        case .map(let map):
-            .object(
-                JSONObject(
-                    map.entries.map {
-                        ($0.key.string ?? "", json($0.value, schema.valueSchema ?? schema))
-                    }))
-        case .struct(let fields):
-            .object(
-                JSONObject(
-                    zip(fields.schema.fields, fields.values).map {
-                        ($0.name, json($1, $0.schema))
-                    }))
-        }
-    }
-
-    private static func text(_ bytes: [UInt8]) -> JSONValue {
-        var text = ""
-        for byte in bytes { text.unicodeScalars.append(Unicode.Scalar(byte)) }
-        return .string(text)
-    }
-
-    /// Converts an Avro default to a Connect value. Returns null for a map, a struct, or a default
-    /// that does not match the schema.
-    static func value(_ json: JSONValue, _ schema: ConnectSchema) -> ConnectValue {
-        switch schema.logicalType {
-        case .decimal?:
-            guard let bytes = bytes(json), let scale = try? schema.decimalScale else {
-                return .null
-            }
-            return .decimal(ConnectDecimal(unscaled: bytes, scale: scale))
-        case .date?: return json.integer.map { .date(days: Int32(truncatingIfNeeded: $0)) } ?? .null
-        case .time?, .timestamp?: return json.integer.map { .date(Int64($0)) } ?? .null
-        case nil: break
-        }
-        let number = json.integer
-        let value: ConnectValue? =
-            switch schema.type {
-            case .int8: number.flatMap { Int8(exactly: $0) }.map { .int8($0) }
-            case .int16: number.flatMap { Int16(exactly: $0) }.map { .int16($0) }
-            case .int32: number.flatMap { Int32(exactly: $0) }.map { .int32($0) }
-            case .int64: number.map { .int64(Int64($0)) }
-            case .float32: json.double.map { .float32(Float($0)) }
-            case .float64: json.double.map { .float64($0) }
-            case .boolean: json.boolean.map { .boolean($0) }
-            case .string: json.string.map { .string($0) }
-            case .bytes: bytes(json).map { .bytes($0) }
-            case .array:
-                schema.valueSchema.flatMap { items in
-                    json.array.map { .array($0.map { AvroDefault.value($0, items) }) }
-                }
-            case .map, .struct: nil
-            }
-        return value ?? .null
-    }
-
-    private static func bytes(_ json: JSONValue) -> [UInt8]? {
-        json.string.map { $0.unicodeScalars.map { UInt8(truncatingIfNeeded: $0.value) } }
     }
 }

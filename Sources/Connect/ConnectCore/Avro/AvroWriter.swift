@@ -4,11 +4,12 @@ import SchemaLanguages
 package enum AvroWriter {
     /// - Throws: `DataError` naming the field that does not match its schema.
     package static func write(
-        _ value: ConnectValue, _ schema: ConnectSchema?, to bytes: inout [UInt8]
+        _ value: ConnectValue, _ schema: ConnectSchema?, _ options: AvroOptions = AvroOptions(),
+        to bytes: inout [UInt8]
     ) throws(DataError) {
         guard let schema else { return try writeAnything(value, to: &bytes) }
         var value = value
-        if schema.isOptional, !schema.isAvroUnion {
+        if schema.isOptional, !schema.isAvroUnion(options) {
             let isNullFirst = schema.defaultValue.isNull
             bytes.append(zigZag: value.isNull == isNullFirst ? 0 : 1)
             if value.isNull { return }
@@ -16,7 +17,7 @@ package enum AvroWriter {
             value = schema.defaultValue
         }
         switch value {
-        case .null where schema.isAvroUnion && schema.isOptional:
+        case .null where schema.isAvroUnion(options) && schema.isOptional:
             bytes.append(zigZag: 0)
         case .boolean(let value) where schema.type == .boolean: bytes.append(value ? 1 : 0)
         case .int8, .int16, .int32, .int64:
@@ -24,16 +25,29 @@ package enum AvroWriter {
             bytes.append(zigZag: value.integer ?? 0)
         case .float32(let value) where schema.type == .float32: bytes.append(bits: value.bitPattern)
         case .float64(let value) where schema.type == .float64: bytes.append(bits: value.bitPattern)
-        case .string(let text) where schema.type == .string: bytes.append(data: Array(text.utf8))
-        case .bytes(let data) where schema.type == .bytes: bytes.append(data: data)
+        case .string(let text) where schema.type == .string:
+            guard let symbols = schema.avroSymbols(options) else {
+                return bytes.append(data: Array(text.utf8))
+            }
+            guard let index = symbols.firstIndex(of: text) else {
+                throw DataError("\(text) is not a symbol of the enum \(schema)")
+            }
+            bytes.append(zigZag: Int64(index))
+        case .bytes(let data) where schema.type == .bytes:
+            guard let size = schema.avroFixedSize else { return bytes.append(data: data) }
+            guard data.count == size else {
+                throw DataError("expected \(size) bytes for \(schema), got \(data.count)")
+            }
+            bytes += data
         case .decimal(let value): bytes.append(data: try schema.unscaled(value))
         case .date(let milliseconds):
             let number = try schema.logicalType?.number(ofDate: milliseconds)
             bytes.append(zigZag: number ?? milliseconds)
         case .array(let elements) where schema.type == .array:
-            try write(elements, schema, to: &bytes)
-        case .map(let map) where schema.type == .map: try write(map, schema, to: &bytes)
-        case .struct(let fields) where schema.type == .struct: try write(fields, schema, to: &bytes)
+            try write(elements, schema, options, to: &bytes)
+        case .map(let map) where schema.type == .map: try write(map, schema, options, to: &bytes)
+        case .struct(let fields) where schema.type == .struct:
+            try write(fields, schema, options, to: &bytes)
         default: throw mismatch(value, schema)
         }
     }
@@ -43,41 +57,49 @@ package enum AvroWriter {
     }
 
     private static func write(
-        _ elements: [ConnectValue], _ schema: ConnectSchema, to bytes: inout [UInt8]
+        _ elements: [ConnectValue], _ schema: ConnectSchema, _ options: AvroOptions,
+        to bytes: inout [UInt8]
     ) throws(DataError) {
         if !elements.isEmpty { bytes.append(zigZag: Int64(elements.count)) }
-        for element in elements { try write(element, schema.valueSchema, to: &bytes) }
+        for element in elements { try write(element, schema.valueSchema, options, to: &bytes) }
         bytes.append(0)
     }
 
     /// Writes a map as one block of keys and values. The bytes are the same whether the Avro schema
     /// is a map or an array of key-value records.
     private static func write(
-        _ map: ConnectMap, _ schema: ConnectSchema, to bytes: inout [UInt8]
+        _ map: ConnectMap, _ schema: ConnectSchema, _ options: AvroOptions,
+        to bytes: inout [UInt8]
     ) throws(DataError) {
         if !map.isEmpty { bytes.append(zigZag: Int64(map.count)) }
+        let keys: ConnectSchema? = schema.isAvroMap(options) ? .string : schema.keySchema
         for entry in map.entries {
-            try write(entry.key, schema.keySchema, to: &bytes)
-            try write(entry.value, schema.valueSchema, to: &bytes)
+            if entry.key.isNull, schema.isAvroMap(options) {
+                throw DataError("an Avro map cannot have a null key; unset allow.optional.map.keys")
+            }
+            try write(entry.key, keys, options, to: &bytes)
+            try write(entry.value, schema.valueSchema, options, to: &bytes)
         }
         bytes.append(0)
     }
 
     private static func write(
-        _ fields: ConnectStruct, _ schema: ConnectSchema, to bytes: inout [UInt8]
+        _ fields: ConnectStruct, _ schema: ConnectSchema, _ options: AvroOptions,
+        to bytes: inout [UInt8]
     ) throws(DataError) {
-        if schema.isAvroUnion {
+        if schema.isAvroUnion(options) {
             guard let index = fields.values.firstIndex(where: { !$0.isNull }) else {
                 throw DataError("all branches of a union are null, but one must have a value")
             }
             let isNullFirst = schema.isOptional && schema.defaultValue.isNull
             bytes.append(zigZag: Int64(index + (isNullFirst ? 1 : 0)))
             let branch = ConnectSchema.required(fields.schema.fields[index].schema)
-            return try write(fields.values[index], branch, to: &bytes)
+            return try write(fields.values[index], branch, options, to: &bytes)
         }
         for field in fields.schema.fields {
             do throws(DataError) {
-                try write(fields.value(of: field), field.schema, to: &bytes)
+                let value = fields.value(of: field, fillsDefault: !options.ignoresDefaults)
+                try write(value, field.schema, options, to: &bytes)
             } catch { throw DataError("field \(field.name): \(error)") }
         }
     }

@@ -53,6 +53,15 @@ struct EventRouter: Transformation {
             "table.fields.additional.error.on.missing", .boolean, default: "true",
             "Whether the record fails if one of the additional columns is missing."),
         PluginKey(
+            "table.field.additional.missing", .string, default: nil,
+            allowed: .oneOfIgnoringCase(["ERROR", "IGNORE"]),
+            "The name of table.fields.additional.error.on.missing in Debezium 3, with the values "
+                + "error and ignore."
+        ),
+        PluginKey(
+            "table.field.event.schema.version", .string, default: nil,
+            "The column that contains the schema version of a value with envelope fields."),
+        PluginKey(
             "table.op.invalid.behavior", .string, default: "warn",
             allowed: .oneOf(["warn", "error", "fatal"]),
             "How to handle an update of an outbox row: `warn` and `error` skip it, `fatal` fails "
@@ -81,6 +90,14 @@ struct EventRouter: Transformation {
         PluginKey(
             "route.tombstone.on.empty.payload", .boolean, default: "false", importance: .high,
             "Whether an empty or null payload produces a tombstone."),
+        .irrelevant("table.field.event.type", "Debezium does not read this column either."),
+        .irrelevant("tracing.*", "No OpenTelemetry spans are recorded."),
+        .unsupported(
+            "table.json.payload.empty.array.behavior", accepts: ["ignore"],
+            instead: "Empty arrays are omitted from an expanded payload"),
+        .unsupported(
+            "field.name.adjustment.mode", accepts: ["none"],
+            instead: "Set scrub.invalid.names=true in the converter"),
     ]
 
     private static func column(_ name: String, _ column: String, _ what: String) -> PluginKey {
@@ -90,11 +107,6 @@ struct EventRouter: Transformation {
     }
 
     init(_ properties: [String: String]) throws(ConfigError) {
-        if properties["table.field.event.schema.version"] != nil {
-            throw .notAllowed(
-                name: "table.field.event.schema.version",
-                reason: "table.field.event.schema.version is not supported")
-        }
         config = try PluginConfig(properties, Self.keys)
         placements = config.list("table.fields.additional.placement").compactMap { Placement($0) }
         pattern = try JavaPattern(config.text("route.topic.regex") ?? "", of: "route.topic.regex")
@@ -124,7 +136,7 @@ struct EventRouter: Transformation {
         record.partition = nil
         let placed = try place(row, in: &record)
         let route = try column(row, "route.by.field").value.string ?? ""
-        record.value = try value(payload, placed, row.schema, route)
+        record.value = try value(payload, placed, row, route)
         record.key = key
         let replacement = config.text("route.topic.replacement") ?? ""
         record.topic = try topics.value(UTF8Key(route)) { [pattern] route throws(DataError) in
@@ -170,7 +182,9 @@ struct EventRouter: Transformation {
         var placed: [(name: String, data: SchemaAndValue)] = []
         for placement in placements {
             guard let field = row.schema.field(placement.column) else {
-                if !config.flag("table.fields.additional.error.on.missing") { continue }
+                let onMissing = config.text("table.field.additional.missing")?.lowercased()
+                let fails = config.flag("table.fields.additional.error.on.missing")
+                if onMissing.map({ $0 == "ignore" }) ?? !fails { continue }
                 throw DataError(
                     "EventRouter: the outbox row has no column \(placement.column), which is named "
                         + "in table.fields.additional.placement"
@@ -190,17 +204,24 @@ struct EventRouter: Transformation {
     /// have the placement `envelope`. An empty payload becomes a tombstone if so configured.
     private func value(
         _ payload: SchemaAndValue, _ placed: [(name: String, data: SchemaAndValue)],
-        _ row: ConnectSchema, _ route: String
+        _ row: ConnectStruct, _ route: String
     ) throws(DataError) -> SchemaAndValue {
         let isEmpty =
             payload.value.isNull || payload.value.string?.allSatisfy(\.isWhitespace) ?? false
         if isEmpty, config.flag("route.tombstone.on.empty.payload") { return .null }
-        guard !placed.isEmpty else { return payload }
+        guard placements.contains(where: { $0.target == .envelope }) else { return payload }
         var builder = SchemaBuilder(.struct)
         var names =
-            row.name?.split(separator: ".", omittingEmptySubsequences: false).map(String.init) ?? []
+            row.schema.name?.split(separator: ".", omittingEmptySubsequences: false)
+            .map(String.init) ?? []
         names.insert(route, at: max(0, names.count - 1))
         builder.name = names.joined(separator: ".")
+        let versionKey = "table.field.event.schema.version"
+        if config.text(versionKey) != nil {
+            builder.version = try column(row, versionKey).value.integer.flatMap {
+                Int32(exactly: $0)
+            }
+        }
         builder.field("payload", payload.schema ?? .optionalString)
         for (name, data) in placed { builder.field(name, data.schema ?? .optionalString) }
         let schema = try builder.build()

@@ -18,6 +18,8 @@ struct ExtractNewRecordState: Transformation {
     }
 
     private let deletes: Deletes
+    /// Whether the tombstone that follows a delete event is kept.
+    private let keepsTombstones: Bool
     private let topicField: String
     private let fields: [EventField]
     private let headers: [EventField]
@@ -50,6 +52,11 @@ struct ExtractNewRecordState: Transformation {
             "add.headers.prefix", .string, default: "__", importance: .low,
             "The prefix for the names of headers added by add.headers."),
         .replacesNull,
+        .unsupported(
+            "drop.fields.header.name", instead: "Drop fields with the ReplaceField transform"),
+        .irrelevant("drop.fields.from.key", "It applies only with drop.fields.header.name."),
+        .irrelevant(
+            "drop.fields.keep.schema.compatible", "It applies only with drop.fields.header.name."),
     ]
 
     private static func list(_ name: String, _ what: String) -> PluginKey {
@@ -65,13 +72,13 @@ struct ExtractNewRecordState: Transformation {
     }
 
     init(_ properties: [String: String]) throws(ConfigError) {
-        for key in properties.keys.sorted() where key.hasPrefix("drop.fields.") {
-            throw .notAllowed(
-                name: key,
-                reason: "\(key) is not supported; drop fields with the ReplaceField transform")
-        }
         let config = try PluginConfig(properties, Self.keys)
         deletes = Self.deletes(config)
+        let usesOlderKeys =
+            config.text("delete.tombstone.handling.mode") == nil
+            && config.text("delete.handling.mode") != nil
+        keepsTombstones =
+            usesOlderKeys ? !config.flag("drop.tombstones") : deletes == .rewriteWithTombstone
         topicField = config.text("route.by.field") ?? ""
         fillsDefaults = config.flag("replace.null.with.default") && deletes.rewrites
         let fieldPrefix = config.text("add.fields.prefix") ?? ""
@@ -86,14 +93,14 @@ struct ExtractNewRecordState: Transformation {
         }
         switch config.text("delete.handling.mode") {
         case "drop": return .drop
-        case "rewrite": return config.flag("drop.tombstones") ? .rewrite : .rewriteWithTombstone
+        case "rewrite": return .rewrite
         default: return .tombstone
         }
     }
 
     mutating func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome {
         if record.value.value.isNull {
-            guard deletes == .rewriteWithTombstone else { return .drop }
+            guard keepsTombstones else { return .drop }
             for header in headers where header.isOperation {
                 record.headers.append(ConnectHeader(header.name, SchemaAndValue(.string, "d")))
             }
@@ -111,7 +118,7 @@ struct ExtractNewRecordState: Transformation {
         // Drop an event that has neither a `before` nor an `after` row, such as a truncate.
         guard case .struct(let state) = row.value else { return .drop }
         if !topicField.isEmpty, let field = state.schema.field(topicField),
-            let topic = state.values[field.index].string
+            let topic = state.values[field.index].string, !topic.allSatisfy(\.isWhitespace)
         {
             record.topic = topic
         }

@@ -17,7 +17,7 @@ struct JSONSchemaConverter: Converter {
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
         settings = JSONSchemaSettings(config)
-        link = try RegistryCache(properties, config, .json)
+        link = RegistryCache(properties, config, .json)
     }
 
     // MARK: Serialization

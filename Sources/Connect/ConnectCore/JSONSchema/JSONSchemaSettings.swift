@@ -32,7 +32,31 @@ struct JSONSchemaSettings: Sendable {
                 "decimal.format", .string, default: "BASE64",
                 allowed: .oneOfIgnoringCase(["BASE64", "NUMERIC"]), importance: .low,
                 "Whether decimals are serialized to JSON as Base64 bytes or as numbers."),
+        ] + otherKeys
+
+    private static let otherKeys: [PluginKey] =
+        [
+            .unsupported(
+                "json.fail.invalid.schema", accepts: ["false"],
+                instead: "Records are checked only against their Connect schema"),
+            .unsupported("json.indent.output", accepts: ["false"], instead: "JSON is compact"),
+            .unsupported(
+                "ignore.modern.dialects", accepts: ["false"],
+                instead: "Remove $schema from the registered schema"),
+            .unsupported(
+                "preserve.additional.properties", accepts: ["false"],
+                instead: "Declare the properties in the schema"),
+            .irrelevant(
+                "json.validate.before.domain.rules", "It applies only to rules, which are not run."),
         ]
+        + RegistryKeys.irrelevant(
+            [
+                "json.fail.unknown.properties", "json.key.type", "json.value.type", "type.property",
+                "json.type.allowed.packages", "json.write.dates.iso8601",
+                "json.schema.spec.version",
+                "json.schema.scan.packages", "json.envelope.detection", "json.oneof.for.nullables",
+                "json.default.property.inclusion",
+            ], RegistryKeys.javaClasses)
 
     init(_ config: PluginConfig) {
         hasSumTypes = config.flag("generalized.sum.type.support")

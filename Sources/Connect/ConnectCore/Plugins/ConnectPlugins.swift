@@ -1,7 +1,7 @@
 import KafkaConfig
 
-/// The built-in converters, transforms and predicates, plus two widely used Debezium transforms, by
-/// Java class name.
+/// The built-in converters, transforms and predicates, including widely used transforms of Debezium
+/// and Confluent, by Java class name.
 public enum ConnectPlugins {
     /// The plugins for `key.converter` and `value.converter`.
     public static let converters: PluginTable<any Converter> = {
@@ -54,6 +54,13 @@ public enum ConnectPlugins {
                 transforms + "TimestampRouter", keys: TimestampRouter.keys,
                 make: TimestampRouter.init),
             Plugin(transforms + "ValueToKey", keys: ValueToKey.keys, make: ValueToKey.init),
+        ]
+        return PluginTable(
+            ofParts.flatMap { $0 } + ofRecords + ofDebezium + ofConfluent, suffix: "Transformation")
+    }()
+
+    private static var ofDebezium: [Plugin<any Transformation>] {
+        [
             Plugin(
                 "io.debezium.transforms.ExtractNewRecordState", keys: ExtractNewRecordState.keys,
                 make: ExtractNewRecordState.init),
@@ -64,9 +71,34 @@ public enum ConnectPlugins {
             Plugin(
                 "io.debezium.transforms.outbox.EventRouter", keys: EventRouter.keys,
                 make: EventRouter.init),
+            Plugin(
+                "io.debezium.transforms.ExtractChangedRecordState",
+                keys: ExtractChangedRecordState.keys, make: ExtractChangedRecordState.init),
+            router("ByLogicalTableRouter", keyField: "__dbz__physicalTableIdentifier"),
+            router("ToLogicalTopicRouter", keyField: "__dbz__sourceIdentifier"),
         ]
-        return PluginTable(ofParts.flatMap { $0 } + ofRecords, suffix: "Transformation")
-    }()
+    }
+
+    private static func router(_ name: String, keyField: String) -> Plugin<any Transformation> {
+        let keys = LogicalTableRouter.keys(keyField: keyField)
+        return Plugin("io.debezium.transforms." + name, keys: keys) {
+            properties throws(ConfigError) in try LogicalTableRouter(PluginConfig(properties, keys))
+        }
+    }
+
+    private static var ofConfluent: [Plugin<any Transformation>] {
+        let prefix = "io.confluent.connect.transforms."
+        let others: [Plugin<any Transformation>] = [
+            Plugin(prefix + "ExtractTopic$Header", keys: ExtractTopic.keys) {
+                properties throws(ConfigError) in try ExtractTopic(header: properties)
+            },
+            Plugin(
+                prefix + "TombstoneHandler", keys: TombstoneHandler.keys,
+                make: TombstoneHandler.init),
+        ]
+        return both("Drop", Drop.self, in: prefix)
+            + both("ExtractTopic", ExtractTopic.self, in: prefix) + others
+    }
 
     /// The plugins for `predicates.<name>.type`.
     public static let predicates = PluginTable<any Predicate>(
@@ -92,10 +124,10 @@ public enum ConnectPlugins {
 
     /// Returns the `$Key` and `$Value` variants of a transform.
     private static func both<Item: PartTransformation>(
-        _ name: String, _: Item.Type
+        _ name: String, _: Item.Type, in prefix: String = transforms
     ) -> [Plugin<any Transformation>] {
         RecordPart.allCases.map { part in
-            Plugin("\(transforms)\(name)$\(part.rawValue)", keys: Item.keys) {
+            Plugin("\(prefix)\(name)$\(part.rawValue)", keys: Item.keys) {
                 properties throws(ConfigError) in
                 try Item(part, PluginConfig(properties, Item.keys))
             }

@@ -29,8 +29,41 @@ extension PluginKey {
         return key
     }
 
-    /// Whether the key has a value of its own that takes effect, so that tools display it.
-    public var isOffered: Bool { keyClass == .implemented && !isFamily }
+    /// Declares a family of Kafka client keys, such as `producer.*`. Each member has the class that
+    /// `definitions` gives it.
+    ///
+    /// - Parameters:
+    ///   - name: the family. The client's key follows the text before its `*`.
+    ///   - isPrefixed: false if the members are client keys as they are, as for `sasl.*`.
+    public static func clients(
+        _ name: String, _ definitions: [ConfigDefinition], isPrefixed: Bool = true,
+        _ documentation: String
+    ) -> PluginKey {
+        var key = PluginKey(name, .string, default: nil, importance: .low, documentation)
+        key.clientKeys = (isPrefixed ? String(name.prefix { $0 != "*" }) : "", definitions)
+        return key
+    }
+
+    /// Returns this key as an irrelevant one that keeps its type and default, and that tools still
+    /// display. Its documentation must give the reason.
+    public func withoutEffect() -> PluginKey {
+        var key = self
+        key.keyClass = .irrelevant
+        key.isListed = true
+        return key
+    }
+
+    /// Returns this key as an unsupported one that keeps its type and default, and that tools still
+    /// display. The parameters are those of `unsupported`.
+    public func restricted(to accepts: [String] = [], instead: String) -> PluginKey {
+        var key = self
+        key.keyClass = .unsupported(instead: instead, accepts: accepts)
+        key.isListed = true
+        return key
+    }
+
+    /// Whether the key has a value of its own, which is parsed and which tools display.
+    public var isOffered: Bool { (keyClass == .implemented || isListed) && !isFamily }
 
     private var isFamily: Bool { definition.name.utf8.contains(UInt8(ascii: "*")) }
 
@@ -61,6 +94,21 @@ extension PluginKey {
             : "is set to \(value), but is only supported as \(accepts.joined(separator: " or "))"
         return .notAllowed(name: name, reason: "\(name) \(problem). \(instead).")
     }
+
+    /// Returns the error for a member of a client family that the client does not support. The
+    /// client checks the `ssl.*` keys itself, because they have no effect without TLS.
+    fileprivate func clientRejection(
+        _ name: String, under scope: String, _ text: String
+    ) -> ConfigError? {
+        guard let (prefix, definitions) = clientKeys else { return nil }
+        let own = String(name.dropFirst(prefix.count))
+        guard !own.hasPrefix("ssl."), own != "config.providers",
+            let instead = definitions.first(where: { $0.name == own })?.alternative(to: text)
+        else { return nil }
+        return .notAllowed(
+            name: scope + name,
+            reason: "\(scope)\(name) is set to \(text), which is not supported. \(instead).")
+    }
 }
 
 extension [PluginKey] {
@@ -79,7 +127,10 @@ extension [PluginKey] {
         in config: [String: String], prefix: String = ""
     ) -> [(key: String, error: ConfigError)] {
         config.under(prefix).sorted { $0.key < $1.key }.compactMap { name, text in
-            key(for: name)?.rejection(prefix + name, text).map { (prefix + name, $0) }
+            guard let key = key(for: name) else { return nil }
+            let error =
+                key.rejection(prefix + name, text) ?? key.clientRejection(name, under: prefix, text)
+            return error.map { (prefix + name, $0) }
         }
     }
 }

@@ -52,3 +52,36 @@ public struct PluginTable<Instance>: Sendable {
     /// The plugin with this class name or alias.
     public subscript(name: String) -> Plugin<Instance>? { indexes[name].map { plugins[$0] } }
 }
+
+extension PluginTable {
+    /// The reason in the error for an unknown class. It lists the shortest name of each class.
+    package var unknownClassReason: String {
+        let names = plugins.map { self[$0.simpleName] == nil ? $0.className : $0.simpleName }
+        return
+            "Unknown class; the available classes are \(names.sorted().joined(separator: ", ")). "
+            + "Java plugins cannot be loaded: to run this one in Apache Kafka's worker, see "
+            + "docs/guides/java-connectors.md"
+    }
+
+    /// Creates the plugin of a class from the properties under `prefix`.
+    ///
+    /// - Parameters:
+    ///   - key: the config key that names the class.
+    ///   - fixed: properties that override the configured ones.
+    /// - Throws: `ConfigError` that names the invalid key, including its prefix.
+    package func make(
+        _ name: String, namedBy key: String, _ properties: [String: String], under prefix: String,
+        fixed: [String: String] = [:]
+    ) throws(ConfigError) -> (className: String, instance: Instance) {
+        guard let plugin = self[name] else {
+            throw .invalidValue(name: key, value: name, reason: unknownClassReason)
+        }
+        if let first = plugin.keys.rejections(in: properties, prefix: prefix).first {
+            throw first.error
+        }
+        let own = properties.under(prefix).merging(fixed) { $1 }
+        do throws(ConfigError) { return (plugin.className, try plugin.make(own)) } catch {
+            throw error.under(prefix)
+        }
+    }
+}

@@ -16,9 +16,13 @@ public struct PluginKey: Sendable {
     public let displayName: String
     /// The key's names in older versions of the original plugin. They apply if the current name is
     /// not set.
-    public let olderNames: [String]
+    public internal(set) var olderNames: [String]
     /// Whether the key takes effect, is ignored, or is restricted to some values.
     public internal(set) var keyClass = ConfigClass.implemented
+    /// Whether tools display the key although it is irrelevant or unsupported.
+    var isListed = false
+    /// For a family of Kafka client keys: the client's keys, and the prefix before their names.
+    var clientKeys: (prefix: String, definitions: [ConfigDefinition])?
     let check: Check?
 
     /// Creates an optional key.

@@ -77,17 +77,7 @@ extension PluginTable {
         _ properties: [String: String], _ prefix: String
     ) throws(ConfigError) -> Instance {
         guard let name = properties[prefix + "type"] else { throw .missing(name: prefix + "type") }
-        guard let plugin = self[name] else {
-            let known = plugins.map(\.className).joined(separator: ", ")
-            throw .invalidValue(
-                name: prefix + "type", value: name,
-                reason: "Unknown class; the available classes are \(known)")
-        }
-        var own: [String: String] = [:]
-        for (key, value) in properties where key.hasPrefix(prefix) {
-            own[String(key.dropFirst(prefix.count))] = value
-        }
-        do throws(ConfigError) { return try plugin.make(own) } catch { throw error.under(prefix) }
+        return try make(name, namedBy: prefix + "type", properties, under: prefix).instance
     }
 }
 

@@ -22,7 +22,7 @@ struct ProtobufConverter: Converter {
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
         settings = ProtobufSettings(config)
-        link = try RegistryCache(properties, config, .protobuf)
+        link = RegistryCache(properties, config, .protobuf)
         forms = BoundedCache(limit: RegistryCache.limit)
     }
 

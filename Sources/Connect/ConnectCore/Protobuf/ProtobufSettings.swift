@@ -68,7 +68,22 @@ struct ProtobufSettings: Sendable {
             RegistryKeys.flag(
                 "flatten.unions", false,
                 "Whether the fields of a oneof become fields of the enclosing struct."),
+        ] + otherKeys
+
+    private static let otherKeys: [PluginKey] =
+        [
+            .unsupported(
+                "reference.lookup.only", accepts: ["false"],
+                instead: "Generated schemas import only well-known types"),
+            .unsupported(
+                "skip.known.types", accepts: ["true"],
+                instead: "Well-known types are not registered"),
+            .irrelevant(
+                "reference.subject.name.strategy", "Generated schemas register no references."),
         ]
+        + RegistryKeys.irrelevant(
+            ["specific.protobuf.key.type", "specific.protobuf.value.type", "derive.type"],
+            RegistryKeys.javaClasses)
 
     init(_ config: PluginConfig) {
         hasSumTypes = config.flag("generalized.sum.type.support")

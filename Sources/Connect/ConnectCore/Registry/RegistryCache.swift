@@ -37,11 +37,7 @@ struct RegistryCache: Sendable {
     /// The capacity of each cache. A full cache is cleared.
     static let limit = 1000
 
-    /// - Throws: `ConfigError` for a key of Confluent's converters that is not supported.
-    init(
-        _ properties: [String: String], _ config: PluginConfig, _ language: SchemaLanguage
-    ) throws(ConfigError) {
-        try RegistryKeys.rejectUnsupported(properties)
+    init(_ properties: [String: String], _ config: PluginConfig, _ language: SchemaLanguage) {
         self.language = language
         isKey = config.text("converter.type") == "key"
         registers = config.flag("auto.register.schemas")
@@ -52,10 +48,7 @@ struct RegistryCache: Sendable {
             && config.flag("latest.compatibility.strict")
         let strategy = config.text("\(isKey ? "key" : "value").subject.name.strategy") ?? ""
         subjects = .init(class: strategy) ?? .topic
-        address = properties.filter {
-            $0.key.hasPrefix("schema.registry.") || $0.key.hasPrefix("basic.auth.")
-                || $0.key.hasPrefix("bearer.auth.")
-        }
+        address = RegistryClientKeys.properties(in: properties)
     }
 
     /// Returns the subject for a topic's data.

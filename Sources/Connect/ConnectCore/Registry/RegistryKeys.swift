@@ -16,19 +16,10 @@ enum RegistryKeys {
         }
     }
 
-    static let all: [PluginKey] = [
+    static let all = schemas + RegistryClientKeys.all + others
+
+    private static let schemas: [PluginKey] = [
         .converterType,
-        PluginKey(
-            required: "schema.registry.url", .list, importance: .high,
-            "The URLs of the schema registry."),
-        PluginKey(
-            "basic.auth.credentials.source", .string, default: "URL",
-            allowed: .oneOf(["URL", "USER_INFO", "SASL_INHERIT"]), importance: .medium,
-            "Where the registry's basic authentication credentials come from: the URL or "
-                + "basic.auth.user.info."
-        ),
-        PluginKey(
-            "basic.auth.user.info", .password, default: nil, importance: .medium, "user:password"),
         PluginKey(
             "auto.register.schemas", .boolean, default: "true", importance: .medium,
             "Whether to register new schemas automatically."),
@@ -75,23 +66,63 @@ enum RegistryKeys {
         PluginKey(name, .boolean, default: "\(isOn)", importance: .medium, documentation)
     }
 
-    /// The keys of Confluent's converters that are not supported here, each with its no-op value.
-    private static let missing = [
-        "use.schema.id": "-1", "use.schema.guid": "", "use.latest.with.metadata": "",
-        "schema.format": "", "propagate.schema.tags": "false", "schema.backup.enabled": "false",
-        "rule.executors": "", "rule.actions": "", "validation.rules.execution": "disabled",
-        "context.name.strategy": "", "key.schema.id.serializer": "",
-        "value.schema.id.serializer": "", "reference.lookup.only": "false",
-        "skip.known.types": "true", "json.fail.invalid.schema": "false",
-        "json.indent.output": "false", "ignore.modern.dialects": "false",
-        "preserve.additional.properties": "false",
-    ]
-
-    /// - Throws: `ConfigError` for the first unsupported key that is not set to its no-op value.
-    static func rejectUnsupported(_ properties: [String: String]) throws(ConfigError) {
-        for (key, idle) in missing.sorted(by: { $0.key < $1.key }) {
-            guard let value = properties[key], value.lowercased() != idle else { continue }
-            throw .notAllowed(name: key, reason: "\(key) is not supported; remove it")
-        }
+    /// Returns irrelevant keys that share a reason.
+    static func irrelevant(_ names: [String], _ reason: String) -> [PluginKey] {
+        names.map { .irrelevant($0, reason) }
     }
+
+    /// The reason for the keys that map schemas to Java classes.
+    static let javaClasses = "It concerns Java classes, which converters do not use."
+
+    /// The keys of Confluent's serializers that have no effect here or are not supported.
+    private static let others: [PluginKey] = {
+        let own = "Records are serialized with the id of their own schema"
+        let rules = "Apply rules with transforms"
+        let ids = "io.confluent.kafka.serializers.schema.id."
+        var keys: [PluginKey] = [
+            .unsupported("use.schema.id", accepts: ["-1"], instead: own),
+            .unsupported("use.schema.guid", instead: own),
+            .unsupported("use.latest.with.metadata", instead: own),
+            .unsupported("schema.format", instead: "Schemas are read in the registry's own format"),
+            .unsupported(
+                "propagate.schema.tags", accepts: ["false"], instead: "Tag schemas in the registry"),
+            .unsupported(
+                "schema.backup.enabled", accepts: ["false"], instead: "Back up the registry's topic"
+            ),
+            .unsupported("rule.executors", instead: rules),
+            .unsupported("rule.actions", instead: rules),
+            .unsupported("validation.rules.execution", accepts: ["disabled"], instead: rules),
+            .unsupported(
+                "context.name.strategy",
+                accepts: ["io.confluent.kafka.serializers.context.NullContextNameStrategy"],
+                instead: "Subjects are in the default context"),
+        ]
+        for part in ["key", "value"] {
+            let instead = "The schema id is a prefix of the data"
+            keys += [
+                .unsupported(
+                    "\(part).schema.id.serializer", accepts: [ids + "PrefixSchemaIdSerializer"],
+                    instead: instead),
+                .unsupported(
+                    "\(part).schema.id.deserializer",
+                    accepts: [
+                        ids + "DualSchemaIdDeserializer", ids + "PrefixSchemaIdDeserializer",
+                    ],
+                    instead: instead),
+            ]
+        }
+        keys += irrelevant(
+            [
+                "rule.executors.*", "rule.actions.*", "rule.service.loader.enable",
+                "rule.metrics.enable", "validation.rules.executor.class",
+                "validation.rules.fail.fast", "execution.environment",
+            ], "It applies only to rules, which are not run.")
+        keys += irrelevant(
+            ["max.schemas.per.subject", "schemas.cache.config", "latest.cache.size"],
+            "The caches have a fixed size.")
+        return keys + [
+            .irrelevant("id.compatibility.strict", "It applies only with use.schema.id."),
+            .irrelevant("schema.reflection", javaClasses),
+        ]
+    }()
 }

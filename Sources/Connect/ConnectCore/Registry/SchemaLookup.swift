@@ -36,8 +36,8 @@ public struct SchemaLookup: Sendable, Hashable {
         }
     }
 
-    /// The registry's connection properties: the converter's `schema.registry.*`, `basic.auth.*`
-    /// and `bearer.auth.*`.
+    /// The registry's connection properties: `schema.registry.url`, and the converter's client keys
+    /// without their optional prefix `schema.registry.`.
     public let registry: [String: String]
     public let query: Query
 }

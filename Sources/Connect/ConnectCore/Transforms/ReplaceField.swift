@@ -19,10 +19,10 @@ struct ReplaceField: PartTransformation {
     static let keys: [PluginKey] = [
         PluginKey(
             "exclude", .list, default: "", allowed: .list(of: [], allowsEmpty: true),
-            "The fields to drop. Takes precedence over `include`."),
+            olderNames: ["blacklist"], "The fields to drop. Takes precedence over `include`."),
         PluginKey(
             "include", .list, default: "", allowed: .list(of: [], allowsEmpty: true),
-            "The fields to keep. If set, all other fields are dropped."),
+            olderNames: ["whitelist"], "The fields to keep. If set, all other fields are dropped."),
         PluginKey(
             "renames", .list, default: "", check: checkRenames,
             "The fields to rename, as pairs such as `old:new,a:b`."),
