@@ -198,8 +198,8 @@ def test_a_node_that_does_not_answer(new_worker):
 
 
 @pytest.mark.parametrize("change, texts", [
-    ({"connector.class": "io.debezium.connector.mysql.MySqlConnector"},
-     ["MySqlConnector", "FileStreamSinkConnector", "PostgresConnector"]),
+    ({"connector.class": "io.debezium.connector.oracle.OracleConnector"},
+     ["OracleConnector", "FileStreamSinkConnector", "PostgresConnector", "java-connectors.md"]),
     ({"topic": ""}, ["topic", "non-empty"]),
     ({"tasks.max": "many"}, ["tasks.max", "many", "INT"]),
     ({"name": ""}, ["name"]),

@@ -2,20 +2,25 @@ import ConnectCore
 import KafkaConfig
 
 extension WorkerSettings.Mode {
-    static let standaloneKeys: [PluginKey] = [
-        .init(
-            required: "offset.storage.file.filename", .string, allowed: .nonEmptyString,
-            "The file in which source connector offsets are stored."),
-        .init(
-            ExactlyOnceSources.key, .string, default: "disabled",
-            check: { value in
-                (value.text ?? "").lowercased() == "disabled"
-                    ? nil
-                    : "Standalone workers cannot provide exactly-once semantics: use "
-                        + "connect-distributed, or leave it disabled"
-            }, "Must be disabled: standalone workers do not support exactly-once source connectors."
-        ),
-    ]
+    static let standaloneKeys: [PluginKey] =
+        [
+            .init(
+                required: "offset.storage.file.filename", .string, allowed: .nonEmptyString,
+                "The file in which source connector offsets are stored."),
+            .init(
+                ExactlyOnceSources.key, .string, default: "disabled",
+                check: { value in
+                    (value.text ?? "").lowercased() == "disabled"
+                        ? nil
+                        : "Standalone workers cannot provide exactly-once semantics: use "
+                            + "connect-distributed, or leave it disabled"
+                },
+                "Must be disabled: standalone workers do not support exactly-once source connectors."
+            ),
+        ]
+        + ["group.id", "config.storage.*", "offset.storage.*", "status.storage.*"].map {
+            PluginKey.irrelevant($0, "Only distributed workers use it.")
+        }
 
     private static let signatureAlgorithm = "HmacSHA256"
 
@@ -82,6 +87,16 @@ extension WorkerSettings.Mode {
                 "Whether source connectors write with exactly-once semantics. To turn it on in a "
                     + "running cluster, set all workers to preparing, then to enabled."
             ),
+            .init(
+                StorageTopic.creationKey, .boolean, default: "true",
+                "Whether to create missing internal topics, including the offsets topics of "
+                    + "connectors. If false, a missing topic is an error."
+            ),
+            .irrelevant(
+                "worker.unsync.backoff.ms",
+                "A worker that is behind the config topic rejoins when "
+                    + "it has caught up."),
+            .irrelevant("offset.storage.file.filename", "Only standalone workers use it."),
         ] + topic("config", partitions: nil) + topic("offset", partitions: "25")
         + topic("status", partitions: "5")
 
@@ -98,6 +113,9 @@ extension WorkerSettings.Mode {
                 "The replication factor used to create the \(name) topic; -1 for the broker's "
                     + "default."
             ),
+            .init(
+                "\(prefix)*", .string, default: nil,
+                "The topic configs used to create the \(name) topic."),
         ]
         guard let partitions else { return common }
         return common + [
@@ -121,6 +139,11 @@ public struct StorageTopic: Sendable, Equatable {
     public let configs: [String: String]
     /// The config key that sets the replication factor.
     public let replicationFactorKey: String
+    /// Whether the topic is created if it does not exist.
+    package var isCreated = true
+
+    /// The worker config key that sets `isCreated`.
+    package static let creationKey = "internal.topics.automatic.creation.enable"
 
     public init(
         name: String, partitions: Int32?, replicationFactor: Int16?, configs: [String: String],
@@ -165,11 +188,13 @@ extension WorkerSettings {
         configs["cleanup.policy"] = "compact"
         let partitions = kind == "config" ? 1 : values.number("\(prefix)partitions")
         let replicationFactor = values.number("\(prefix)replication.factor")
-        return StorageTopic(
+        var topic = StorageTopic(
             name: values.text("\(prefix)topic") ?? "",
             partitions: partitions == -1 ? nil : Int32(clamping: partitions),
             replicationFactor: replicationFactor == -1 ? nil : Int16(clamping: replicationFactor),
             configs: configs,
             replicationFactorKey: "\(prefix)replication.factor")
+        topic.isCreated = values.value(StorageTopic.creationKey) != .boolean(false)
+        return topic
     }
 }

@@ -28,6 +28,9 @@ public struct ConfigCheck: Sendable {
     /// The keys that no component reads, usually misspellings.
     public private(set) var unknown: [String] = []
 
+    /// Redacts the config's secrets. As a closure, it keeps them out of this value's description.
+    private let redact: @Sendable (String) -> String
+
     /// A connector's own check of its whole config, which runs after each value has passed its
     /// individual check. Returns each offending key with its error.
     public typealias ConnectorValidation = ([String: String]) -> [(key: String, error: String)]
@@ -44,10 +47,13 @@ public struct ConfigCheck: Sendable {
         own: [PluginKey], catalog: PluginCatalog, worker: [String: String],
         together: ConnectorValidation
     ) {
+        let secrets = Secrets(config.compactMapValues { $0 }, resolved: resolved)
+        redact = { secrets.hide($0) }
         let plugins = PluginKeys(config: resolved, catalog: catalog)
+        let declared = own + ConnectorKeys.families(kind)
         let keys =
             ConnectorKeys(catalog: catalog, worker: worker).keys(kind) + plugins.transforms
-            + plugins.predicates + own.map { ConfigKeyInfo($0) } + plugins.converters
+            + plugins.predicates + declared.map { ConfigKeyInfo($0) } + plugins.converters
         let nulls = config.filter { $0.value == nil }.keys.sorted()
         for key in keys where key.key.isOffered && !entries.contains(where: { $0.name == key.name })
         {
@@ -65,21 +71,20 @@ public struct ConfigCheck: Sendable {
             addError(name, "Null value can not be supplied as the configuration value.")
         }
         if errors.isEmpty {
-            for (name, error) in together(resolved) { addError(name, error) }
+            add(together(resolved))
         }
         hideResolved(config, resolved)
         unknown = config.keys.filter { name in
-            !Self.isDelegatedKey(name)
-                && !scopes.contains { prefix, keys in
-                    name.hasPrefix(prefix)
-                        && keys.key(for: String(name.dropFirst(prefix.count))) != nil
-                }
+            !scopes.contains { prefix, keys in
+                name.hasPrefix(prefix)
+                    && keys.key(for: String(name.dropFirst(prefix.count))) != nil
+            }
         }.sorted()
     }
 
-    /// Adds the errors that a connector found by contacting its external system.
+    /// Adds errors that a connector found, with the config's secrets redacted.
     public mutating func add(_ errors: [(key: String, error: String)]) {
-        for (name, error) in errors { addError(name, error) }
+        for (name, error) in errors { addError(name, redact(error)) }
     }
 
     /// Returns the keys common to all connectors of a kind.
@@ -88,11 +93,9 @@ public struct ConfigCheck: Sendable {
         ConnectorKeys(catalog: catalog, worker: [:]).keys(kind)
     }
 
-    /// Returns whether a key is a client override or a `topic.creation.*` setting. Such keys are
-    /// not reported as unknown.
-    private static func isDelegatedKey(_ name: String) -> Bool {
-        ["producer.override.", "consumer.override.", "admin.override.", "topic.creation."]
-            .contains { name.hasPrefix($0) }
+    /// Returns the declarations of all keys common to the connectors of a kind, including families.
+    package static func declaredKeys(_ kind: ConnectorKind) -> [PluginKey] {
+        commonKeys(kind, catalog: .builtIn).map(\.key) + ConnectorKeys.families(kind)
     }
 
     private static func entry(

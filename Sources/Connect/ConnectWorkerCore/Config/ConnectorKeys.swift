@@ -15,6 +15,24 @@ struct ConnectorKeys {
         Self.connector + converters + Self.shared + (kind == .source ? Self.source : Self.sink)
     }
 
+    /// Returns the families of keys that configure a connector's clients and topics.
+    static func families(_ kind: ConnectorKind) -> [PluginKey] {
+        let clients = [
+            ("producer", ClientKeys.producer), ("consumer", ClientKeys.consumer),
+            ("admin", ClientKeys.admin),
+        ].map { name, definitions in
+            PluginKey.clients(
+                "\(name).override.*", definitions,
+                "The connector's own \(name) settings, which replace the worker's.")
+        }
+        let creation = PluginKey(
+            "topic.creation.*", .string, default: nil,
+            "The settings of a group of new topics: GROUP.partitions, GROUP.replication.factor, "
+                + "GROUP.include, GROUP.exclude and topic configs. The group `default` is required."
+        )
+        return kind == .source ? clients + [creation] : clients
+    }
+
     private static let connector: [ConfigKeyInfo] = [
         ConfigKeyInfo(
             .init(
@@ -35,7 +53,8 @@ struct ConnectorKeys {
             .init(
                 "connector.plugin.version", .string, default: nil, group: common,
                 displayName: "Connector version",
-                "Has no effect, because only one version of each plugin is available."),
+                PluginKey.oneVersion
+            ).withoutEffect(),
             order: 3, width: .medium),
         ConfigKeyInfo(
             .init(
@@ -47,37 +66,37 @@ struct ConnectorKeys {
             .init(
                 "tasks.max.enforce", .boolean, default: "true", importance: .low, group: common,
                 displayName: "Enforce tasks max",
-                "Has no effect, because no connector creates more tasks than tasks.max."),
+                "No connector creates more tasks than tasks.max."
+            ).withoutEffect(),
             order: 5, width: .short),
     ]
 
     private var converters: [ConfigKeyInfo] {
         let classes = catalog.converters.plugins.map(\.className)
         let headers = catalog.headerConverters.plugins.map(\.className)
-        return converter("key", "Key", 6, classes) { catalog.converters[$0]?.className }
-            + converter("value", "Value", 8, classes) { catalog.converters[$0]?.className }
-            + converter("header", "Header", 10, headers) {
+        let (reason, ofHeaders) = (
+            catalog.converters.unknownClassReason, catalog.headerConverters.unknownClassReason
+        )
+        return converter("key", "Key", 6, classes, reason) { catalog.converters[$0]?.className }
+            + converter("value", "Value", 8, classes, reason) { catalog.converters[$0]?.className }
+            + converter("header", "Header", 10, headers, ofHeaders) {
                 catalog.headerConverters[$0]?.className
             }
     }
 
     private func converter(
-        _ kind: String, _ title: String, _ order: Int, _ classes: [String],
+        _ kind: String, _ title: String, _ order: Int, _ classes: [String], _ unknown: String,
         _ find: @escaping @Sendable (String) -> String?
     ) -> [ConfigKeyInfo] {
         let name = "\(kind).converter"
         let ours = kind == "header" ? "SimpleHeaderConverter" : nil
-        let all = classes.map { $0.split(separator: ".").last ?? "" }.joined(separator: ", ")
         return [
             ConfigKeyInfo(
                 .init(
                     name, .class, default: (worker[name] ?? ours).flatMap { find($0) },
                     importance: .low,
                     group: Self.common, displayName: "\(title) converter class",
-                    check: { value in
-                        find(value.text ?? "") == nil
-                            ? "Unknown class; the available classes are \(all)" : nil
-                    },
+                    check: { find($0.text ?? "") == nil ? unknown : nil },
                     "The converter that serializes and deserializes record \(kind)s. Defaults to "
                         + "the worker's converter."
                 ),
@@ -86,7 +105,8 @@ struct ConnectorKeys {
                 .init(
                     "\(name).plugin.version", .string, default: nil, importance: .low,
                     group: Self.common, displayName: "\(title) converter version",
-                    "Has no effect, because only one version of each plugin is available."),
+                    PluginKey.oneVersion
+                ).withoutEffect(),
                 order: order + 1, width: .short),
         ]
     }
@@ -109,18 +129,16 @@ struct ConnectorKeys {
                 "config.action.reload", .string, default: "restart",
                 allowed: .oneOf(["none", "restart"]), importance: .low, group: common,
                 displayName: "Reload Action",
-                "Has no effect, because values from config providers are read only when the "
-                    + "connector starts."
-            ),
+                "Values from config providers do not expire; they are read when a task starts."
+            ).withoutEffect(),
             order: 14, width: .medium),
         ConfigKeyInfo(
             .init(
                 "errors.retry.timeout", .long, default: "0", group: errors,
                 displayName: "Retry Timeout for Errors",
-                "The time in milliseconds for which a failed conversion or transform is retried; "
-                    + "-1 for no limit. Has no effect, because the built-in converters and "
-                    + "transforms have no retriable errors."
-            ),
+                "Converters and transforms fail only for reasons that a retry cannot fix, and an "
+                    + "unavailable schema registry is always retried."
+            ).withoutEffect(),
             order: 1, width: .medium),
         ConfigKeyInfo(
             .init(

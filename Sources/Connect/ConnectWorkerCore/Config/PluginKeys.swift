@@ -76,11 +76,10 @@ struct PluginKeys {
         let group = "\(title): \(alias)"
         let type = PluginKey(
             required: "type", .class, displayName: "\(title) type for \(alias)",
-            check: { value in
-                table[value.text ?? ""] == nil
-                    ? "Unknown class; the available classes are \(table.simpleNames)" : nil
-            }, "The plugin class for the alias \(alias).")
+            check: { table[$0.text ?? ""] == nil ? table.unknownClassReason : nil },
+            "The plugin class for the alias \(alias).")
         let own = config["\(prefix)type"].flatMap { table[$0] }?.keys ?? []
+        let version = PluginKey.irrelevant("plugin.version", PluginKey.oneVersion)
         let names = Set(extra.map(\.definition.name))
         let rest = (extra + own.filter { !names.contains($0.definition.name) }).inOrder
         return [
@@ -88,7 +87,8 @@ struct PluginKeys {
                 type, prefix: prefix, group: group, order: 0, width: .long,
                 recommended: table.plugins.map(\.className))
         ]
-            + rest.enumerated().map { index, key in
+            + (rest.filter(\.isOffered) + rest.filter { !$0.isOffered } + [version]).enumerated()
+            .map { index, key in
                 ConfigKeyInfo(key, prefix: prefix, group: group, order: index + 1)
             }
     }

@@ -18,6 +18,12 @@ extension WorkerSettings {
         ),
         .init(
             ResponseHeaderRule.key, .string, default: "", "Headers to add to every REST response."),
+        .init(
+            "listeners.https.*", .string, default: nil,
+            "The ssl.* keys of the HTTPS listeners, which replace the unprefixed ones."),
+        .init(
+            "admin.listeners.https.*", .string, default: nil,
+            "The ssl.* keys of the HTTPS admin listeners, which replace the unprefixed ones."),
     ]
 
     private static func checkExtensions(_ value: ConfigValue) -> String? {

@@ -18,7 +18,9 @@ public struct Secrets: Sendable {
                 // and may appear in a message on its own.
                 let parts = given.secretParts(in: value)
                 values += parts.filter { $0.secret.count > 2 }
-            } else if Self.isPassword(name) {
+            } else if Self.isPassword(name) || name.hasSuffix("credentials")
+                || name.hasSuffix("user.info")
+            {
                 values.append((value, Self.placeholder))
             }
         }
@@ -65,16 +67,26 @@ public struct Secrets: Sendable {
 }
 
 extension String {
-    /// For a template such as `a${env:X}b`, extracts the variable's value from the resolved
-    /// `value`.
+    /// For a template such as `a${env:X}b${env:Y}`, extracts each variable's value from the resolved
+    /// `value`. A variable ends at the first occurrence of the text that follows it.
     fileprivate func secretParts(in value: String) -> [(secret: String, shown: String)] {
-        guard let start = firstRange(of: "${"), let end = lastIndex(of: "}") else { return [] }
-        let before = self[..<start.lowerBound]
-        let after = self[index(after: end)...]
-        guard value.hasPrefix(before), value.hasSuffix(after),
-            value.count >= before.count + after.count
-        else { return [] }
-        let secret = value.dropFirst(before.count).dropLast(after.count)
-        return [(String(secret), String(self[start.lowerBound...end]))]
+        var parts: [(secret: String, shown: String)] = []
+        var (template, rest) = (self[...], value[...])
+        while let start = template.firstRange(of: "${")?.lowerBound,
+            let end = template[start...].firstIndex(of: "}"), rest.hasPrefix(template[..<start])
+        {
+            rest = rest.dropFirst(template[..<start].count)
+            let variable = String(template[start...end])
+            template = template[template.index(after: end)...]
+            let next = template.firstRange(of: "${")?.lowerBound
+            let following = template[..<(next ?? template.endIndex)]
+            let secret =
+                next == nil
+                ? rest.dropLast(following.count)
+                : rest[..<(rest.firstRange(of: following)?.lowerBound ?? rest.startIndex)]
+            parts.append((String(secret), variable))
+            rest = rest[secret.endIndex...]
+        }
+        return parts
     }
 }

@@ -1,4 +1,4 @@
-import ConnectCore
+package import ConnectCore
 public import KafkaConfig
 
 /// The settings in a worker's properties file.
@@ -8,11 +8,14 @@ public struct WorkerSettings: Sendable {
         case standalone
         case distributed
 
-        var keys: [PluginKey] {
-            switch self {
-            case .standalone: Self.standaloneKeys
-            case .distributed: Self.clusterKeys
-            }
+        /// The keys of a worker in this mode.
+        package var keys: [PluginKey] {
+            let common: [[PluginKey]] = [
+                WorkerSettings.keys, WorkerSettings.restSecurityKeys, CrossOriginPolicy.keys,
+                ClientOverridePolicy.keys, WorkerSettings.pluginKeys, WorkerSettings.clientKeys,
+            ]
+            return common.flatMap { $0 }
+                + (self == .standalone ? Self.standaloneKeys : Self.clusterKeys)
         }
     }
 
@@ -69,19 +72,6 @@ public struct WorkerSettings: Sendable {
             "topic.tracking.allow.reset", .boolean, default: "true",
             "Whether a connector's tracked topics can be reset through the REST API."),
     ]
-    /// Worker keys that are not reported as unknown, although they have no definition here. They
-    /// are ignored or read elsewhere.
-    private static let idle: Set<String> = [
-        "plugin.path", "plugin.discovery", "client.dns.lookup", "metric.reporters",
-        "metrics.num.samples", "metrics.recording.level", "metrics.sample.window.ms",
-        "header.converter", "config.providers", "client.id",
-        "group.id", "offset.storage.file.filename",
-    ]
-    private static let prefixes = [
-        "key.converter.", "value.converter.", "header.converter.", "config.providers.",
-        "producer.", "consumer.", "admin.", "security.", "ssl.", "sasl.", "config.storage.",
-        "offset.storage.", "status.storage.", "listeners.https.",
-    ]
 
     /// All properties, with their variables resolved.
     public let properties: [String: String]
@@ -98,12 +88,9 @@ public struct WorkerSettings: Sendable {
         _ properties: [String: String], _ mode: Mode = .standalone
     ) throws(ConfigError) {
         self.properties = properties
-        let keys = Self.keys + Self.restSecurityKeys + ClientOverridePolicy.keys + mode.keys
+        let keys = mode.keys
         values = try PluginConfig(properties, keys)
-        let known = Set(keys.map(\.definition.name)).union(Self.idle)
-        unused = properties.keys.filter { name in
-            !known.contains(name) && !Self.prefixes.contains { name.hasPrefix($0) }
-        }.sorted()
+        unused = properties.keys.filter { keys.key(for: $0) == nil }.sorted()
         overridePolicy = try ClientOverridePolicy(worker: properties)
         responseHeaders = try ResponseHeaderRule.list(values.text(ResponseHeaderRule.key) ?? "")
         try checkInternalRequestsAreSigned()

@@ -1,3 +1,4 @@
+package import ConnectCore
 public import KafkaConfig
 
 /// The replication flows that a MirrorMaker 2 config file defines:
@@ -23,6 +24,25 @@ public struct MirrorFlows: Sendable {
     private static let package = "org.apache.kafka.connect.mirror."
     private static let bytes = "org.apache.kafka.connect.converters.ByteArrayConverter"
 
+    /// The keys of the file that are neither a connector's nor a worker's.
+    package static let keys: [PluginKey] =
+        [
+            .init(required: "clusters", .list, "The aliases of the clusters."),
+            .init(
+                "*->*.*", .string, default: nil,
+                "A key of the mirror connectors for one flow, as in east->west.topics."),
+            .init(
+                "*.bootstrap.servers", .list, default: nil,
+                "The brokers of a cluster. Any other client or worker key can follow an alias too."),
+        ]
+        + restKeys.map { .irrelevant($0, "The processes need no REST API to share their work.") }
+
+    private static let restKeys = [
+        "dedicated.mode.enable.internal.rest", "listeners", "rest.advertised.host.name",
+        "rest.advertised.port", "rest.advertised.listener", "access.control.allow.origin",
+        "access.control.allow.methods", "response.http.headers.config",
+    ]
+
     /// The flows, in the order of the file's `clusters`.
     public private(set) var flows: [Flow] = []
     private let properties: [String: String]
@@ -42,7 +62,7 @@ public struct MirrorFlows: Sendable {
             throw .invalidValue(
                 name: "--clusters", value: target, reason: "This alias is not listed in `clusters`")
         }
-        for cluster in clusters where (properties["\(cluster).bootstrap.servers"] ?? "").isEmpty {
+        for cluster in clusters where (self.cluster(cluster)["bootstrap.servers"] ?? "").isEmpty {
             throw .missing(name: "\(cluster).bootstrap.servers")
         }
         var isAnyEnabled = false
@@ -77,7 +97,8 @@ public struct MirrorFlows: Sendable {
     /// Returns the client properties of a cluster.
     private func cluster(_ name: String) -> [String: String] {
         properties.filter { name, _ in
-            ["security.protocol", "ssl.", "sasl."].contains(where: name.hasPrefix)
+            ["bootstrap.servers", "security.protocol", "ssl.", "sasl."].contains(
+                where: name.hasPrefix)
         }.merging(properties.under("\(name).")) { $1 }
     }
 
@@ -111,7 +132,7 @@ public struct MirrorFlows: Sendable {
         var config = properties.filter { key, _ in
             key != "clusters" && !key.contains("->")
                 && !names.contains { key.hasPrefix("\($0).") }
-                && !Self.isWorkerKey(key)
+                && !Self.isWorkerKey(key) && !Self.restKeys.contains(key)
         }
         for (side, alias) in [("source", source), ("target", target)] {
             for (key, value) in cluster(alias) {

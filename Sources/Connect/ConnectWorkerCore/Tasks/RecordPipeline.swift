@@ -65,10 +65,9 @@ public struct RecordPipeline: Sendable {
         let source = config[key] == nil ? worker : config
         let name = source[key] ?? (kind == "header" ? "SimpleHeaderConverter" : nil)
         guard let name else { throw .missing(name: key) }
-        guard let plugin = table[name] else { throw table.unknown(name, key) }
-        var properties = source.under("\(key).")
-        properties["converter.type"] = kind
-        return Named(className: plugin.className, instance: try plugin.make(properties))
+        let made = try table.make(
+            name, namedBy: key, source, under: "\(key).", fixed: ["converter.type": kind])
+        return Named(className: made.className, instance: made.instance)
     }
 
     // MARK: Schemas
@@ -169,16 +168,4 @@ private func attempt<Value>(
         throw RecordFailure(
             stage, className, exception: DataError.javaClassName, error.description)
     }
-}
-
-extension PluginTable {
-    /// Returns the error for an unknown class, listing the available ones.
-    func unknown(_ name: String, _ key: String) -> ConfigError {
-        .invalidValue(
-            name: key, value: name,
-            reason: "Unknown class; the available classes are \(simpleNames)")
-    }
-
-    /// The plugins' simple names, for error messages.
-    var simpleNames: String { plugins.map(\.simpleName).sorted().joined(separator: ", ") }
 }

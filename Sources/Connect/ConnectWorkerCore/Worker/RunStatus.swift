@@ -25,7 +25,7 @@ public enum RunState: String, Sendable {
 /// The status of a connector or task, as the REST API reports it.
 public struct RunStatus: Sendable, Equatable {
     public var state: RunState
-    /// The cause of the failure; nil in other states.
+    /// The cause of a failure, or the error that a task is retrying.
     public var trace: String?
 
     public init(_ state: RunState, trace: String? = nil) {

@@ -252,6 +252,13 @@ public struct WorkerCore: Sendable {
             RunStatus(isPaused ? .paused : .running)
     }
 
+    /// Reports the error that the task instance `run` is retrying, or nil once it has recovered.
+    /// The task's state does not change.
+    public mutating func taskIsRetrying(run: UInt64, _ trace: String?) {
+        guard let id = runs[run], task(id)?.isStopping == false else { return }
+        connectors[id.connector]?.tasks[id.number].status.trace = trace
+    }
+
     /// Reports that the task instance `run` has stopped or failed.
     public mutating func taskEnded(run: UInt64, failure: RunFailure?) {
         guard let id = runs.removeValue(forKey: run), var task = task(id) else { return }

@@ -81,7 +81,15 @@ final class SharedTopic: Sendable {
     }
 
     /// Creates the topic if it does not exist.
+    ///
+    /// - Throws: `RunFailure` if the topic is missing and cannot or may not be created.
     func create(_ admin: Admin) async throws {
+        guard topic.isCreated else {
+            if try await admin.listTopics().contains(where: { $0.name == topic.name }) { return }
+            throw RunFailure(
+                "the internal topic \(topic.name) does not exist; create it with "
+                    + "cleanup.policy=compact, or set \(StorageTopic.creationKey)=true")
+        }
         do throws(ClientError) {
             try await admin.createTopic(
                 topic.name, partitions: topic.partitions,

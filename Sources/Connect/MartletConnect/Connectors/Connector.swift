@@ -22,7 +22,7 @@ public protocol Connector: Sendable {
 
     /// Contacts the external system with settings that have passed `check`, and returns each
     /// offending key with its error. Called when the REST API validates or stores a config, but not
-    /// when a worker starts. Must change nothing, and must time out.
+    /// when a worker starts. Must change nothing. It is cancelled after 30 s.
     static func checkConnection(_ settings: Settings) async -> [(key: String, error: String)]
 
     /// Divides the work into tasks. Returns each task's overrides of the connector's config.

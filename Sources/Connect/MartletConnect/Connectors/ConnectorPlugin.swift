@@ -97,13 +97,6 @@ extension PluginTable<ConnectorPlugin> {
                 name: "connector.class", value: name,
                 reason: "The connector class name is ambiguous; use one of the full names \(names)")
         }
-        let usable = plugins.map { self[$0.simpleName] == nil ? $0.className : $0.simpleName }
-        let known = usable.sorted().joined(separator: ", ")
-        throw .invalidValue(
-            name: "connector.class", value: name,
-            reason:
-                "Unknown connector class; the available classes are \(known). Java plugins cannot "
-                + "be loaded, so plugin.path has no effect"
-        )
+        throw .invalidValue(name: "connector.class", value: name, reason: unknownClassReason)
     }
 }

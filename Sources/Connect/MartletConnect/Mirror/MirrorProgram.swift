@@ -1,3 +1,4 @@
+import ConnectCore
 import ConnectWorkerCore
 import Foundation
 import KafkaConfig
@@ -13,9 +14,13 @@ public struct MirrorProgram: Sendable {
     /// - Parameters:
     ///   - file: the path of `mm2.properties`.
     ///   - clusters: the target clusters whose flows to run, or empty for all.
-    /// - Throws: `RunFailure` if the file cannot be read, `ConfigError` if it defines no flows.
+    /// - Throws: `RunFailure` if the file cannot be read, `ConfigError` if it defines no flows or
+    ///   sets an unsupported key.
     public init(file: String, clusters: [String] = []) throws {
         flows = try MirrorFlows(try ConnectorFile.properties(file), targets: clusters)
+        for config in flows.flows.flatMap(\.connectors) {
+            if let first = MirrorSettings.keys.rejections(in: config).first { throw first.error }
+        }
     }
 
     /// Runs until SIGTERM or SIGINT, then shuts down all workers gracefully. Bootstraps the

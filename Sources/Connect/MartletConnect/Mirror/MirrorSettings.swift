@@ -85,13 +85,6 @@ struct MirrorSettings: ConnectorSettings {
         case taskGroups = "task.assigned.groups"
     }
 
-    /// The prefixes of both clusters' client keys, and some keys that are accepted but ignored.
-    static let prefixes = [
-        "source.", "target.", "admin.timeout.ms", "consumer.poll.timeout.ms", "offset-syncs.",
-        "topic.filter.class", "group.filter.class", "config.property.filter.class", "task.index",
-        "forwarding.admin.class", "use.defaults.from",
-    ]
-
     mutating func take(_ config: [String: String]) { self.config = config }
 }
 
@@ -117,6 +110,7 @@ extension MirrorSettings {
         .init("topics", default: ".*", "The topics to replicate, as names or regular expressions."),
         .init(
             "topics.exclude", default: ".*[\\-\\.]internal, .*\\.replica, __.*",
+            olderNames: ["topics.blacklist"],
             "The topics to exclude from replication, as names or regular expressions."),
         .init(
             "config.properties.exclude",
@@ -124,12 +118,14 @@ extension MirrorSettings {
                 + "leader\\.replication\\.throttled\\.replicas, "
                 + "message\\.timestamp\\.difference\\.max\\.ms, message\\.timestamp\\.type, "
                 + "unclean\\.leader\\.election\\.enable, min\\.insync\\.replicas",
+            olderNames: ["config.properties.blacklist"],
             "The topic configs that are not replicated, as names or regular expressions."),
         .init(
             "groups", default: ".*",
             "The consumer groups whose offsets are translated, as names or regular expressions."),
         .init(
             "groups.exclude", default: "console-consumer-.*, connect-.*, __.*",
+            olderNames: ["groups.blacklist"],
             "The consumer groups to exclude from offset translation, as names or regular "
                 + "expressions."
         ),
@@ -290,6 +286,7 @@ extension MirrorSettings {
             properties[name] = value
         }
         properties.merge(cluster.under("\(kind).")) { $1 }
+        properties.merge(config.under("\(kind).")) { $1 }
         properties.merge(config.under("\(side).\(kind).")) { $1 }
         return properties
     }

@@ -45,6 +45,9 @@ extension ConnectAPI {
 
     /// Creates a connector or replaces its config.
     func put(_ request: Request, replaces: Bool) async throws(APIError) -> Reply {
+        // Contact the external system before taking the mutex, so that a slow one does not delay
+        // the requests for other connectors.
+        if request.checksConnection { _ = try await validate(request, replaces, connects: true) }
         let outcome = await mutex.take { () async -> Result<(String, isNew: Bool), APIError> in
             do throws(APIError) { return .success(try await decide(request, replaces)) } catch {
                 return .failure(error)
@@ -59,10 +62,18 @@ extension ConnectAPI {
             location: isNew ? "/connectors/\(name)" : nil)
     }
 
-    /// Validates a config and stores it as the connector's.
-    private func decide(
-        _ request: Request, _ replaces: Bool
-    ) async throws(APIError) -> (String, isNew: Bool) {
+    /// A config that has passed validation, with its redacted secrets restored.
+    private struct ValidConfig {
+        let name: String
+        let config: [String: String]
+        let isNew: Bool
+        let unknownKeys: [String]
+    }
+
+    /// - Throws: 409 if the connector exists and may not be replaced, 400 for an invalid config.
+    private func validate(
+        _ request: Request, _ replaces: Bool, connects: Bool
+    ) async throws(APIError) -> ValidConfig {
         var request = request
         try request.addName()
         let name = request.name
@@ -71,7 +82,7 @@ extension ConnectAPI {
         let given = request.config.compactMapValues { $0 }
         let config = old.map { Secrets.restored(given, from: $0) } ?? given
         request.config.merge(config.mapValues { $0 as String? }) { $1 }
-        let check = try await check(request.config, connects: request.checksConnection)
+        let check = try await check(request.config, connects: connects)
         guard check.errors.isEmpty else {
             let count = check.errors.count
             throw APIError(
@@ -82,8 +93,18 @@ extension ConnectAPI {
                     + "each key"
             )
         }
+        return ValidConfig(
+            name: name, config: config, isNew: old == nil, unknownKeys: check.unknown)
+    }
+
+    /// Validates a config and stores it as the connector's.
+    private func decide(
+        _ request: Request, _ replaces: Bool
+    ) async throws(APIError) -> (String, isNew: Bool) {
+        let valid = try await validate(request, replaces, connects: false)
+        let (name, config) = (valid.name, valid.config)
         let prefixes = (try? worker.environment.plugins.connector(config))?.prefixes ?? []
-        for key in check.unknown where !prefixes.contains(where: key.hasPrefix) {
+        for key in valid.unknownKeys where !prefixes.contains(where: key.hasPrefix) {
             worker.environment.log.warning(
                 "connector \(name): ignoring the unknown config key \(key)")
         }
@@ -94,7 +115,7 @@ extension ConnectAPI {
         } else {
             worker.update { $0.apply(change) }
         }
-        return (name, old == nil)
+        return (name, valid.isNew)
     }
 
     /// Validates each key of a config.
@@ -118,7 +139,9 @@ extension ConnectAPI {
                     guard forbidden.isEmpty else { return forbidden }
                     return plugin.check(config) + exactlyOnceErrors(plugin, config)
                 })
-            if connects, check.errors.isEmpty { check.add(await plugin.checkConnection(resolved)) }
+            if connects, check.errors.isEmpty {
+                check.add(await ConnectionCheck.run { await plugin.checkConnection(resolved) })
+            }
             return check
         } catch { throw APIError(400, error.description) }
     }

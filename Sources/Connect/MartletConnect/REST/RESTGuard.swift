@@ -22,9 +22,24 @@ struct RESTGuard: HTTPResponder {
     let verifiesSignatures: Bool
     /// The headers to set on every response, from `response.http.headers.config`.
     let headerRules: [ResponseHeaderRule]
+    /// The web pages that may call the API.
+    let crossOrigin: CrossOriginPolicy
 
     func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
-        var response = await response(to: request)
+        let preflight =
+            request.method == .options ? request.headers[.accessControlRequestMethod] : nil
+        let granted =
+            request.headers[.origin].map { crossOrigin.headers(origin: $0, preflight: preflight) }
+            ?? []
+        // A browser sends no credentials with a preflight request.
+        var response =
+            preflight != nil && !granted.isEmpty
+            ? Response(status: .ok) : await response(to: request)
+        for header in granted {
+            if let name = HTTPFields.Element.Name(header.name) {
+                response.headers[name] = header.value
+            }
+        }
         for rule in headerRules {
             guard let name = HTTPFields.Element.Name(rule.name) else {
                 preconditionFailure("\(rule.name) passed validation but is not a header name")

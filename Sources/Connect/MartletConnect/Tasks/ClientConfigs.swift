@@ -79,8 +79,14 @@ struct ClientConfigs: Sendable {
     }
 
     /// Returns the properties of a client for the workers' internal topics: `own`, plus the
-    /// worker's bootstrap servers and security settings.
-    func shared(_ own: [String: String]) -> [String: String] { properties(nil, own) }
+    /// worker's bootstrap servers, connection settings and security settings.
+    func shared(_ own: [String: String]) -> [String: String] {
+        properties(nil, own).merging(
+            worker.filter { WorkerSettings.connectionKeys.contains($0.key) }
+        ) {
+            own, _ in own
+        }
+    }
 
     /// Returns the consumer group of a sink's tasks.
     func group(of connector: String) -> String {

@@ -3,6 +3,10 @@ import MartletClient
 
 /// Enqueues a source's records in the producer, retrying on retriable errors.
 struct RecordWriter: Sendable {
+    /// The approximate size in bytes of the source records that a task keeps until Kafka has them.
+    /// `buffer.memory` alone does not bound them, since it counts converted and compressed bytes.
+    static let maxPendingBytes = 16 << 20
+
     private let task: TaskRun
     private let producer: Producer
     private let topics: TopicCreator?
@@ -37,6 +41,8 @@ struct RecordWriter: Sendable {
                 }
                 task.log.warning(
                     "task \(task.id) cannot write to topic \(record.topic), retrying: \(error)")
+                task.retries.show(
+                    "cannot write to topic \(record.topic): \(error)", retryingIn: .zero)
             }
         }
     }

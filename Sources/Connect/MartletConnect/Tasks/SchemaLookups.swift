@@ -29,7 +29,7 @@ final class SchemaLookups: Sendable {
                 }
                 return SchemaLookupResult(
                     id: id, text: found.text, imports: found.imports,
-                    versions: withVersions ? try await requests.versions(id: id) : [:])
+                    versions: withVersions ? try await Self.versions(of: id, requests) : [:])
             case .latest(let subject):
                 let found = try await requests.latest(under: subject)
                 return SchemaLookupResult(id: found.id, text: found.text, imports: found.imports)
@@ -50,6 +50,14 @@ final class SchemaLookups: Sendable {
         }
     }
 
+    /// Returns a schema's version under each subject. Returns none if the registry lacks or denies
+    /// that endpoint, since data can be read without them.
+    private static func versions(of id: Int32, _ requests: SchemaRequests) async throws -> [String:
+        Int32]
+    {
+        do { return try await requests.versions(id: id) } catch is DataError { return [:] }
+    }
+
     /// Throws a retriable error for HTTP 408, and a `SchemaRejection` if the registry reports an
     /// unknown, incompatible or invalid schema. Other responses pass.
     private static func check(_ response: HTTPCalls.Reply, _ method: String, _ url: String) throws {
@@ -68,12 +76,13 @@ final class SchemaLookups: Sendable {
         if authorization == nil, registry["basic.auth.credentials.source"] == "USER_INFO" {
             authorization = registry["basic.auth.user.info"].map(SchemaRequests.basic)
         }
+        let extra = registry.under("request.header.").map { ($0.key, $0.value) }
         return SchemaRequests(
             addresses: (registry["schema.registry.url"] ?? "").commaSeparated,
             authorization: authorization
         ) { method, url, headers, body in
             do {
-                let reply = try await calls.send(method, url, headers: headers, body: body)
+                let reply = try await calls.send(method, url, headers: headers + extra, body: body)
                 try Self.check(reply, method, url)
                 return (reply.status, reply.body)
             } catch let error as RetriableError {
@@ -86,7 +95,15 @@ final class SchemaLookups: Sendable {
         try clients.withLock { clients in
             if let client = clients[registry] { return client }
             var options = HTTPOptions()
-            let prefix = "schema.registry.ssl."
+            func number(_ name: String) -> Int64? {
+                registry[name].flatMap { Int64($0.javaTrimmed) }.flatMap { $0 > 0 ? $0 : nil }
+            }
+            options.connectTimeout = number("http.connect.timeout.ms") ?? options.connectTimeout
+            options.readTimeout = number("http.read.timeout.ms") ?? options.readTimeout
+            if let host = registry["proxy.host"], !host.isEmpty, let port = number("proxy.port") {
+                options.proxy = HTTPProxy(host: host, port: Int(port), user: nil, password: nil)
+            }
+            let prefix = "ssl."
             if registry.keys.contains(where: { $0.hasPrefix(prefix) }) {
                 func secret(_ name: String) -> HiddenText? {
                     registry[prefix + name].map { HiddenText($0) }

@@ -76,6 +76,8 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         var pending = Pending()
         while !Task.isCancelled {
             await task.gate.pass()
+            // Cancellation opens the gate of a paused task, which must not write.
+            if Task.isCancelled { return }
             let failure = try await mutex.take { () -> RetriableError? in
                 if pending.ends.isEmpty {
                     let batches: [ConsumerBatch]
@@ -84,7 +86,11 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
                     {
                         return RetriableError(error.description)
                     }
-                    pending = try await convert(batches, sink, &pipeline)
+                    if task.gate.isPaused {
+                        unread(batches)
+                    } else {
+                        pending = try await convert(batches, sink, &pipeline)
+                    }
                 }
                 let failure = try await write(&pending, to: sink)
                 try await commitWhenDue(sink)
@@ -92,6 +98,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
             }
             guard let failure else {
                 delays.reset()
+                task.retries.clear()
                 continue
             }
             // Back off outside the mutex, so that rebalances proceed while the external system is
@@ -172,6 +179,16 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
             guard count < task.clients.pollLimit, let more = try await consumer.poll(timeout: .zero)
             else { return batches }
             next = more
+        }
+    }
+
+    /// Seeks back to the first records of batches that arrived after the task was paused.
+    private func unread(_ batches: [ConsumerBatch]) {
+        for batch in batches.reversed() {
+            guard let first = batch.records.first else { continue }
+            // Ignore a failed seek: the partition was revoked, and its new owner reads it from the
+            // last commit.
+            try? consumer.seek(batch.partition, to: first.offset)
         }
     }
 

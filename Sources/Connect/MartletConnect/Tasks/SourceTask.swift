@@ -11,6 +11,8 @@ final class SourceTask<Source: SourceConnector>: Sendable {
     private let writer: RecordWriter
     /// Sent records whose offsets have not been stored yet.
     private let submitted = Mutex(SubmittedRecords<ConnectMap, ConnectMap>())
+    /// The approximate size of the records in flight.
+    private let pendingBytes = Atomic(0)
     /// The source, or nil until it has started.
     private let source = Mutex<Source?>(nil)
     /// Offsets that could not be stored yet, oldest first.
@@ -110,11 +112,12 @@ final class SourceTask<Source: SourceConnector>: Sendable {
                 let offsets = try await task.offsets.offsets(of: task.id.connector)
                 var pipeline = task.pipeline
                 for try await batch in try await source.batches(after: offsets) {
-                    // A source may keep yielding empty batches after cancellation.
-                    if Task.isCancelled { return }
                     await task.gate.pass()
+                    // Cancellation opens the gate, and a source may keep yielding after it.
+                    if Task.isCancelled { return }
                     for record in batch { try await send(record, of: source, &pipeline) }
                     if !batch.isEmpty { delays.reset() }
+                    task.retries.clear()
                 }
                 if !Task.isCancelled { try await finish() }
             } catch let error as RetriableError {
@@ -152,8 +155,11 @@ final class SourceTask<Source: SourceConnector>: Sendable {
         }
         guard let converted else { return drop(record, ticket, of: source) }
         let topic = converted.topic
+        let size = record.record.approximateSize
+        let pending = pendingBytes.add(size, ordering: .relaxed).newValue
         do throws(ProduceFailure) {
             try await writer.send(converted) { [self] result in
+                pendingBytes.subtract(size, ordering: .relaxed)
                 switch result {
                 case .success(let metadata):
                     source.delivered(record, at: metadata)
@@ -164,10 +170,13 @@ final class SourceTask<Source: SourceConnector>: Sendable {
                 }
             }
         } catch {
+            pendingBytes.subtract(size, ordering: .relaxed)
             guard isTolerated(error) else { throw error }
             handle(error, record, ticket, of: source)
         }
-        if unbatchedTopics.contains(topic) { try await flush() }
+        if pending > RecordWriter.maxPendingBytes || unbatchedTopics.contains(topic) {
+            try await flush()
+        }
     }
 
     private typealias Ticket = SubmittedRecords<ConnectMap, ConnectMap>.Ticket

@@ -19,6 +19,9 @@ struct TaskRun: Sendable {
     let gate: PauseGate
     let schemas = SchemaLookups()
     let context: TaskContext
+    /// The values to redact in messages.
+    let secrets: Secrets
+    let retries: RetryStatus
     /// Called once the task is ready to move records.
     let started: @Sendable () -> Void
     /// Called for each topic that the task has written to or read from.
@@ -55,7 +58,9 @@ extension TaskRun {
     func wait(_ delays: inout RetryDelays, after error: RetriableError) async throws {
         var random = SystemRandomNumberGenerator()
         let delay = delays.delay(using: &random)
-        log.warning("task \(id) hit a retriable error, retrying in \(delay) ms: \(error)")
+        let reason = secrets.hide(error.description)
+        log.warning("task \(id) hit a retriable error, retrying in \(delay) ms: \(reason)")
+        retries.show(reason, retryingIn: .milliseconds(delay))
         try await Task.sleep(for: .milliseconds(delay))
     }
 }

@@ -14,6 +14,8 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     private struct State {
         var transaction: SourceTransaction<ConnectMap, ConnectMap, Ended>
         var isOpen = false
+        /// The approximate size of the transaction's records, which are kept until it ends.
+        var bytes = 0
         /// The first failed send. If set, the transaction must not be committed.
         var failure: ProduceFailure?
     }
@@ -134,6 +136,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
                     await task.gate.pass()
                     try await withMutex { try await write(batch, of: source, &pipeline) }
                     if !batch.isEmpty { delays.reset() }
+                    task.retries.clear()
                 }
                 if !Task.isCancelled { try await finish(source) }
             } catch let error as RetriableError {
@@ -161,7 +164,12 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
             try await write(record, &pipeline)
         }
         let now = ClientLoop<ProducerCore>.now
-        if state.withLock({ $0.transaction.isDue(now) }) { try await commit(source) }
+        let size = batch.reduce(0) { $0 + $1.record.approximateSize }
+        let isDue = state.withLock { state in
+            state.bytes += size
+            return state.bytes > RecordWriter.maxPendingBytes || state.transaction.isDue(now)
+        }
+        if isDue { try await commit(source) }
     }
 
     private func write(_ record: SourceRecord, _ pipeline: inout RecordPipeline) async throws {
@@ -245,6 +253,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         }
         let ended = state.withLock { state in
             state.isOpen = false
+            state.bytes = 0
             return state.transaction.finish()
         }
         await takeover.offsets.committed(task.id.connector, offsets)

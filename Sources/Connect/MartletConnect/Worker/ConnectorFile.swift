@@ -17,9 +17,9 @@ enum ConnectorFile {
     }
 
     /// Reads a connector file: a JSON object `{"name": …, "config": {…}}`, a JSON object with only
-    /// the config, or properties.
+    /// the config, or properties. JSON may have comment lines and a Markdown fence.
     static func connector(_ path: String) throws(RunFailure) -> ConnectAPI.Request {
-        let text = try text(path)
+        let text = try withoutComments(try text(path), path)
         guard text.drop(while: \.isWhitespace).first == "{" else {
             return try named(path, ["config": .null], properties(path).mapValues { $0 })
         }
@@ -33,6 +33,32 @@ enum ConnectorFile {
         } catch let error as RunFailure {
             throw error
         } catch { throw RunFailure("\(path): \(error)") }
+    }
+
+    /// Replaces comment lines and Markdown fences with spaces, so that the positions in syntax
+    /// errors stay valid. No line of JSON starts like one, since strings cannot span lines.
+    ///
+    /// - Throws: `RunFailure` for a block comment.
+    private static func withoutComments(
+        _ text: String, _ path: String
+    ) throws(RunFailure) -> String {
+        var lines: [String] = []
+        var isProperties: Bool?
+        for bytes in text.utf8.split(
+            separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+        {
+            let line = String(decoding: bytes, as: UTF8.self)
+            let content = line.drop(while: \.isWhitespace)
+            if isProperties != true, content.hasPrefix("/*") {
+                throw RunFailure(
+                    "\(path), line \(lines.count + 1): /* comments are not supported; start each "
+                        + "comment line with //")
+            }
+            let isBlank = content.isEmpty || ["//", "#", "```"].contains(where: content.hasPrefix)
+            if !isBlank, isProperties == nil { isProperties = content.first != "{" }
+            lines.append(isBlank ? String(repeating: " ", count: bytes.count) : line)
+        }
+        return lines.joined(separator: "\n")
     }
 
     private static func named(

@@ -17,7 +17,7 @@ import Synchronization
 ///     await worker.stop()
 public final class StandaloneWorker: Sendable {
     private let worker: Worker
-    private let api: ConnectAPI
+    let api: ConnectAPI
     private let responder: APIResponder
     private let listeners: RESTListeners
     private let performer: Task<Void, Never>

@@ -221,7 +221,7 @@ final class Worker: Sendable {
             let resolved = try environment.resolve(config)
             secrets = Secrets(config, resolved: resolved)
             let plugin = try environment.plugins.connector(resolved)
-            let task = try await taskRun(id, plugin.kind, resolved, run, gate)
+            let task = try await taskRun(id, plugin.kind, resolved, secrets, run, gate)
             let outcome = await result { try await plugin.run(task) }
             task.context.skipped.logTotal()
             await task.schemas.close()
@@ -234,8 +234,8 @@ final class Worker: Sendable {
     }
 
     private func taskRun(
-        _ id: TaskID, _ kind: ConnectorKind, _ config: [String: String], _ run: UInt64,
-        _ gate: PauseGate
+        _ id: TaskID, _ kind: ConnectorKind, _ config: [String: String], _ secrets: Secrets,
+        _ run: UInt64, _ gate: PauseGate
     ) async throws -> TaskRun {
         let settings = environment.settings
         let isSource = kind == .source
@@ -248,7 +248,8 @@ final class Worker: Sendable {
             errors: ErrorSettings(config),
             offsets: isSource ? try await offsets(for: config) : environment.offsets,
             takeover: isSource ? try await cluster?.takeover(id, run: run, config) : nil,
-            gate: gate, context: TaskContext(id: id, log: log),
+            gate: gate, context: TaskContext(id: id, log: log), secrets: secrets,
+            retries: RetryStatus { trace in self.update { $0.taskIsRetrying(run: run, trace) } },
             started: { self.update { $0.taskIsRunning(run: run, isPaused: gate.isPaused) } },
             usesTopic: TopicUsageReporter(isOn: settings.tracksTopics) { topic in
                 self.recordTopicUse(topic, id)
@@ -324,9 +325,11 @@ private final class TopicUsageReporter: Sendable {
 }
 
 extension ConnectorPlugin {
-    /// The task class name, following the convention of Kafka's own connectors.
+    /// The task class name, by which a Java worker that takes over the connector loads the task.
     fileprivate var taskClassName: String {
-        let isLonger = className.hasSuffix("Connector")
+        let isLonger =
+            className.hasSuffix("Connector")
+            && !(className.hasPrefix("io.debezium.") && kind == .source)
         return (isLonger ? String(className.dropLast("Connector".count)) : className) + "Task"
     }
 }

@@ -40,7 +40,7 @@ enum WorkerStart {
             RESTGuard(
                 api: responder, scope: scope, authenticator: authenticator,
                 verifiesSignatures: mode == .distributed && settings.signsRequests,
-                headerRules: settings.responseHeaders)
+                headerRules: settings.responseHeaders, crossOrigin: CrossOriginPolicy(settings))
         }
         var listeners = RESTListeners()
         do {
