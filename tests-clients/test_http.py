@@ -216,7 +216,7 @@ def test_what_was_answered_is_in_kafka_after_a_kill(worker, server, new_topic):
 @pytest.mark.parametrize("kind, change, texts", [
     ("sink", {"http.api.url": "localhost"}, ["http.api.url", "localhost", "http://host/path"]),
     ("sink", {"auth.type": "KERBEROS"}, ["auth.type", "KERBEROS", "BASIC"]),
-    ("webhook", {"validator.class": "com.example.Mine"}, ["validator.class", "com.example.Mine"]),
+    ("webhook", {"validator.class": "com.example.Mine"}, ["validator.class", "auth.token"]),
     ("webhook", {"key.json.path": "id"}, ["key.json.path", "$.order.ids[0]"]),
 ])
 def test_mistakes_in_the_config(web, worker, kind, change, texts):

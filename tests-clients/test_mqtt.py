@@ -5,6 +5,7 @@ import concurrent.futures
 import pathlib
 import signal
 import subprocess
+import uuid
 
 import confluent_kafka
 import pytest
@@ -20,7 +21,7 @@ COUNT = 6_000
 class Mosquitto:
     """It keeps all messages for who is away, and its sessions while it runs or, if persistent, as last saved."""
 
-    def __init__(self, folder, is_persistent=False):
+    def __init__(self, folder, is_persistent=False, settings=""):
         self.folder = pathlib.Path(folder)
         self.port, self.tls_port = free_port(), free_port()
         authority = Authority(self.folder / "tls")
@@ -33,7 +34,7 @@ class Mosquitto:
         self.config.write_text(
             f"user root\nmax_queued_messages 0\nallow_anonymous false\npassword_file {passwords}\n"
             f"persistence {str(is_persistent).lower()}\npersistence_location {self.folder}/\n"
-            f"listener {self.port} 127.0.0.1\n"
+            f"listener {self.port} 127.0.0.1\n{settings}"
             f"listener {self.tls_port} 127.0.0.1\ncertfile {authority.path('server.pem')}\n"
             f"keyfile {authority.path('server.key')}\n")
         self.process = None
@@ -49,6 +50,7 @@ class Mosquitto:
     def publish(self, topic, *lines, qos=1, check=True):
         """Sends a message for each line."""
         command = ["mosquitto_pub", "-h", "127.0.0.1", "-p", str(self.port), "-u", USER, "-P", PASSWORD]
+        command += ["-i", f"publisher-{uuid.uuid4().hex}"]
         return subprocess.run(
             [*command, "-t", topic, "-q", str(qos), "-l"], input="".join(f"{line}\n" for line in lines),
             text=True, capture_output=True, check=check, timeout=60, env=self.environment)
@@ -177,6 +179,7 @@ def test_task_outlives_its_server(tmp_path, worker, server, new_topic):
         wait_for_subscription(mosquitto, "t", server, topic, worker)
         mosquitto.kill()
         wait_for(lambda: "retriable error" in worker.tail(), "retry")
+        wait_for(lambda: "retrying" in str(worker.get("/connectors/restart/status")), "error in the status", 60)
         before = size(server, topic)
         mosquitto.start()
 
@@ -185,7 +188,20 @@ def test_task_outlives_its_server(tmp_path, worker, server, new_topic):
             return size(server, topic) > before
 
         wait_for(arrives, f"record after the restart:\n{worker.tail()}")
+        wait_for(lambda: "retrying" not in str(worker.get("/connectors/restart/status")), "clean status", 60)
         assert worker.states("restart") == ["RUNNING", "RUNNING"]
+    finally:
+        mosquitto.kill()
+
+
+@pytest.mark.mosquitto
+def test_a_strict_server_gets_a_client_id_and_lowers_the_qos(tmp_path, worker, server, new_topic):
+    topic = new_topic()
+    mosquitto = Mosquitto(tmp_path, settings="allow_zero_length_clientid false\nmax_qos 1\n").start()
+    try:
+        worker.start(source("strict", mosquitto, "t", topic, mqtt_qos="2"))
+        wait_for_subscription(mosquitto, "t", server, topic, worker)
+        assert "granted QoS 1 instead of mqtt.qos=2 for t" in worker.tail()
     finally:
         mosquitto.kill()
 

@@ -11,23 +11,30 @@ final class MQTTSession: Sendable {
     private let parser = Mutex(MQTTParser())
     private let acknowledgements: Mutex<PendingAcknowledgements>
     private let filters: [String]
+    private let qos: Int32
+    private let warn: @Sendable (String) -> Void
 
     private init(
         _ connection: ByteConnection, _ acknowledgements: PendingAcknowledgements,
-        _ filters: [String]
+        _ settings: MQTTSettings, _ warn: @escaping @Sendable (String) -> Void
     ) {
         self.connection = connection
-        self.filters = filters
+        filters = settings.topics
+        qos = settings.qos
+        self.warn = warn
         self.acknowledgements = Mutex(acknowledgements)
     }
 
     /// Connects to the first server that responds, and subscribes.
     ///
-    /// - Parameter previous: the session that this one resumes.
+    /// - Parameters:
+    ///   - previous: the session that this one resumes.
+    ///   - warn: called with a message for each subscription that gets a lower QoS than requested.
     /// - Throws: `RetriableError` for transient failures, `RunFailure` for a wrong password or
     ///   topic.
     static func open(
-        _ settings: MQTTSettings, clientID: String, after previous: MQTTSession?
+        _ settings: MQTTSettings, clientID: String, after previous: MQTTSession?,
+        warn: @escaping @Sendable (String) -> Void
     ) async throws -> MQTTSession {
         let acknowledgements =
             previous?.acknowledgements.withLock { $0 } ?? PendingAcknowledgements()
@@ -40,7 +47,7 @@ final class MQTTSession: Sendable {
                 let connection = try await ByteConnection.open(
                     address, tls: MQTTSettings.usesTLS(address) ? tls : nil,
                     timeout: .seconds(settings.connectSeconds))
-                let session = MQTTSession(connection, acknowledgements, settings.topics)
+                let session = MQTTSession(connection, acknowledgements, settings, warn)
                 do { try await session.begin(settings, clientID) } catch {
                     connection.close()
                     throw error
@@ -78,7 +85,7 @@ final class MQTTSession: Sendable {
     private static func rejection(_ code: UInt8, _ settings: MQTTSettings) -> any Error {
         switch code {
         case 1: RunFailure("mqtt.server.uri: the server does not support MQTT 3.1.1")
-        case 2: RunFailure("name: the server rejected the connector's name as an MQTT client id")
+        case 2: RunFailure("name: the server rejected the task's MQTT client id")
         case 4, 5:
             RunFailure(
                 "mqtt.username=\(settings.username): the server rejected the username or "
@@ -133,6 +140,11 @@ final class MQTTSession: Sendable {
                     "mqtt.topics=\(refused.joined(separator: ",")): the server rejected the "
                         + "subscription"
                 )
+            }
+            for (filter, granted) in zip(filters, codes) where granted < qos {
+                warn(
+                    "the MQTT server granted QoS \(granted) instead of mqtt.qos=\(qos) for \(filter), "
+                        + "so messages can be \(granted == 0 ? "lost" : "duplicated")")
             }
         case .connectAck, .pong: break
         }

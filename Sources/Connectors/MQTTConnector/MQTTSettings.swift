@@ -35,8 +35,11 @@ struct MQTTSettings: ConnectorSettings {
         case keyPassword = "mqtt.ssl.key.password"
     }
 
-    /// The license and buffer keys of Confluent's connector, which are accepted but ignored.
-    static let prefixes = ["confluent.", "records.buffer.", "max.retry.time"]
+    static let otherKeys: [PluginKey] = [
+        .confluentLicense,
+        .irrelevant("records.buffer.*", "Messages are read from the server as Kafka accepts them."),
+        .irrelevant("max.retry.time.ms", "A lost connection is retried without a time limit."),
+    ]
 
     static let documentation: [SettingText] = [
         .init(
@@ -47,7 +50,9 @@ struct MQTTSettings: ConnectorSettings {
             "The MQTT topic filters to subscribe to; + matches one level and # all remaining "
                 + "levels. $share/GROUP/TOPIC is a shared subscription."
         ),
-        .init("kafka.topic", allowed: .nonEmptyString, "The Kafka topic to write to."),
+        .init(
+            "kafka.topic", default: "mqtt", allowed: .nonEmptyString, "The Kafka topic to write to."
+        ),
         .init(
             "mqtt.qos", default: "0", allowed: .between(0, 2),
             "The MQTT quality of service. With 0, messages can be lost; with 1 or 2, they are "
@@ -114,6 +119,10 @@ struct MQTTSettings: ConnectorSettings {
             addError(
                 .servers, servers.joined(separator: ","),
                 "expected tcp://host:1883, or ssl://host:8883 for TLS")
+        }
+        for (key, text) in [(CodingKeys.username, username), (.password, password.text)]
+        where text.utf8.count > String.mqttLimit {
+            addError(key, "[hidden]", "MQTT allows at most \(String.mqttLimit) bytes")
         }
         if topics.isEmpty { addError(.topics, "", "specify at least one topic") }
         for filter in topics {

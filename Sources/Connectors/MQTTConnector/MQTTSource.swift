@@ -1,3 +1,4 @@
+import Logging
 import MartletClient
 import MartletConnect
 import Synchronization
@@ -12,6 +13,7 @@ struct MQTTSource: SourceConnector {
 
     private let settings: MQTTSettings
     private let task: TaskContext
+    private let clientID: String
     private let session = SessionBox()
 
     private final class SessionBox: Sendable {
@@ -35,17 +37,29 @@ struct MQTTSource: SourceConnector {
     }
 
     init(_ settings: MQTTSettings, _ task: TaskContext) throws {
+        // A config from the config topic has not been validated by this version.
+        if let fault = settings.check().first { throw RunFailure(fault.error) }
         self.settings = settings
         self.task = task
+        clientID = Self.clientID(task.id, isCleanSession: settings.isCleanSession)
+        guard clientID.utf8.count <= String.mqttLimit else {
+            throw RunFailure("the connector's name is too long for an MQTT client id; shorten it")
+        }
+    }
+
+    /// Returns a task's MQTT client id. That of a persistent session must not change. That of a
+    /// clean one is unique, and has the 23 letters and digits that every server must accept.
+    static func clientID(_ task: TaskID, isCleanSession: Bool) -> String {
+        guard isCleanSession else { return "\(task)" }
+        return "martlet" + String(UInt64.random(in: 1 << 63 ... .max), radix: 16)
     }
 
     func batches(after offsets: SourceOffsets) async throws -> MQTTMessages {
         let previous = session.current.withLock { $0 }
         await previous?.close()
-        // The client id identifies a persistent session. For a clean session, the server generates
-        // one.
-        let fresh = try await MQTTSession.open(
-            settings, clientID: settings.isCleanSession ? "" : "\(task.id)", after: previous)
+        let fresh = try await MQTTSession.open(settings, clientID: clientID, after: previous) {
+            [task] in task.log.warning("task \(task.id): \($0)")
+        }
         session.current.withLock { $0 = fresh }
         return MQTTMessages(session: fresh, batchLimit: Self.batchLimit) { [settings] in
             Self.record($0, for: settings.topic)

@@ -74,9 +74,18 @@ private func record(
         #expect(plan.requests.map(\.method) == ["POST", "POST", "POST", "DELETE", "POST"])
     }
 
+    @Test func replacesPatternsInValues() throws {
+        let replacements = try BodyReplacements(
+            try settings([
+                "regex.patterns": "^~$~(a+)", "regex.replacements": "${topic}: ~ ${key}~<$1>",
+            ]))
+        let bytes = try replacements.apply(to: Array("baab a".utf8), topic: "t", key: "$1\\")
+        #expect(String(decoding: bytes, as: UTF8.self) == "t: b<aa>b <a> $1\\")
+    }
+
     @Test(arguments: [
         ("http.api.url", "ftp://x"), ("http.api.url", "http://${key}/"), ("headers", "hunter2"),
-        ("retry.on.status.codes", "many"), ("regex.patterns", "a"), ("auth.type", "basic"),
+        ("retry.on.status.codes", "many"), ("regex.patterns", "a~b"), ("auth.type", "basic"),
         ("auth.type", "oauth2"),
     ])
     func rejectsInvalidSettings(_ key: String, _ value: String) throws {

@@ -47,7 +47,8 @@ public actor HTTPSink: SinkConnector {
         retriedCodes = try StatusCodes(settings.retriedCodes)
         texts = try RecordTexts()
         body = try RequestBody(settings)
-        let tokenHeaders = try HeaderList(settings.tokenHeaders, separator: "|")
+        let tokenHeaders = try HeaderList(
+            settings.tokenHeaders, separator: settings.tokenHeaderSeparator)
         let calls = try HTTPCalls(settings.options)
         self.calls = calls
         token =

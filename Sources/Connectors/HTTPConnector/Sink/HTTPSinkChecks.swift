@@ -32,14 +32,10 @@ extension HTTPSink {
             _ = try HeaderList(settings.headers, separator: settings.headerSeparator)
         }
         verify(.tokenHeaders, "[hidden]") { () throws(DataError) in
-            _ = try HeaderList(settings.tokenHeaders, separator: "|")
+            _ = try HeaderList(settings.tokenHeaders, separator: settings.tokenHeaderSeparator)
         }
-        if !settings.replacedPatterns.isEmpty {
-            addError(
-                .replacedPatterns, settings.replacedPatterns,
-                "replacements in the request body are not supported; use a transform to change the "
-                    + "record"
-            )
+        verify(.replacedPatterns, settings.replacedPatterns) { () throws(DataError) in
+            _ = try BodyReplacements(settings)
         }
         switch settings.login.uppercased() {
         case "BASIC" where settings.user.isEmpty:

@@ -59,8 +59,8 @@ extension HTTPSinkSettings {
             "oauth2.client.headers", default: "", importance: .low,
             "Additional headers for token requests, in the same format as `headers`."),
         .init(
-            "oauth2.jwt.enabled", default: "false", allowed: .oneOfIgnoringCase(["FALSE"]),
-            importance: .low, "Signed (JWT) token requests are not supported."),
+            "oauth2.client.header.separator", default: "|", importance: .low,
+            "The separator between the entries of oauth2.client.headers."),
     ]
 
     private static let bodies: [SettingText] = [
@@ -85,9 +85,10 @@ extension HTTPSinkSettings {
             "Whether decimals are serialized to JSON as Base64 bytes or as numbers."),
         .init(
             "regex.patterns", default: "", importance: .low,
-            "Replacements in the request body are not supported. Use a transform to change the "
-                + "records."
-        ),
+            "The regular expressions whose matches are replaced in each record's value, in order."),
+        .init(
+            "regex.separator", default: "~", allowed: .nonEmptyString, importance: .low,
+            "The separator between the entries of regex.patterns and of regex.replacements."),
     ]
 
     private static let retries: [SettingText] = [

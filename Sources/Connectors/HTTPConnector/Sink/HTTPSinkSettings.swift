@@ -19,7 +19,7 @@ public struct HTTPSinkSettings: ConnectorSettings {
     var scope: String
     var tokenProperty: String
     var tokenHeaders: String
-    var signsTokenRequests: String
+    var tokenHeaderSeparator: String
 
     var bodyFormat: String
     var isArray: Bool
@@ -27,6 +27,7 @@ public struct HTTPSinkSettings: ConnectorSettings {
     var batchKey: String
     var decimalFormat: String
     var replacedPatterns: String
+    var patternSeparator: String
 
     var retries: Int
     var backoff: Int64
@@ -45,11 +46,12 @@ public struct HTTPSinkSettings: ConnectorSettings {
     var keyPassword: HiddenText
     var hostNameCheck: String
 
-    /// The text before, after and between the records of a request body. These keys are read from
-    /// the raw config, because decoding would trim their whitespace.
+    /// The text before, after and between the records of a request body, and the replacements in
+    /// it. These keys are read from the raw config, because decoding would trim their whitespace.
     var batchPrefix = ""
     var batchSuffix = ""
     var batchSeparator = ","
+    var replacements = ""
     /// The `reporter.*` config entries, which configure the success and error topics.
     var reports: [String: String] = [:]
 
@@ -70,13 +72,14 @@ public struct HTTPSinkSettings: ConnectorSettings {
         case scope = "oauth2.client.scope"
         case tokenProperty = "oauth2.token.property"
         case tokenHeaders = "oauth2.client.headers"
-        case signsTokenRequests = "oauth2.jwt.enabled"
+        case tokenHeaderSeparator = "oauth2.client.header.separator"
         case bodyFormat = "request.body.format"
         case isArray = "batch.json.as.array"
         case batchSize = "batch.max.size"
         case batchKey = "batch.key.pattern"
         case decimalFormat = "json.decimal.format"
         case replacedPatterns = "regex.patterns"
+        case patternSeparator = "regex.separator"
         case retries = "max.retries"
         case backoff = "retry.backoff.ms"
         case retriedCodes = "retry.on.status.codes"
@@ -94,20 +97,11 @@ public struct HTTPSinkSettings: ConnectorSettings {
         case hostNameCheck = "https.ssl.endpoint.identification.algorithm"
     }
 
-    /// Prefixes of the undocumented keys that are accepted: those that `take` reads, then those
-    /// that are ignored. Records are always sent in order, and `retry.backoff.policy` has no
-    /// effect.
-    public static let prefixes = [
-        "batch.prefix", "batch.suffix", "batch.separator", "reporter.", "confluent.",
-        "deletes.send.in.order", "retry.backoff.policy", "regex.replacements", "regex.separator",
-        "https.ssl.truststore.type", "https.ssl.keystore.type", "https.ssl.protocol",
-        "https.ssl.enabled.protocols", "ssl.enabled",
-    ]
-
     public mutating func take(_ config: [String: String]) {
         batchPrefix = config["batch.prefix"] ?? ""
         batchSuffix = config["batch.suffix"] ?? ""
-        batchSeparator = config["batch.separator"] ?? ","
+        batchSeparator = config["batch.separator"] ?? config["batch.seperator"] ?? ","
+        replacements = config["regex.replacements"] ?? ""
         reports = config.filter { $0.key.hasPrefix("reporter.") }
     }
 }

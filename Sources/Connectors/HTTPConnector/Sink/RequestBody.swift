@@ -8,6 +8,7 @@ struct RequestBody {
     private let suffix: [UInt8]
     private var json: any Converter
     private var texts: RecordTexts
+    private let replacements: BodyReplacements
 
     init(_ settings: HTTPSinkSettings) throws {
         isJSON = settings.bodyFormat.lowercased() == "json"
@@ -25,14 +26,20 @@ struct RequestBody {
         }
         self.json = json
         texts = try RecordTexts()
+        replacements = try BodyReplacements(settings)
     }
 
     /// The default `Content-Type`, used unless the config sets one.
     var type: String { isJSON ? "application/json" : "text/plain; charset=utf-8" }
 
     mutating func content(_ record: ConnectRecord) throws(DataError) -> [UInt8] {
-        guard isJSON else { return try texts.bytes(record.value) }
-        return try json.fromConnect(topic: record.topic, record.value) ?? []
+        let bytes =
+            isJSON
+            ? try json.fromConnect(topic: record.topic, record.value) ?? []
+            : try texts.bytes(record.value)
+        if replacements.isEmpty { return bytes }
+        return try replacements.apply(
+            to: bytes, topic: record.topic, key: try texts.text(record.key))
     }
 
     func joined(_ contents: [[UInt8]]) -> [UInt8] {

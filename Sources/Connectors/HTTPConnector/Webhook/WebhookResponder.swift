@@ -77,11 +77,11 @@ struct WebhookResponder: HTTPResponder {
         guard !value.isNull else {
             throw Rejection(status: .badRequest, message: "The request body is empty")
         }
-        var topic = settings.topic
+        var topic = settings.topicPrefix + settings.topic
         if !settings.topicHeader.isEmpty, let name = Self.header(settings.topicHeader, request),
             !name.isEmpty
         {
-            topic = name.replacing(/[^A-Za-z0-9._\-]+/, with: "_")
+            topic = settings.topicPrefix + name.replacing(/[^A-Za-z0-9._\-]+/, with: "_")
             // Senders must not write to Kafka's internal topics.
             guard topic.utf8.count <= 249, !topic.hasPrefix("__"), topic != ".", topic != ".."
             else {

@@ -8,8 +8,7 @@ public struct WebhookSettings: ConnectorSettings {
     var topicHeader: String
     var keyHeader: String
     var keyPath: String
-    var infersSchemas: String
-    var validator: String
+    var topicPrefix: String
 
     var host: String
     var token: HiddenText
@@ -23,8 +22,7 @@ public struct WebhookSettings: ConnectorSettings {
         case topicHeader = "topic.header"
         case keyHeader = "key.header"
         case keyPath = "key.json.path"
-        case infersSchemas = "schema.infer"
-        case validator = "validator.class"
+        case topicPrefix = "topic.prefix"
         case host
         case token = "auth.token"
         case user = "auth.user"
@@ -32,9 +30,19 @@ public struct WebhookSettings: ConnectorSettings {
         case bodyLimit = "max.request.size"
     }
 
-    /// Keys that are accepted but ignored: records are sent to Kafka as they arrive, without
-    /// polling.
-    public static let prefixes = ["poll.interval"]
+    public static let otherKeys: [PluginKey] = [
+        .irrelevant("poll.interval", "Requests are forwarded as they arrive."),
+        PluginKey(
+            "schema.infer", .boolean, default: "false", importance: .low,
+            "Whether to infer a schema from each request body."
+        ).restricted(to: ["false"], instead: "Records have no schema; use JsonConverter"),
+        PluginKey(
+            "validator.class", .string, default: "", importance: .low,
+            "The Java class that validates requests."
+        ).restricted(instead: "Use auth.token or auth.user to authenticate senders"),
+        .unsupported(
+            "source.from.query.params", accepts: ["false"], instead: "Send the data as a JSON body"),
+    ]
 
     public static let documentation: [SettingText] = [
         .init(
@@ -50,14 +58,7 @@ public struct WebhookSettings: ConnectorSettings {
         .init(
             "key.json.path", default: "",
             "The JSON path of the record key in the request body, such as $.order.ids[0]."),
-        .init(
-            "schema.infer", default: "false", allowed: .oneOfIgnoringCase(["FALSE"]),
-            importance: .low, "Inferring schemas from request bodies is not supported."),
-        .init(
-            "validator.class", default: "", allowed: .oneOf([""]), importance: .low,
-            "Java validator classes are not supported. Use auth.token or auth.user to authenticate "
-                + "senders."
-        ),
+        .init("topic.prefix", default: "", "The text to prepend to each topic name."),
         .init("host", default: "0.0.0.0", "The host name or IP address on which to listen."),
         .init(
             "auth.token", default: "",

@@ -36,7 +36,8 @@ struct MessageWriter {
     init(_ keys: SinkKeys) throws {
         self.keys = keys
         texts = try Self.converter("StringConverter", [:])
-        json = try Self.converter("JsonConverter", ["schemas.enable": "false"])
+        json = try Self.converter(
+            "JsonConverter", ["schemas.enable": "\(keys.message.includesSchemas)"])
     }
 
     private static func converter(

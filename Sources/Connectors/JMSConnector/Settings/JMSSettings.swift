@@ -5,8 +5,8 @@ import MartletConnect
 /// The settings specific to a source or a sink, as opposed to those of its server.
 protocol RoleKeys: Codable, Sendable {
     static var texts: [SettingText] { get }
-    /// Keys of Confluent's connector that are accepted but ignored.
-    static var ignored: [String] { get }
+    /// The keys of Confluent's connector that have no property.
+    static var otherKeys: [PluginKey] { get }
     func check() -> [(key: String, error: String)]
 }
 
@@ -32,13 +32,7 @@ struct JMSSettings<Server: ServerKeys, Work: RoleKeys>: ConnectorSettings {
 
     static var documentation: [SettingText] { Server.texts + Work.texts + TLSKeys.texts }
 
-    /// License and Java connection keys, which are accepted but ignored.
-    static var prefixes: [String] {
-        [
-            "confluent.", "connection.factory.", "connectionfactory.", "jndi.", "java.naming.",
-            "max.retry.time",
-        ] + Work.ignored
-    }
+    static var otherKeys: [PluginKey] { Server.otherKeys + Work.otherKeys + [.confluentLicense] }
 
     func check() -> [(key: String, error: String)] { server.check() + work.check() }
 

@@ -6,6 +6,8 @@ protocol ServerKeys: Codable, Sendable {
     static var sourceClass: String { get }
     static var sinkClass: String { get }
     static var texts: [SettingText] { get }
+    /// The keys that have no property.
+    static var otherKeys: [PluginKey] { get }
     static var names: JMSServer.Keys { get }
 
     var url: String { get }
@@ -20,6 +22,8 @@ protocol ServerKeys: Codable, Sendable {
 }
 
 extension ServerKeys {
+    static var otherKeys: [PluginKey] { [] }
+
     mutating func take(_ config: [String: String]) {}
 
     func checkURL() -> [(key: String, error: String)] {
@@ -106,10 +110,28 @@ struct JNDIKeys: ServerKeys {
             "The password of java.naming.security.principal."),
     ]
 
+    static let otherKeys: [PluginKey] = [
+        PluginKey(
+            "connection.factory.name", .string, default: "ConnectionFactory",
+            olderNames: ["jndi.connection.factory"],
+            "The name of the connection factory, which selects a connectionfactory.NAME key."),
+        PluginKey(
+            "connectionfactory.*", .string, default: nil,
+            "The URL of a connection factory, which replaces java.naming.provider.url."),
+        .irrelevant("java.naming.factory.url.pkgs", "It names Java packages."),
+        .unsupported(
+            "java.naming.security.protocol", instead: "Use an amqps:// or ssl:// URL for TLS"),
+        .unsupported(
+            "java.naming.security.authentication", accepts: ["none", "simple"],
+            instead: "Authenticate with a username and password, or with a TLS certificate"),
+    ]
+
     /// Reads Qpid's URL, which is keyed by the factory name: `connectionfactory.NAME`.
     mutating func take(_ config: [String: String]) {
         let prefix = "connectionfactory."
-        let name = config["connection.factory.name"] ?? "ConnectionFactory"
+        let name =
+            config["connection.factory.name"] ?? config["jndi.connection.factory"]
+            ?? "ConnectionFactory"
         let others = config.keys.filter { $0.hasPrefix(prefix) }
         let only = others.count == 1 ? others.first : nil
         if let found = config[prefix + name] ?? only.flatMap({ config[$0] }) { url = found }

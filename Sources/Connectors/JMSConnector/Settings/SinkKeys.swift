@@ -9,6 +9,7 @@ struct SinkKeys: RoleKeys {
 
     struct Message: Codable, Sendable {
         let format: String
+        let includesSchemas: Bool
         let forwardsKey: Bool
         let forwardsMetadata: Bool
         let forwardsHeaders: Bool
@@ -19,6 +20,7 @@ struct SinkKeys: RoleKeys {
 
         enum CodingKeys: String, CodingKey {
             case format = "jms.message.format"
+            case includesSchemas = "jms.message.format.schemas.enable"
             case forwardsKey = "jms.forward.kafka.key"
             case forwardsMetadata = "jms.forward.kafka.metadata"
             case forwardsHeaders = "jms.forward.kafka.headers"
@@ -39,10 +41,15 @@ struct SinkKeys: RoleKeys {
         try message.encode(to: encoder)
     }
 
-    static let ignored = [
-        "jms.connection.", "jms.producer.disable.message.id",
-        "jms.producer.disable.message.timestamp",
-    ]
+    static let otherKeys: [PluginKey] =
+        [.irrelevant("jms.message.format.schemas.cache.size", "The cache has a fixed size.")]
+        + ["jms.connection.backoff.ms", "jms.connection.max.retries"].map {
+            .irrelevant(
+                $0, "A lost connection is retried without a limit, with the worker's backoff.")
+        }
+        + ["jms.producer.disable.message.id", "jms.producer.disable.message.timestamp"].map {
+            .irrelevant($0, "JMS defines it as a hint that a client may ignore.")
+        }
     static let texts: [SettingText] =
         DestinationKeys.texts + [
             .init(
@@ -51,6 +58,9 @@ struct SinkKeys: RoleKeys {
                 "The format in which the record value is written to the JMS message: string, JSON "
                     + "or bytes."
             ),
+            .init(
+                "jms.message.format.schemas.enable", default: "false",
+                "Whether a JSON message contains the value's schema."),
             .init(
                 "jms.forward.kafka.key", default: "false",
                 "Whether to use the record key as the JMS correlation id."),

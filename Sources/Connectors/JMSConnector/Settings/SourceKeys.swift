@@ -38,10 +38,28 @@ struct SourceKeys: RoleKeys {
         try reading.encode(to: encoder)
     }
 
-    static let ignored = [
-        "max.poll.duration", "use.permissive.schemas", "jms.subscription.shared",
-        "receiver.threads",
-    ]
+    static let otherKeys: [PluginKey] =
+        [
+            .irrelevant("max.retry.time", "A lost connection is retried without a time limit."),
+            .irrelevant(
+                "max.record.commit.timeout", "A message is acknowledged once Kafka has its record."),
+            .irrelevant(
+                "jms.session.acknowledge.mode",
+                "A message is acknowledged once Kafka has its record."),
+            .irrelevant("receiver.threads", "Each task has one connection."),
+            .unsupported(
+                "behavior.on.error", accepts: ["fail"],
+                instead: "Use errors.tolerance to skip records"),
+            .unsupported(
+                "use.permissive.schema", accepts: ["false"],
+                instead: "Records have the standard schema"),
+            .unsupported(
+                "jms.subscription.shared", accepts: ["false"],
+                instead: "Bind a queue to the topic, and read the queue"),
+        ]
+        + ["max.poll.duration", "initial.poll.wait.time.ms", "jms.receive.block.duration"].map {
+            .irrelevant($0, "Messages are forwarded as they arrive.")
+        }
     static let texts: [SettingText] =
         [.init("kafka.topic", allowed: .nonEmptyString, "The Kafka topic to write to.")]
         + DestinationKeys.texts + [

@@ -38,7 +38,6 @@ enum ClientPacket {
     case disconnect
 
     struct ConnectRequest {
-        /// The MQTT client ID; empty to have the server generate one.
         let clientID: String
         let isCleanSession: Bool
         /// The keep-alive interval in seconds.
