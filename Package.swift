@@ -136,8 +136,8 @@ let swiftTargets: [Target] = [
     shell(
         "Connectors/HTTPConnector",
         [
-            "HTTPServer", "Hummingbird", "KafkaTLS", "KafkaText", "MartletClient", "MartletConnect",
-            "NIOCore",
+            "HTTPServer", "Hummingbird", "KafkaConfig", "KafkaTLS", "KafkaText", "MartletClient",
+            "MartletConnect", "NIOCore",
         ]),
     shell(
         "Connectors/JMSConnector",
@@ -147,7 +147,7 @@ let swiftTargets: [Target] = [
         ]),
     shell(
         "Connectors/MQTTConnector",
-        ["ConnectorNetwork", "KafkaTLS", "MartletClient", "MartletConnect", "NIOSSL"]),
+        ["ConnectorNetwork", "KafkaTLS", "Logging", "MartletClient", "MartletConnect", "NIOSSL"]),
     shell(
         "Connectors/PostgresConnector",
         [
@@ -390,7 +390,7 @@ let testTargets: [Target] = [
     tests("Connectors/ElasticsearchConnector", ["ElasticsearchConnector", "MartletConnect"]),
     tests("Connectors/HTTPConnector", ["HTTPConnector", "KafkaText", "MartletConnect"]),
     tests("Connectors/JMSConnector", ["AMQPWire", "JMSConnector", "MartletConnect"]),
-    tests("Connectors/MQTTConnector", ["MQTTConnector", "MartletConnect"]),
+    tests("Connectors/MQTTConnector", ["Logging", "MQTTConnector", "MartletConnect"]),
     tests(
         "Connectors/PostgresConnector",
         [
@@ -460,10 +460,11 @@ let testTargets: [Target] = [
     tests(
         "Tools/martlet",
         [
-            "BrokerCore", "ClientCore", "ClusterDiagnosis", "KafkaConfig", "KafkaProtocol",
-            "KafkaRecords", "KafkaText", "Logging", "MartletClient", "MartletServer",
-            "MartletStreams", "TestSupport", "ToolSupport", "ToolTestSupport", "martlet",
-        ]),
+            "BrokerCore", "ClientCore", "ClusterDiagnosis", "ConnectCore", "ConnectWorkerCore",
+            "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaText", "Logging", "MartletClient",
+            "MartletConnect", "MartletServer", "MartletStreams", "TestSupport", "ToolSupport",
+            "ToolTestSupport", "martlet",
+        ], data: ["Golden"]),
     tests("Tools/protocolgen", ["protocolgen"]),
     tests(
         "Project/ConfigParity",

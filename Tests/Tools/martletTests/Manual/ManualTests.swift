@@ -12,6 +12,10 @@ import Testing
         try check("reference/configuration.md", ConfigurationTables.all)
     }
 
+    @Test func documentsEveryConnectKey() throws {
+        try check("reference/connect-configuration.md", ConnectTables.all)
+    }
+
     @Test func documentsEveryAPI() throws { try check("reference/api-support.md", APITables.all) }
 
     @Test func documentsEveryDoctorCheck() throws {
