@@ -27,6 +27,7 @@ class JavaWorker:
 
     def start(self):
         properties = self.ours.properties | {"plugin.discovery": "service_load"}
+        del properties["offset.storage.file.filename"]
         command = ["java", *OPTIONS, "-cp", JARS, ROOT / "tests-clients/java/connect/JavaWorker.java"]
         with open(self.output, "ab") as output:
             self.process = subprocess.Popen(
