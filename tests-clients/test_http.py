@@ -182,6 +182,18 @@ def test_requests_become_records(worker, server, new_topic):
     assert len(readers.with_confluent(server.bootstrap, topic, 1)) == 2
 
 
+def test_a_webhook_infers_schemas_and_prefixes_its_topic(worker, server, new_topic):
+    topic, port = new_topic(), free_port()
+    config = webhook(port, topic[2:], topic_prefix=topic[:2], schema_infer="true")
+    worker.start(config | {"value.converter.schemas.enable": "true"})
+    wait_for(lambda: is_open(port), f"open port:\n{worker.tail()}", 60)
+    assert [post(port, body)[0] for body in ['{"ids": [1, "a"]}', '{"id": 1}']] == [400, 200]
+    (record,) = readers.with_confluent(server.bootstrap, topic, 1)
+    field = {"type": "int64", "optional": True, "field": "id"}
+    schema = {"type": "struct", "fields": [field], "optional": True}
+    assert json.loads(record.value) == {"schema": schema, "payload": {"id": 1}}
+
+
 def test_what_was_answered_is_in_kafka_after_a_kill(worker, server, new_topic):
     topic, port = new_topic(), free_port()
     config = webhook(port, topic)

@@ -9,8 +9,8 @@ import Testing
 /// Tests that every key of the original worker and plugins has a class.
 ///
 /// Each line of connect-keys.txt has a class name and its keys. They come from the `ConfigDef` of
-/// Connect 4.3 and Debezium 3.6, from the source of Kafka 4.4, Confluent's converters and the webhook
-/// connector, and from the published key lists of Confluent's HTTP, JMS and MQTT connectors.
+/// Connect 4.3 and Debezium 3.6, from the source of Kafka 4.4, Confluent's converters and the
+/// webhook connector, and from published key lists of Confluent's HTTP, JMS and MQTT connectors.
 @Suite struct ConnectKeyTests {
     @Test func everyKeyOfAnOriginalHasAClass() throws {
         let lines = try Repository.text("Tests/Tools/martletTests/Golden/connect-keys.txt")

@@ -2,8 +2,8 @@ import KafkaConfig
 
 /// The settings of Confluent's converter that control the mapping between Connect types and Avro.
 package struct AvroOptions: Sendable {
-    /// `enhanced.avro.schema.support`: enums are written as enums instead of strings, and the fields
-    /// of unions have the full names of their types.
+    /// `enhanced.avro.schema.support`: enums are written as enums instead of strings, and the
+    /// fields of unions have the full names of their types.
     package var isEnhanced = false
     /// `connect.meta.data`: Avro schemas keep Connect's names, docs, versions and parameters.
     package var keepsMetadata = true

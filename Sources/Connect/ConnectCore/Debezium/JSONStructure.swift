@@ -1,13 +1,20 @@
 import KafkaText
 
 /// Infers a schema from JSON. Objects become structs, and integers become int32 or int64.
-struct JSONStructure {
+package struct JSONStructure {
     /// Whether a null becomes an optional bytes field instead of being omitted.
-    let keepsNulls: Bool
+    private let keepsNulls: Bool
+    /// Whether an integer that fits becomes an int32.
+    private let narrowsIntegers: Bool
+
+    package init(keepsNulls: Bool, narrowsIntegers: Bool = true) {
+        self.keepsNulls = keepsNulls
+        self.narrowsIntegers = narrowsIntegers
+    }
 
     /// Parses JSON and infers its schema. Returns nil for malformed JSON, and if no schema fits all
     /// of its values.
-    func data(_ text: String, name: String) -> SchemaAndValue? {
+    package func data(_ text: String, name: String?) -> SchemaAndValue? {
         let bytes = Array(text.utf8)
         var reader = JSONReader(bytes.span)
         reader.keepsOrder = true
@@ -26,7 +33,7 @@ struct JSONStructure {
         of values: [ConnectValue], _ name: String?
     ) throws(DataError) -> ConnectSchema? {
         let present = values.filter { !$0.isNull }
-        let types = Set(present.map(Self.type))
+        let types = Set(present.map(schemaType))
         switch types {
         case []: return keepsNulls ? .optionalBytes : nil
         case [.string]: return .optionalString
@@ -40,8 +47,8 @@ struct JSONStructure {
         }
     }
 
-    private static func type(_ value: ConnectValue) -> SchemaType? {
-        value.integer.flatMap { Int32(exactly: $0) } == nil ? value.type : .int32
+    private func schemaType(_ value: ConnectValue) -> SchemaType? {
+        narrowsIntegers && value.integer.flatMap { Int32(exactly: $0) } != nil ? .int32 : value.type
     }
 
     /// As in Debezium, the elements of each array must have one type, without widening numbers.
@@ -50,7 +57,9 @@ struct JSONStructure {
     ) throws(DataError) -> ConnectSchema? {
         let elements = arrays.flatMap { $0 }
         if elements.isEmpty { return nil }
-        let isUniform = arrays.allSatisfy { Set($0.filter { !$0.isNull }.map(Self.type)).count < 2 }
+        let isUniform = arrays.allSatisfy {
+            Set($0.filter { !$0.isNull }.map(schemaType)).count < 2
+        }
         let hasObjects = elements.contains { $0.map != nil }
         guard isUniform, let schema = try schema(of: elements, hasObjects ? name : nil) else {
             throw DataError("the elements have no common type")

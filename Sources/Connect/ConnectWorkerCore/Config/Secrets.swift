@@ -67,8 +67,8 @@ public struct Secrets: Sendable {
 }
 
 extension String {
-    /// For a template such as `a${env:X}b${env:Y}`, extracts each variable's value from the resolved
-    /// `value`. A variable ends at the first occurrence of the text that follows it.
+    /// For a template such as `a${env:X}b${env:Y}`, extracts each variable's value from the
+    /// resolved `value`. A variable ends at the first occurrence of the text that follows it.
     fileprivate func secretParts(in value: String) -> [(secret: String, shown: String)] {
         var parts: [(secret: String, shown: String)] = []
         var (template, rest) = (self[...], value[...])

@@ -2,7 +2,7 @@ import ConnectCore
 import KafkaConfig
 
 extension MirrorSettings {
-    /// The keys of both clusters' clients, and Kafka's keys that have no effect or are not supported.
+    /// The keys of both clusters' clients, and Kafka's irrelevant and unsupported keys.
     static let otherKeys: [PluginKey] = ignoredKeys + classKeys + clientKeys
 
     private static let ignoredKeys: [PluginKey] =

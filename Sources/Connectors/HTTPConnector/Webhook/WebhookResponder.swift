@@ -91,7 +91,18 @@ struct WebhookResponder: HTTPResponder {
             }
         }
         let key = try key(request, value)
-        return ConnectRecord(topic: topic, key: key, value: .init(nil, value))
+        let data = settings.infersSchemas ? try withSchema(body) : SchemaAndValue(nil, value)
+        return ConnectRecord(topic: topic, key: key, value: data)
+    }
+
+    private func withSchema(_ body: [UInt8]) throws -> SchemaAndValue {
+        let structure = JSONStructure(keepsNulls: false, narrowsIntegers: false)
+        guard let data = structure.data(String(decoding: body, as: UTF8.self), name: nil) else {
+            throw Rejection(
+                status: .badRequest,
+                message: "No schema fits the request body; the elements of an array need one type")
+        }
+        return data
     }
 
     private func key(_ request: Request, _ body: ConnectValue) throws -> SchemaAndValue {

@@ -9,6 +9,7 @@ public struct WebhookSettings: ConnectorSettings {
     var keyHeader: String
     var keyPath: String
     var topicPrefix: String
+    var infersSchemas: Bool
 
     var host: String
     var token: HiddenText
@@ -23,6 +24,7 @@ public struct WebhookSettings: ConnectorSettings {
         case keyHeader = "key.header"
         case keyPath = "key.json.path"
         case topicPrefix = "topic.prefix"
+        case infersSchemas = "schema.infer"
         case host
         case token = "auth.token"
         case user = "auth.user"
@@ -32,10 +34,6 @@ public struct WebhookSettings: ConnectorSettings {
 
     public static let otherKeys: [PluginKey] = [
         .irrelevant("poll.interval", "Requests are forwarded as they arrive."),
-        PluginKey(
-            "schema.infer", .boolean, default: "false", importance: .low,
-            "Whether to infer a schema from each request body."
-        ).restricted(to: ["false"], instead: "Records have no schema; use JsonConverter"),
         PluginKey(
             "validator.class", .string, default: "", importance: .low,
             "The Java class that validates requests."
@@ -58,6 +56,9 @@ public struct WebhookSettings: ConnectorSettings {
         .init(
             "key.json.path", default: "",
             "The JSON path of the record key in the request body, such as $.order.ids[0]."),
+        .init(
+            "schema.infer", default: "false", importance: .low,
+            "Whether each record gets a schema that is inferred from its request body."),
         .init("topic.prefix", default: "", "The text to prepend to each topic name."),
         .init("host", default: "0.0.0.0", "The host name or IP address on which to listen."),
         .init(
