@@ -77,11 +77,11 @@ struct WebhookResponder: HTTPResponder {
         guard !value.isNull else {
             throw Rejection(status: .badRequest, message: "The request body is empty")
         }
-        var topic = settings.topic
+        var topic = settings.topicPrefix + settings.topic
         if !settings.topicHeader.isEmpty, let name = Self.header(settings.topicHeader, request),
             !name.isEmpty
         {
-            topic = name.replacing(/[^A-Za-z0-9._\-]+/, with: "_")
+            topic = settings.topicPrefix + name.replacing(/[^A-Za-z0-9._\-]+/, with: "_")
             // Senders must not write to Kafka's internal topics.
             guard topic.utf8.count <= 249, !topic.hasPrefix("__"), topic != ".", topic != ".."
             else {
@@ -91,7 +91,18 @@ struct WebhookResponder: HTTPResponder {
             }
         }
         let key = try key(request, value)
-        return ConnectRecord(topic: topic, key: key, value: .init(nil, value))
+        let data = settings.infersSchemas ? try withSchema(body) : SchemaAndValue(nil, value)
+        return ConnectRecord(topic: topic, key: key, value: data)
+    }
+
+    private func withSchema(_ body: [UInt8]) throws -> SchemaAndValue {
+        let structure = JSONStructure(keepsNulls: false, narrowsIntegers: false)
+        guard let data = structure.data(String(decoding: body, as: UTF8.self), name: nil) else {
+            throw Rejection(
+                status: .badRequest,
+                message: "No schema fits the request body; the elements of an array need one type")
+        }
+        return data
     }
 
     private func key(_ request: Request, _ body: ConnectValue) throws -> SchemaAndValue {
