@@ -1,13 +1,14 @@
 """Indices with the part of Elasticsearch's API that a sink uses. It keeps versions as the real one does, and fails
-when a test says so."""
+when a test says so. test_elasticsearch.py compares it with the recorded responses of OpenSearch."""
 
 import collections
 import gzip
 import http.server
 import json
 import threading
+import urllib.error
 import urllib.parse
-
+import urllib.request
 
 # What OpenSearch 3.5 returns for every action on an index in these states.
 INDEX_ERRORS = {
@@ -17,6 +18,44 @@ INDEX_ERRORS = {
     "missing pipeline": (400, "illegal_argument_exception", "pipeline with id [p] does not exist"),
 }
 
+TEXT = {"type": "text", "fields": {"keyword": {"type": "keyword", "ignore_above": 256}}}
+DYNAMIC_TYPES = {bool: {"type": "boolean"}, int: {"type": "long"}, float: {"type": "float"}, str: TEXT}
+INTEGER_BITS = {"byte": 8, "short": 16, "integer": 32, "long": 64}
+
+
+def call(url, method, path, body=None):
+    """Returns the status and the JSON of a response."""
+    data = None if body is None else json.dumps(body).encode()
+    request = urllib.request.Request(url + path, data, {"Content-Type": "application/json"}, method=method)
+    try:
+        with urllib.request.urlopen(request, timeout=120) as response:
+            return response.status, json.load(response)
+    except urllib.error.HTTPError as error:
+        return error.code, json.load(error)
+
+
+def failure(status, kind, reason=""):
+    return {"status": status, "error": {"type": kind, "reason": reason}}
+
+
+def fits(mapping, value):
+    """Whether a value can be indexed. Adds the mappings of its new fields."""
+    if isinstance(value, list):
+        return all(fits(mapping, item) for item in value)
+    if value is None:
+        return True
+    if not mapping:
+        mapping |= DYNAMIC_TYPES.get(type(value), {})
+    kind = mapping.get("type", "object")
+    if isinstance(value, dict) or kind == "object":
+        return isinstance(value, dict) and kind == "object" and all(
+            name and fits(mapping.setdefault("properties", {}).setdefault(name, {}), item)
+            for name, item in value.items() if item not in (None, []))
+    if kind in INTEGER_BITS:
+        limit = 2 ** (INTEGER_BITS[kind] - 1)
+        return str(value).lstrip("-").replace(".", "", 1).isdigit() and -limit <= int(str(value).split(".")[0]) < limit
+    return True
+
 
 class SearchServer:
     """`documents[index][id]` is a pair of version and document."""
@@ -25,6 +64,7 @@ class SearchServer:
         self.documents = collections.defaultdict(dict)
         self.mappings = {}
         self.streams = set()
+        self.version = {"distribution": "opensearch", "number": "3.5.0"}
         self.lock = threading.Lock()
         self.largest_body = largest_body
         self.login = login
@@ -79,6 +119,10 @@ class SearchServer:
     def answer(self, method, path, body, headers):
         if self.login and headers.get("Authorization") != self.login:
             return 401, {"error": {"type": "security_exception"}}
+        if path == "/":
+            return 200, {"version": self.version}
+        if path.startswith("/_index_template/"):
+            return 200, {"acknowledged": True}
         if path == "/_bulk":
             return self.bulk(body)
         if path.startswith("/_data_stream/"):
@@ -88,9 +132,16 @@ class SearchServer:
         exists = index in self.mappings or index in self.streams
         if method == "HEAD":
             return (200 if exists else 404), {}
+        if path.endswith("/_close"):
+            self.index_errors[index] = INDEX_ERRORS["closed"]
+            return 200, {"acknowledged": True}
+        if path.endswith("/_open"):
+            del self.index_errors[index]
+            return 200, {"acknowledged": True}
         if path.endswith("/_mapping"):
             if method == "PUT":
                 self.mappings[index] = json.loads(body)
+                return 200, {"acknowledged": True}
             return 200, {index: {"mappings": self.mappings[index]}}
         if exists:
             return 400, {"error": {"type": "resource_already_exists_exception"}}
@@ -105,11 +156,18 @@ class SearchServer:
             return 413, {}
         assert body.endswith(b"\n")
         lines = iter(body.splitlines())
-        items = []
+        actions = []
         for line in lines:
             (action, target), = json.loads(line).items()
             document = None if action == "delete" else json.loads(next(lines))
-            items.append({action: self.act(action, target, document)})
+            actions.append((action, target, document))
+        for action, target, _ in actions:
+            size, invalid = len(target.get("_id", "").encode()), "action_request_validation_exception"
+            if size > 512 and action != "delete":
+                return 400, failure(400, invalid, f"id [{target['_id']}] is too long, must be no longer than 512 bytes")
+            if target.get("version", 0) < 0:
+                return 400, failure(400, invalid, f"illegal version value [{target['version']}]")
+        items = [{action: self.act(action, target, document)} for action, target, document in actions]
         self.sizes.append(len(items))
         return 200, {"errors": any("error" in answer for item in items for answer in item.values()), "items": items}
 
@@ -122,6 +180,9 @@ class SearchServer:
         if self.item_troubles[key]:
             status, kind = self.item_troubles[key].pop(0)
             return {"status": status, "error": {"type": kind, "reason": f"{key} is in trouble"}}
+        fields = document["doc"] if action == "update" else document or {}
+        if "_id" in fields or not fits(self.mappings.setdefault(target["_index"], {}), fields):
+            return failure(400, "mapper_parsing_exception", "failed to parse")
         version, old = index.get(key, (-1, None))
         if target.get("version_type") == "external":
             if target["version"] <= version:

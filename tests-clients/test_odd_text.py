@@ -16,6 +16,9 @@ REQUIRED = {
     "connection.url": "jdbc:postgresql://h/d", "http.api.url": "http://h", "activemq.url": "tcp://h:1",
     "mqtt.server.uri": "tcp://h:1", "format.class": "io.confluent.connect.s3.format.json.JsonFormat", "mode": "bulk",
     "flush.size": "1", "port": "1", "spec": "a:int8", "operation": "copy", "target.type": "unix"}
+# Validation contacts the external system only if the config has no errors. These keys have two, which are found along
+# with all others, so that no odd value makes the config valid.
+NEVER_VALID = {"ElasticsearchSinkConnector": {"connection.username": "me", "data.stream.type": "logs"}}
 SCHEMES = ["jdbc:postgresql://", "http://", "tcp://", "amqp://", "failover:(tcp://"]
 
 
@@ -68,6 +71,7 @@ def odd_configs(worker):
         keys = worker.get(f"/connector-plugins/{name}/config")
         config = {"name": "odd", "topics": "t", "connection.user": "me"} | {
             prefix + key["name"]: REQUIRED.get(key["name"], "abc") for key in keys if key["required"]} | config
+        config |= NEVER_VALID.get(name.rpartition(".")[2], {})
         for key in keys:
             is_address = key["name"].endswith(("url", "uri"))
             places = ["".join(pair) for pair in itertools.product(SCHEMES, ODD_PLACES)] if is_address else []

@@ -43,6 +43,27 @@ enum BulkResponse {
         return outcomes
     }
 
+    /// Returns the reason if the server rejected a whole request because of one of its documents,
+    /// without applying any action. The response does not identify that document.
+    static func documentError(ofRequest response: HTTPCalls.Reply) -> String? {
+        if response.status == 413 { return "413: the document is too large" }
+        guard response.status == 400, let error = (try? JSONValue(parsing: response.body))?["error"],
+            let type = error["type"]?.string, let reason = error["reason"]?.string
+        else { return nil }
+        let concernsDocument =
+            switch type {
+            case "action_request_validation_exception":
+                reason.contains("] is too long") || reason.contains("illegal version value")
+            // The document of an update is parsed together with the request.
+            case "x_content_parse_exception": reason.contains("[doc]")
+            default: false
+            }
+        guard concernsDocument else { return nil }
+        // The reason contains the whole id, which may be megabytes long.
+        let text = reason.count > 300 ? "\(reason.prefix(150))…\(reason.suffix(150))" : reason
+        return "400 \(type): \(text)"
+    }
+
     private static func outcome(_ item: BulkItem, _ response: JSONValue?) -> BulkOutcome {
         let status = response?["status"]?.integer ?? 0
         let error = response?["error"]

@@ -45,7 +45,6 @@ public struct ElasticsearchSettings: ConnectorSettings {
     var keyStorePassword: HiddenText?
     var keyPassword: HiddenText?
     var hostNameCheck: String
-    var principal: String?
 
     /// Whether malformed documents go to the dead letter queue instead of being dropped.
     var hasDeadLetters = false
@@ -90,16 +89,9 @@ public struct ElasticsearchSettings: ConnectorSettings {
         case keyStorePassword = "elastic.https.ssl.keystore.password"
         case keyPassword = "elastic.https.ssl.key.password"
         case hostNameCheck = "elastic.https.ssl.endpoint.identification.algorithm"
-        case principal = "kerberos.user.principal"
     }
 
-    /// Keys that are accepted but ignored: the worker determines how much is sent at once, and
-    /// retries indefinitely.
-    public static let prefixes = [
-        "max.in.flight.requests", "max.buffered.records", "linger.ms", "flush.timeout.ms",
-        "flush.synchronously", "max.retries", "retry.backoff.ms", "log.sensitive.data",
-        "type.name", "auto.create.indices.at.start", "elastic.https.", "kerberos.keytab.path",
-    ]
+    public static let otherKeys = deliveryKeys + securityKeys
 
     public mutating func take(_ config: [String: String]) {
         hasDeadLetters =
@@ -194,10 +186,9 @@ extension ElasticsearchSettings {
 
     private static let resources: [SettingText] = [
         .init(
-            "data.stream.type", default: "none",
-            allowed: .oneOfIgnoringCase(["LOGS", "METRICS", "NONE"]), importance: .low,
-            "The data stream type. If set, records are written to data streams named "
-                + "TYPE-DATASET-TOPIC."
+            "data.stream.type", default: "none", allowed: .nonEmptyString, importance: .low,
+            "The data stream type, such as logs or metrics. If set, records are written to data "
+                + "streams named TYPE-DATASET-TOPIC."
         ),
         .init("data.stream.dataset", importance: .low, "The dataset part of the data stream name."),
         .init(
@@ -252,8 +243,5 @@ extension ElasticsearchSettings {
             "elastic.https.ssl.endpoint.identification.algorithm", default: "https",
             importance: .low,
             "Set to an empty string to disable verification of the server's host name."),
-        .init(
-            "kerberos.user.principal", importance: .low, "Kerberos authentication is not supported."
-        ),
     ]
 }

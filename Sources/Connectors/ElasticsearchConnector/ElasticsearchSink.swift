@@ -57,7 +57,10 @@ public actor ElasticsearchSink: SinkConnector {
             return nil
         }
         guard let action else {
-            settled[RecordPosition(record)] = .some(nil)
+            // Confluent's connector also reports ignored tombstones to the dead letter queue.
+            let isReported = settings.hasDeadLetters && settings.onNull.lowercased() == "ignore"
+            let reason = "the record has a null value, and behavior.on.null.values is ignore"
+            settled[RecordPosition(record)] = .some(isReported ? reason : nil)
             return nil
         }
         try await prepare(resource, for: record)
@@ -85,16 +88,17 @@ public actor ElasticsearchSink: SinkConnector {
         let path = "/_bulk?filter_path=errors,items.*.status,items.*.error"
         let response = try await client.send(
             "POST", path, actions.flatMap(\.lines), type: "application/x-ndjson")
-        switch response.status {
-        case 200: try settle(actions, response.body)
-        case 413 where actions.count > 1:
-            let middle = actions.startIndex + actions.count / 2
-            try await send(actions[..<middle])
-            try await send(actions[middle...])
-        case 413:
-            for action in actions { reject(action, "413: the document is too large") }
-        default: throw RunFailure("POST _bulk: \(response.status) \(response.text)")
+        if response.status == 200 { return try settle(actions, response.body) }
+        guard let reason = BulkResponse.documentError(ofRequest: response) else {
+            throw RunFailure("POST _bulk: \(response.status) \(response.text)")
         }
+        guard actions.count > 1 else {
+            for action in actions { reject(action, reason) }
+            return
+        }
+        let middle = actions.startIndex + actions.count / 2
+        try await send(actions[..<middle])
+        try await send(actions[middle...])
     }
 
     private func settle(_ actions: ArraySlice<BulkItem>, _ response: [UInt8]) throws {
@@ -168,46 +172,5 @@ public actor ElasticsearchSink: SinkConnector {
                     + "\(response.text)"
             )
         }
-    }
-}
-
-// MARK: - Checks
-
-extension ElasticsearchSink {
-    public static func check(_ settings: ElasticsearchSettings) -> [(key: String, error: String)] {
-        var errors: [(key: String, error: String)] = []
-        func addError(_ key: String, _ error: String) {
-            errors.append((key, "Invalid value for configuration \(key): \(error)"))
-        }
-        if !(settings.principal ?? "").isEmpty {
-            addError(
-                "kerberos.user.principal",
-                "Kerberos is not supported; use connection.username or connection.api.key")
-        }
-        if (settings.username == nil) != (settings.password == nil) {
-            addError(
-                settings.username == nil ? "connection.username" : "connection.password",
-                "connection.username and connection.password must be set together")
-        }
-        if settings.apiKey != nil, settings.username != nil {
-            addError(
-                "connection.api.key",
-                "set either connection.api.key or connection.username, not both")
-        }
-        let hasType = settings.streamType.lowercased() != "none"
-        if hasType == (settings.streamDataset ?? "").isEmpty {
-            addError(
-                hasType ? "data.stream.dataset" : "data.stream.type",
-                "data.stream.type and data.stream.dataset must be set together")
-        }
-        if settings.writeMethod.lowercased() == "upsert",
-            hasType || settings.resourceUsage.lowercased().hasSuffix("datastream")
-        {
-            addError("write.method", "data streams do not support upsert; use insert")
-        }
-        do throws(RunFailure) { _ = try ResourceNames(settings) } catch {
-            errors.append(("topic.to.external.resource.mapping", error.description))
-        }
-        return errors
     }
 }

@@ -14,7 +14,8 @@ enum IndexMapping {
 
     private static func field(_ schema: ConnectSchema, _ compactsMaps: Bool) -> JSONValue? {
         if let type = schema.logicalType {
-            return .members(["type": .string(type == .decimal ? "double" : "date")])
+            let name = type == .decimal ? "double" : "date"
+            return .members(["type": .string(name), "null_value": nullValue(schema)])
         }
         switch schema.type {
         case .struct:
@@ -44,7 +45,21 @@ enum IndexMapping {
                     ])
                 ]),
             ])
-        default: return .members(["type": .string(name(schema.type))])
+        default:
+            return .members(["type": .string(name(schema.type)), "null_value": nullValue(schema)])
+        }
+    }
+
+    /// Returns the value that is indexed in place of null: the default of a number, date or boolean.
+    private static func nullValue(_ schema: ConnectSchema) -> JSONValue? {
+        switch schema.defaultValue {
+        case .boolean(let flag): .boolean(flag)
+        case .date(let milliseconds): .integer(milliseconds)
+        case .float32(let number): number.isFinite ? .number("\(number)") : nil
+        case .float64(let number): number.isFinite ? .number("\(number)") : nil
+        case .decimal(let number):
+            Double(number.description).flatMap { $0.isFinite ? .number("\($0)") : nil }
+        default: schema.defaultValue.integer.map { .integer($0) }
         }
     }
 

@@ -22,6 +22,9 @@ struct ResourceNames {
         indices = try Self.names(settings.indices ?? [], "topic.index.map")
     }
 
+    /// The names of the resources that must already exist, sorted.
+    var externalNames: [String] { Set(external.values).sorted() }
+
     subscript(topic: String) -> Resource {
         if let name = external[topic] {
             let isStream = settings.resourceUsage.lowercased().hasSuffix("datastream")
@@ -42,8 +45,8 @@ struct ResourceNames {
     }
 
     private func stream(_ topic: String) -> String {
-        let namespace = settings.streamNamespace.replacing(
-            "${topic}", with: topic.lowercased().prefix(100))
+        let namespace = String(
+            settings.streamNamespace.replacing("${topic}", with: topic.lowercased()).prefix(100))
         return [settings.streamType.lowercased(), settings.streamDataset ?? "", namespace]
             .joined(separator: "-")
     }

@@ -28,6 +28,25 @@ final class SearchClient: Sendable {
 
     func close() async { await calls.close() }
 
+    /// Returns the response to `GET /` of the first node that is available, which then receives
+    /// the further requests.
+    ///
+    /// - Throws: the error of the last node if none is available.
+    func nodeInformation() async throws -> HTTPCalls.Reply {
+        var failure: any Error = RunFailure("connection.url is empty")
+        for (node, url) in urls.enumerated() {
+            do {
+                let response = try await calls.send("GET", url + "/", headers: headers)
+                guard response.status < 500 else {
+                    throw RetriableError("GET \(url): \(response.status) \(response.text)")
+                }
+                current.store(node, ordering: .relaxed)
+                return response
+            } catch { failure = error }
+        }
+        throw failure
+    }
+
     /// Sends a request.
     ///
     /// - Throws: `RetriableError` if the cluster does not respond or is overloaded; `RunFailure` if
