@@ -29,6 +29,9 @@ let swiftTargets: [Target] = [
     shell(
         "Network/KafkaTLS", ["CertificateFormats", "KafkaText", "NIOCore", "NIOPosix", "NIOSSL"]),
     shell(
+        "Network/ObjectStore", ["Crypto", "KafkaText", "NIOCore", "ObjectStoreCore", "SimpleHTTP"]),
+    core("Network/ObjectStoreCore", ["Crypto", "KafkaText"]),
+    shell(
         "Network/PooledHTTP", ["AsyncHTTPClient", "NIOCore", "NIOHTTP1", "NIOSSL", "SimpleHTTP"]),
     shell("Network/RegistryClient", ["KafkaText"]),
     shell(
@@ -157,7 +160,10 @@ let swiftTargets: [Target] = [
     core("Connectors/PostgresWire", ["Crypto", "KafkaSASL", "KafkaSecurity", "KafkaText"]),
     shell(
         "Connectors/S3Connector",
-        ["Crypto", "KafkaRecords", "KafkaText", "MartletConnect", "Parquet", "SchemaLanguages"]),
+        [
+            "CCompression", "Crypto", "KafkaRecords", "KafkaText", "MartletConnect", "NIOCore",
+            "ObjectStore", "Parquet", "PooledHTTP", "SchemaLanguages",
+        ]),
     core("Gateway/ConsoleCore", ["ClientCore", "ConnectCore", "KafkaText", "SchemaLanguages"]),
     shell(
         "Gateway/MartletConsole",
@@ -197,8 +203,8 @@ let swiftTargets: [Target] = [
             "AMQPWire", "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore",
             "ClusterController", "ConnectCore", "ConsoleCore", "Coordinators", "KafkaConfig",
             "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire",
-            "LogStorage", "MetadataQuorum", "RESTCore", "Replication", "SchemaLanguages",
-            "StreamsCore",
+            "LogStorage", "MetadataQuorum", "ObjectStoreCore", "RESTCore", "Replication",
+            "SchemaLanguages", "StreamsCore",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(
@@ -302,6 +308,8 @@ let testTargets: [Target] = [
         ["KafkaCredentials", "KafkaSecurity", "KafkaText", "SimpleHTTP"]),
     tests("Network/KafkaSecurity", ["KafkaSASL", "KafkaSecurity", "KafkaText"], data: ["Golden"]),
     tests("Network/KafkaTLS", ["KafkaTLS", "NIOCore", "NIOSSL"], data: ["Golden"]),
+    tests("Network/ObjectStoreCore", ["ObjectStoreCore"]),
+    tests("Network/ObjectStore", ["NIOHTTP1", "ObjectStore", "SimpleHTTP", "TestSupport"]),
     tests("Network/RegistryClient", ["KafkaText", "RegistryClient"]),
     tests("Network/SimpleHTTP", ["NIOCore", "NIOHTTP1", "NIOPosix", "SimpleHTTP", "TestSupport"]),
     tests(
@@ -387,7 +395,9 @@ let testTargets: [Target] = [
         ]),
     tests("Connectors/AMQPWire", ["AMQPWire"]),
     tests("Connectors/ConnectorNetwork", ["ConnectorNetwork", "NIOCore"]),
-    tests("Connectors/ElasticsearchConnector", ["ElasticsearchConnector", "MartletConnect"]),
+    tests(
+        "Connectors/ElasticsearchConnector",
+        ["ElasticsearchConnector", "MartletConnect", "TestSupport"], data: ["Golden"]),
     tests("Connectors/HTTPConnector", ["HTTPConnector", "KafkaText", "MartletConnect"]),
     tests("Connectors/JMSConnector", ["AMQPWire", "JMSConnector", "MartletConnect"]),
     tests("Connectors/MQTTConnector", ["Logging", "MQTTConnector", "MartletConnect"]),
@@ -398,7 +408,10 @@ let testTargets: [Target] = [
             "PostgresWire",
         ]),
     tests("Connectors/PostgresWire", ["KafkaSASL", "KafkaSecurity", "PostgresWire"]),
-    tests("Connectors/S3Connector", ["MartletConnect", "Parquet", "S3Connector"]),
+    tests(
+        "Connectors/S3Connector",
+        ["MartletConnect", "ObjectStore", "Parquet", "S3Connector", "TestSupport"], data: ["Golden"]
+    ),
     tests("Gateway/ConsoleCore", ["ConsoleCore", "KafkaText", "SchemaLanguages"]),
     tests(
         "Gateway/MartletConsole",

@@ -72,7 +72,8 @@ class SeaweedFS(Bucket):
 
 
 class ObjectStore(Bucket):
-    def __init__(self):
+    def __init__(self, signer=None):
+        """`signer` returns the access key of a request, or None if its signature is invalid."""
         self.moto = ThreadedMotoServer(ip_address="127.0.0.1", port=0, verbose=False)
         self.moto.start()
         host, port = self.moto.get_host_and_port()
@@ -82,6 +83,8 @@ class ObjectStore(Bucket):
         # request was carried out.
         self.troubles = {}
         self.requests = []
+        # The path and access key of each request that `signer` has accepted.
+        self.signers = []
         self.lock = threading.Lock()
         outer = self
 
@@ -90,6 +93,11 @@ class ObjectStore(Bucket):
 
             def handle_any(self):
                 body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                if signer:
+                    key = signer(self.command, self.path, self.headers, body)
+                    if not key:
+                        return self.reply(403, {}, b"<Error><Code>SignatureDoesNotMatch</Code></Error>")
+                    outer.signers.append((self.path, key))
                 with outer.lock:
                     outer.requests.append((self.command, self.path))
                     troubles = outer.troubles.get(self.command)

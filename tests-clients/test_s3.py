@@ -7,11 +7,14 @@ import gzip
 import io
 import json
 import os
+import zlib
 
 import confluent_kafka
 import duckdb
 import fastavro
+import pyarrow
 import pytest
+import readers
 from martlet_server import Server, wait_for
 from object_store import ObjectStore
 
@@ -75,13 +78,13 @@ def wait_for_keys(store, topic, keys, worker):
 def test_files_have_flush_size_records(store, worker, server, new_topic):
     topic = new_topic()
     produce(server, topic, [{"n": n} for n in range(7)])
-    worker.start(sink(store, topic))
+    worker.start(sink(store, topic, name="sized"))
     names = [f"partition=0/{topic}+0+000000000{n}.json" for n in (0, 3)]
     objects = wait_for_keys(store, topic, names, worker)
     assert objects[names[1]] == b'{"n":3}\n{"n":4}\n{"n":5}\n'
     # The open file's records are not committed.
     committed = {"offsets": [{"partition": {"kafka_topic": topic, "kafka_partition": 0}, "offset": {"kafka_offset": 6}}]}
-    wait_for(lambda: worker.get("/connectors/s3/offsets") == committed, f"offsets:\n{worker.tail()}")
+    wait_for(lambda: worker.get("/connectors/sized/offsets") == committed, f"offsets:\n{worker.tail()}")
     assert "unknown config key" not in worker.tail()
 
 
@@ -210,6 +213,72 @@ def test_size_or_schedule_finishes_the_files_of_all_fields(store, worker, server
     assert objects[names[0]] == b'{"kind":"a"}\n' * kinds.count("a")
 
 
+def test_null_fields_have_their_own_directory(store, worker, server, new_topic):
+    topic = new_topic()
+    schema = {"type": "struct", "fields": [{"field": "country", "type": "string", "optional": True}]}
+    produce(server, topic, [{"schema": schema, "payload": {"country": None}}])
+    worker.start(sink(
+        store, topic, flush_size="1", value_converter_schemas_enable="true", partition_field_name="country",
+        partitioner_class="io.confluent.connect.storage.partitioner.FieldPartitioner"))
+    wait_for_keys(store, topic, [f"country=null/{topic}+0+0000000000.json"], worker)
+
+
+def test_keys_headers_tombstones_and_tags(store, worker, server, new_topic, tmp_path):
+    topic, letters = new_topic(), new_topic()
+    producer = confluent_kafka.Producer({"bootstrap.servers": server.bootstrap})
+    for key, value in [("a", b'{"n":1}'), (None, b'{"n":2}'), ("b", None), ("c", b'{"n":3}')]:
+        producer.produce(topic, value, key, headers={"h": "7"})
+    assert producer.flush(60) == 0
+    # The response to the request for the tags is lost, which must not write the file again.
+    store.troubles = {"PUT": [0, 0, 0, 0, 0, None]}
+    worker.start(sink(
+        store, topic, name="parts", store_kafka_keys="true", store_kafka_headers="true", behavior_on_null_values="write",
+        headers_format_class="io.confluent.connect.s3.format.json.JsonFormat", s3_send_digest="true",
+        keys_format_class="io.confluent.connect.s3.format.parquet.ParquetFormat", s3_object_tagging="true",
+        s3_object_tagging_key_value_pairs="team:a b", errors_tolerance="all", errors_deadletterqueue_topic_name=letters))
+    values, tombstones = f"partition=0/{topic}+0+0000000000", f"tombstone/{topic}+0+0000000002"
+    keys, headers = ".keys.snappy.parquet", ".headers.json"
+    wait_for(lambda: worker.get("/connectors/parts/offsets")["offsets"] == [
+        {"partition": {"kafka_topic": topic, "kafka_partition": 0}, "offset": {"kafka_offset": 4}}], "offsets", 60)
+    objects = wait_for_keys(store, topic, [
+        f"{values}.json", *(name + part for name in (values, tombstones) for part in (keys, headers))], worker)
+    assert objects[f"{values}.json"] == b'{"n":1}\n{"n":3}\n'
+    assert objects[values + headers] == b'{"headers":[{"key":"h","value":"7"}]}\n' * 2
+    assert read_parquet(tmp_path / "file", objects[values + keys]) == [{"key": "a"}, {"key": "c"}]
+    assert read_parquet(tmp_path / "file", objects[tombstones + keys]) == [{"key": "b"}]
+    tags = store.client.get_object_tagging(Bucket=store.bucket, Key=f"topics/{topic}/{values}.json")["TagSet"]
+    assert {tag["Key"]: tag["Value"] for tag in tags} == {
+        "startOffset": "0", "endOffset": "3", "recordCount": "2", "team": "a b"}
+    assert [letter.value for letter in readers.with_confluent(server.bootstrap, letters, 1)] == [b'{"n":2}']
+
+
+def test_older_records_are_projected(store, worker, server, new_topic):
+    topic = new_topic()
+    old = {"type": "struct", "name": "Order", "version": 1, "fields": [{"field": "n", "type": "int32"}]}
+    new = old | {"version": 2, "fields": [*old["fields"], {"field": "unit", "type": "string", "default": "kg"}]}
+    produce(server, topic, [
+        {"schema": schema, "payload": {"n": n} | ({"unit": "g"} if schema is new else {})}
+        for n, schema in enumerate([old, new, old, new])])
+    worker.start(sink(store, topic, schema_compatibility="BACKWARD", value_converter_schemas_enable="true"))
+    names = [f"partition=0/{topic}+0+000000000{n}.json" for n in (0, 1)]
+    lines = wait_for_keys(store, topic, names, worker)[names[1]].splitlines()
+    assert [json.loads(line)["unit"] for line in lines] == ["g", "kg", "g"]
+
+
+def test_snappy_blocks_end_with_their_checksum(store, worker, server, new_topic):
+    """The value has no schema, so it is written as Confluent's record Anything."""
+    topic = new_topic()
+    produce(server, topic, ["text"])
+    worker.start(sink(
+        store, topic, flush_size="1", avro_codec="snappy", format_class="io.confluent.connect.s3.format.avro.AvroFormat"))
+    name = f"partition=0/{topic}+0+0000000000.avro"
+    content = wait_for_keys(store, topic, [name], worker)[name]
+    # The block follows the header's sync marker, the record count and the length.
+    block = content[content.index(content[-16:]) + 18:-16]
+    data = pyarrow.decompress(block[:-4], block[0], "snappy", asbytes=True)
+    assert data == b"\0" * 6 + b"\2\10text\0\0" and zlib.crc32(data) == int.from_bytes(block[-4:])
+
+
 def test_large_files_go_in_parts(store, worker, server, new_topic):
     topic = new_topic()
     values = [os.urandom(500_000).replace(b"\n", b"-") for _ in range(26)]
@@ -275,7 +344,7 @@ def test_bucket_that_is_not_there(store, worker, new_topic):
     ({"format.class": "io.confluent.connect.s3.format.parquet.ParquetFormat", "parquet.codec": "lzo"},
      ["parquet.codec", "lzo", "snappy"]),
     ({"partitioner.class": "com.example.MyPartitioner"}, ["partitioner.class", "MyPartitioner", "FieldPartitioner"]),
-    ({"store.kafka.keys": "true"}, ["store.kafka.keys", "true", "FALSE"]),
+    ({"hive.integration": "true"}, ["hive.integration", "true", "false"]),
     ({"s3.credentials.provider.class": "com.example.Roles"}, ["s3.credentials.provider.class", "aws.access.key.id"]),
     ({"flush.size": None}, ["flush.size"]),
 ])

@@ -1,6 +1,7 @@
 import KafkaText
 import Foundation
 public import MartletConnect
+import ObjectStore
 
 /// Writes records to files in a bucket. Uses the class name and configuration keys of Confluent's
 /// connector.
@@ -13,7 +14,7 @@ public actor S3Sink: SinkConnector {
     /// The open files of a partition.
     private final class OpenFiles {
         var rotation: Rotation
-        /// The open objects, by directory.
+        /// The open objects, by directory and part of the record.
         var objects = UTF8Dictionary<PendingObject>()
         /// Whether finishing the files has started but not yet succeeded.
         var isEnding = false
@@ -23,11 +24,13 @@ public actor S3Sink: SinkConnector {
 
     private let settings: S3Settings
     private let task: TaskContext
-    private let client: S3Client
+    private let bucket: Bucket
     private let times: RecordTimes
     private let rules: Rotation.Rules
     private var partitioner: DirectoryPartitioner
-    private var format: FileFormat
+    private let tags: [(key: String, value: String)]
+    private var formats: RecordFiles
+    private var projection: SchemaProjection
     private var files: [TopicPartition: OpenFiles] = [:]
     /// The offset at which a retry of the current write resumes in each partition.
     private var accepted: [TopicPartition: Int64] = [:]
@@ -43,20 +46,18 @@ public actor S3Sink: SinkConnector {
         self.settings = settings
         self.task = task
         let plan = try FilePlan(settings)
-        (times, rules, partitioner, format) = (
-            plan.times, plan.rules, plan.partitioner, plan.format
-        )
+        (times, rules, partitioner) = (plan.times, plan.rules, plan.partitioner)
+        (formats, tags) = (plan.files, plan.tags)
+        projection = SchemaProjection(compatibility: settings.schemaCompatibility)
         memoryLimit = 4 * settings.partSize
-        client = try S3Client(settings)
-        do { try await client.check() } catch {
-            await client.close()
-            throw error
-        }
+        bucket = try await Bucket(settings, task)
     }
+
+    private var client: S3Client { bucket.client }
 
     public func stop() async {
         await close(Array(files.keys))
-        await client.close()
+        await bucket.close()
     }
 
     public func close(_ partitions: [TopicPartition]) async {
@@ -69,7 +70,7 @@ public actor S3Sink: SinkConnector {
             for object in open.objects.values {
                 bytesInMemory -= object.bytesInMemory
                 object.drop(overflow)
-                guard let upload = object.upload else { continue }
+                guard let upload = object.upload, !object.isStored else { continue }
                 do { try await client.abort(object.key, upload) } catch {
                     task.log.warning(
                         """
@@ -85,12 +86,14 @@ public actor S3Sink: SinkConnector {
     // MARK: Records
 
     public func write(_ records: [SinkRecord]) async throws {
-        for open in files.values where open.isEnding { try await end(open) }
-        for record in records {
-            let partition = record.place
-            if let next = accepted[partition], record.offset < next { continue }
-            try await write(record, partition)
-        }
+        do {
+            for open in files.values where open.isEnding { try await end(open) }
+            for record in records {
+                let partition = record.place
+                if let next = accepted[partition], record.offset < next { continue }
+                try await write(record, partition)
+            }
+        } catch let error as ObjectStoreError { throw error.taskError }
         var reasons: [Int: String] = [:]
         for (index, record) in records.enumerated() {
             if let reason = refused[record.place]?[record.offset] { reasons[index] = reason }
@@ -101,63 +104,92 @@ public actor S3Sink: SinkConnector {
 
     private func write(_ record: SinkRecord, _ partition: TopicPartition) async throws {
         let now = Self.now
-        var line: (entry: Rotation.Entry, content: RecordContent)?
-        do throws(DataError) { line = try self.line(record, now) } catch {
+        let open = files[partition] ?? OpenFiles(rules)
+        files[partition] = open
+        var line: (entry: Rotation.Entry, pieces: [RecordFiles.Piece])?
+        do throws(DataError) { line = try self.line(record, open, now) } catch {
             refused[partition, default: [:]][record.offset] = error.description
         }
-        guard let line else {
+        guard let (entry, pieces) = line else {
             accepted[partition] = record.offset + 1
             return
         }
-        var entry = line.entry
-        let open = files[partition] ?? OpenFiles(rules)
-        files[partition] = open
+        if open.rotation.ends(before: entry, now: now) { try await end(open) }
+        var full: [PendingObject] = []
+        for piece in pieces {
+            let object = try object(for: piece, of: record, entry, in: open)
+            try change(object) { try object.append(piece.content) }
+            if piece.part == .value, settings.tagsObjects {
+                let (first, _, count) = object.records ?? (record.offset, 0, 0)
+                object.records = (first, record.offset, count + 1)
+            }
+            if object.size >= settings.partSize { full.append(object) }
+        }
+        open.rotation.add(entry, now: now)
+        accepted[partition] = record.offset + 1
+        if open.rotation.isFull { return try await end(open) }
+        for object in full { try await sendPart(object) }
+        if bytesInMemory > memoryLimit { try releaseMemory() }
+    }
+
+    /// Returns the record's rotation entry and serialized parts, or nil if the record is skipped.
+    private func line(
+        _ record: SinkRecord, _ open: OpenFiles, _ now: Int64
+    ) throws(DataError) -> (entry: Rotation.Entry, pieces: [RecordFiles.Piece])? {
+        guard var entry = try entry(record, now) else { return nil }
+        entry.keySchema = formats.keySchema(of: record.record)
         if settings.appendsLateData, let present = open.rotation.current(for: entry) {
             entry.directory = present
         }
-        if open.rotation.ends(before: entry, now: now) { try await end(open) }
-        let object = try object(for: record, entry, in: open)
-        try change(object) { try object.append(line.content) }
-        open.rotation.add(entry, now: now)
-        accepted[partition] = record.offset + 1
-        if open.rotation.isFull {
-            try await end(open)
-        } else if object.size >= settings.partSize {
-            try await sendPart(object)
-        } else if bytesInMemory > memoryLimit {
-            try releaseMemory()
+        var stored = record.record
+        if let value = projection.project(record.value, to: open.rotation.schema(in: entry.directory)) {
+            var projected = entry
+            projected.schema = value.schema
+            // The first record of a new file keeps its own schema.
+            if !open.rotation.ends(before: projected, now: now) {
+                (entry, stored.value) = (projected, value)
+            }
         }
+        return (entry, try formats.pieces(of: stored))
     }
 
-    /// Returns the record's rotation entry and serialized content, or nil if the record is skipped.
-    private func line(
-        _ record: SinkRecord, _ now: Int64
-    ) throws(DataError) -> (entry: Rotation.Entry, content: RecordContent)? {
-        if record.value.value.isNull {
-            if settings.onNull.lowercased() == "ignore" { return nil }
+    private func entry(_ record: SinkRecord, _ now: Int64) throws(DataError) -> Rotation.Entry? {
+        guard record.value.value.isNull else {
+            let time = try times.time(record.record, now: now)
+            return Rotation.Entry(
+                offset: record.offset, directory: try partitioner.directory(record, time: time),
+                time: time, schema: record.value.schema)
+        }
+        switch settings.onNull.lowercased() {
+        case "write":
+            return Rotation.Entry(
+                offset: record.offset, directory: settings.tombstoneDirectory,
+                time: times.source == .wallclock ? now : record.timestamp ?? now, isTombstone: true)
+        case "ignore":
+            guard settings.reportsNulls, settings.hasDeadLetters else { return nil }
+            throw DataError(
+                "the record has a null value and was skipped; set report.null.values.to.dlq=false "
+                    + "to keep such records out of the dead letter queue")
+        default:
             throw DataError(
                 "the record has a null value; set behavior.on.null.values=ignore to skip such "
                     + "records"
             )
         }
-        let time = try times.time(record.record, now: now)
-        let entry = Rotation.Entry(
-            offset: record.offset, directory: try partitioner.directory(record, time: time),
-            time: time,
-            schema: record.value.schema)
-        return (entry, try format.content(record.record))
     }
 
     private func object(
-        for record: SinkRecord, _ entry: Rotation.Entry, in open: OpenFiles
+        for piece: RecordFiles.Piece, of record: SinkRecord, _ entry: Rotation.Entry,
+        in open: OpenFiles
     ) throws -> PendingObject {
         // Keep one file per topic and directory, because transforms may route the records of one
         // partition to different topics.
-        let place = "\(record.topic)\(settings.directoryDelimiter)\(entry.directory)"
+        let directory = "\(record.topic)\(settings.directoryDelimiter)\(entry.directory)"
+        let place = "\(piece.part.rawValue)/\(directory)"
         if let object = open.objects[place] { return object }
-        let key = settings.objectKey(record, directory: place, fileExtension: format.fileExtension)
-        let (body, header) = try format.start(record.record, key: key)
-        let object = PendingObject(key: key, body, header: header)
+        let object = try formats.start(piece) { [settings] in
+            settings.objectKey(record, directory: directory, fileExtension: $0)
+        }
         bytesInMemory += object.bytesInMemory
         open.objects[place] = object
         return object
@@ -169,18 +201,38 @@ public actor S3Sink: SinkConnector {
     private func end(_ open: OpenFiles) async throws {
         open.isEnding = true
         for (place, object) in open.objects.sortedByKey() {
-            try change(object) { try object.finish() }
-            if let upload = object.upload {
-                if object.size > 0 { try await sendPart(object) }
-                try await client.complete(object.key, upload, parts: object.parts)
-            } else {
-                try await client.put(object.key, try object.ready(overflow))
-                change(object) { object.drop(overflow) }
-            }
+            if !object.isStored { try await store(object) }
+            try await tag(object)
             open.objects[place] = nil
         }
         open.rotation.reset()
         open.isEnding = false
+    }
+
+    private func store(_ object: PendingObject) async throws {
+        try change(object) { try object.finish() }
+        if let upload = object.upload {
+            if object.size > 0 { try await sendPart(object) }
+            try await client.complete(object.key, upload, parts: object.parts)
+        } else {
+            try await client.put(object.key, try object.ready(overflow))
+            change(object) { object.drop(overflow) }
+        }
+        object.isStored = true
+    }
+
+    private func tag(_ object: PendingObject) async throws(ObjectStoreError) {
+        guard let (first, last, count) = object.records else { return }
+        var all = ["startOffset": "\(first)", "endOffset": "\(last)", "recordCount": "\(count)"]
+        for tag in tags { all[tag.key] = tag.value }
+        do throws(ObjectStoreError) {
+            try await client.tag(object.key, with: all.sorted { $0.key < $1.key })
+        } catch {
+            guard !error.isRetriable, settings.onTaggingError.lowercased() == "ignore" else {
+                throw error
+            }
+            task.log.warning("task \(task.id) left an object without tags: \(error)")
+        }
     }
 
     private func sendPart(_ object: PendingObject) async throws {

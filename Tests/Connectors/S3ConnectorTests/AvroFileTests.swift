@@ -84,7 +84,7 @@ import Testing
             + #""connect.type":"map"}}]}"#
         let marker = [UInt8](repeating: 7, count: 16)
         let file =
-            AvroFile.header(schema: schema, deflates: false, marker: marker)
+            AvroFile.header(schema: schema, codec: .null, marker: marker)
             + AvroFile.block(Self.encoded + [2, 2, 4, 0], count: 1, marker: marker)
         var parser = AvroParser()
         let records = try parser.records(in: file, isLast: true)

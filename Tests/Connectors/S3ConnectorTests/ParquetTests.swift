@@ -26,9 +26,31 @@ import Testing
             ])
     }
 
+    @Test func numbersUnionBranchesAndKeepsOptionalKeysOnRequest() throws {
+        let union = ConnectSchema.struct(
+            name: "io.confluent.connect.avro.Union",
+            ["int": .optionalInt32, "string": .optionalString])
+        let schema = ConnectSchema.struct(["ref": union, "m": .map(.optionalString, .int32)])
+        let layout = try ParquetLayout(schema, allowsOptionalMapKeys: true)
+        #expect(
+            layout.columns.map { $0.path.joined(separator: ".") } == [
+                "ref.member0", "ref.member1", "m.key_value.key", "m.key_value.value",
+            ])
+    }
+
+    @Test(arguments: [(-1, nil), (0, 38), (37, 38), (38, 64), (64, 64), (127, nil)] as [(Int32, Int?)])
+    func decimalsOfAnyScaleHaveAColumn(scale: Int32, precision: Int?) throws {
+        let schema = ConnectSchema.struct(["a": .decimal(scale: scale)])
+        let layout = try ParquetLayout(schema)
+        let expected = precision.map { ParquetType.decimal(precision: $0, scale: Int(scale)) }
+        #expect(layout.elements.last?.type == expected ?? .bytes)
+        let value = ConnectStruct(schema, [.decimal(ConnectDecimal(7, scale: scale))])
+        #expect(try ParquetRow(value, schema, layout).cells.map(\.value) == [.bytes([7])])
+    }
+
     @Test func rejectsDataThatParquetCannotRepresent() throws {
         let empty = ConnectSchema.struct(["a": .struct([:])])
-        for schema in [ConnectSchema.string, empty, .struct(["a": .decimal(scale: -1)])] {
+        for schema in [ConnectSchema.string, empty] {
             #expect(throws: DataError.self) { try ParquetLayout(schema) }
         }
         let schema = ConnectSchema.struct(["price": .decimal(scale: 0)])

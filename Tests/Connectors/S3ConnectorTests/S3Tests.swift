@@ -53,6 +53,32 @@ private let leapNight: Int64 = 1_709_249_400_000
             ]) == "at=2024-02-29/22h00")
     }
 
+    @Test func nullFieldsHaveTheirOwnDirectory() throws {
+        let address = ConnectSchema.optional(.struct(["city": .string]))
+        let schema = ConnectSchema.struct(["country": .optionalString, "address": address])
+        let value = SchemaAndValue(schema, .struct(ConnectStruct(schema, [.null, .null])))
+        let nulls = SinkRecord(
+            ConnectRecord(topic: "t", value: value), partition: 0, offset: 0, timestampType: nil)
+        func directory(_ fields: String, _ record: SinkRecord) throws -> String {
+            try self.directory(
+                ["partitioner.class": "FieldPartitioner", "partition.field.name": fields], record)
+        }
+        #expect(try directory("country,address.city", nulls) == "country=null/address.city=null")
+        #expect(try directory("a,a.b", record(["a": .null])) == "a=null/a.b=null")
+        for missing in ["town", "address.town"] {
+            #expect(throws: DataError.self) { try directory(missing, nulls) }
+        }
+    }
+
+    @Test func usesTheDelimiterAndTheSchemaAffix() throws {
+        let affix = "s3.schema.partition.affix.type"
+        #expect(try directory([affix: "PREFIX"]) == "schema_name=null/partition=2")
+        #expect(
+            try directory([
+                "partitioner.class": "HourlyPartitioner", "directory.delim": "_", affix: "SUFFIX",
+            ]) == "year=2024_month=02_day=29_hour=23_schema_name=null")
+    }
+
     @Test(arguments: [
         ["partitioner.class": "MyPartitioner"], ["partitioner.class": "FieldPartitioner"],
         ["partitioner.class": "TimeBasedPartitioner"], ["timezone": "Mars/Olympus"],
@@ -72,6 +98,8 @@ private let leapNight: Int64 = 1_709_249_400_000
         #expect(RecordTimes.time("2024-02-30") != nil && RecordTimes.time("yesterday") == nil)
         let times = RecordTimes(source: .field, field: "at")
         #expect(try times.time(record(["at": .int64(5)]).record, now: 9) == 5)
+        #expect(try times.time(record(["at": "1700000000000"]).record, now: 9) == 1_700_000_000_000)
+        #expect(throws: DataError.self) { try times.time(record(["at": .null]).record, now: 9) }
         #expect(throws: DataError.self) { try times.time(record().record, now: 9) }
     }
 
@@ -122,6 +150,25 @@ private let leapNight: Int64 = 1_709_249_400_000
         rotation.add(entry(1, 999, directory: "9"), now: 0)
         #expect(!rotation.ends(before: entry(2, 1001, directory: "10"), now: 0))
         #expect(!rotation.isDue(9999))
+    }
+
+    @Test func limitsTheNumberOfOpenDirectories() throws {
+        var rotation = try rotation(["partitioner.max.open.files": "2"])
+        rotation.add(entry(0, directory: "a"), now: 0)
+        #expect(!rotation.ends(before: entry(1, directory: "b"), now: 0))
+        rotation.add(entry(1, directory: "b"), now: 0)
+        #expect(!rotation.ends(before: entry(2, directory: "a"), now: 0))
+        #expect(rotation.ends(before: entry(2, directory: "c"), now: 0))
+    }
+
+    @Test func aLaterDirectoryNeedNotRotate() throws {
+        var rotation = try rotation([
+            "rotate.interval.ms": "100", "timestamp.extractor": "Record",
+            "partitioner.class": "HourlyPartitioner", "rotate.file.on.partition.change": "false",
+        ])
+        rotation.add(entry(0, 1000, directory: "10"), now: 0)
+        #expect(!rotation.ends(before: entry(1, 1001, directory: "11"), now: 0))
+        #expect(!rotation.ends(before: entry(1, .min, directory: "10"), now: 0))
     }
 
     @Test func scheduledRotationAlignsToLocalMidnight() throws {
@@ -189,19 +236,5 @@ extension RecordContent {
         try one.finish()
         #expect(try one.ready(file) == [3])
         #expect(try other.ready(file) == [2, 0, 2, 1, 2, 2])
-    }
-
-    @Test func classifiesErrorResponses() {
-        let text = """
-            <?xml version="1.0"?>
-
-            <Error><Code>InternalError</Code><Message>a &lt; b</Message></Error>
-            """
-        let response = S3Response(Array(text.utf8))
-        #expect(response.errorCode == "InternalError" && response.element("Message") == "a < b")
-        #expect(S3Response(Array("<UploadId>x</UploadId>".utf8)).errorCode == nil)
-        let escaped = S3Response(
-            Array("<K>&#34;a&quot;&#x9;&apos;&#39;&amp;lt;&#xD800;&x;</K>".utf8))
-        #expect(escaped.element("K") == "\"a\"\t''&lt;&#xD800;&x;")
     }
 }

@@ -1,4 +1,5 @@
 import MartletConnect
+import ObjectStore
 import Testing
 
 @testable import S3Connector
@@ -22,6 +23,7 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
             "topics/a/partition=3/a+3+0000000007.json",
             "topics/b+c/year=2024/b+c+12+0000000000.json.gz",
             "topics/a/partition=3/notes.txt", "topics/a+0+1.json",
+            "topics/a/partition=3/a+3+7.keys.json", "topics/a/partition=3/a+3+7.headers.json.gz",
         ])
         #expect(files.map(\.topic) == ["a", "b+c"] && files.map(\.partition) == [3, 12])
         #expect(files[0].sourcePartition == ["folder": "topics/a/partition=3/"])
@@ -39,6 +41,15 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
                 try files([], ["mode": "GENERIC", "topic.regex.list": wrong])
             }
         }
+    }
+
+    @Test func skipsFilesModifiedBeforeTheStartingTimestamp() throws {
+        let files = try SourceFiles(
+            settings(["file.discovery.starting.timestamp": "10"]), fileExtension: ".json")
+        let objects = [9, 10].map {
+            StoredObject(key: "topics/a/b/a+0+\($0).json", size: 1, tag: "", modified: $0)
+        }
+        #expect(try files.files(objects).map(\.object.modified) == [10])
     }
 
     @Test func assignsEachFileToOneTask() throws {

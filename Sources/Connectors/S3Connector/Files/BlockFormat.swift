@@ -7,7 +7,7 @@ enum BlockFormat {
     /// Members of a gzip file; a nil level means the default.
     case gzip(level: Int?)
     /// Avro blocks, each ending with a 16-byte sync marker.
-    case avro(deflates: Bool, marker: [UInt8])
+    case avro(AvroFile.Codec, marker: [UInt8])
 
     /// - Parameter count: the number of records in `piece`.
     func pack(_ piece: [UInt8], count: Int) throws(CompressionError) -> [UInt8] {
@@ -15,14 +15,8 @@ enum BlockFormat {
         case .plain: return piece
         case .gzip(let level):
             return try Compression.compress(piece.span.bytes, as: .gzip, level: level)
-        case .avro(let deflates, let marker):
-            var content = piece
-            if deflates {
-                // Raw deflate is gzip without the header and the trailing checksum.
-                let member = try Compression.compress(piece.span.bytes, as: .gzip)
-                content = Array(member.dropFirst(10).dropLast(8))
-            }
-            return AvroFile.block(content, count: count, marker: marker)
+        case .avro(let codec, let marker):
+            return AvroFile.block(try codec.compress(piece), count: count, marker: marker)
         }
     }
 }

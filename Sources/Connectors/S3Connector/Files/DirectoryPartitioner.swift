@@ -28,6 +28,8 @@ struct DirectoryPartitioner {
 
     private let rule: Rule
     private let delimiter: String
+    /// `s3.schema.partition.affix.type` in uppercase.
+    private let schemaAffix: String
     private(set) var offsets: TimeZoneOffsets
     /// Whether the directories are time-based.
     let isByTime: Bool
@@ -35,6 +37,7 @@ struct DirectoryPartitioner {
     /// - Throws: `SettingError` for the first key with an invalid value.
     init(_ settings: S3Settings) throws(SettingError) {
         delimiter = settings.directoryDelimiter
+        schemaAffix = settings.schemaAffix.uppercased()
         guard let kind = Kind(name: settings.partitioner) else {
             throw SettingError(
                 "partitioner.class", settings.partitioner,
@@ -51,7 +54,8 @@ struct DirectoryPartitioner {
     }
 
     private static func rule(_ kind: Kind, _ settings: S3Settings) throws(SettingError) -> Rule {
-        var pattern = "'year'=YYYY/'month'=MM/'day'=dd"
+        let delimiter = settings.directoryDelimiter
+        var pattern = ["'year'=YYYY", "'month'=MM", "'day'=dd"].joined(separator: delimiter)
         var duration: Int64 = 86_400_000
         switch kind {
         case .partition: return .partition
@@ -64,7 +68,7 @@ struct DirectoryPartitioner {
             return .fields(fields)
         case .day: break
         case .hour:
-            pattern += "/'hour'=HH"
+            pattern += "\(delimiter)'hour'=HH"
             duration = 3_600_000
         case .time:
             pattern = settings.pathFormat ?? ""
@@ -76,7 +80,9 @@ struct DirectoryPartitioner {
                         + "3600000"
                 )
             }
-            while pattern.hasSuffix("/") { pattern.removeLast() }
+            while !delimiter.isEmpty, pattern.hasSuffix(delimiter) {
+                pattern.removeLast(delimiter.count)
+            }
             guard !pattern.isEmpty else {
                 throw SettingError(
                     "path.format", pattern,
@@ -104,6 +110,13 @@ struct DirectoryPartitioner {
     /// - Parameter time: the record's timestamp.
     /// - Throws: `DataError` if the value lacks the partitioning field.
     mutating func directory(_ record: SinkRecord, time: Int64) throws(DataError) -> String {
+        let path = try path(record, time: time)
+        guard schemaAffix != "NONE" else { return path }
+        let affix = "schema_name=\(record.value.schema?.name ?? "null")"
+        return schemaAffix == "PREFIX" ? affix + delimiter + path : path + delimiter + affix
+    }
+
+    private mutating func path(_ record: SinkRecord, time: Int64) throws(DataError) -> String {
         switch rule {
         case .partition: return "partition=\(record.originalPartition)"
         case .fields(let fields):
@@ -112,7 +125,7 @@ struct DirectoryPartitioner {
                 let value = try record.record.field(field)
                 guard
                     let text = value.string ?? value.integer.map({ String($0) })
-                        ?? value.boolean.map({ String($0) })
+                        ?? value.boolean.map({ String($0) }) ?? (value.isNull ? "null" : nil)
                 else {
                     throw DataError(
                         "cannot partition by the field \(field) because its value is not a string, "

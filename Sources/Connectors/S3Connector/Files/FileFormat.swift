@@ -10,11 +10,16 @@ struct FileFormat {
         case bytes = "ByteArrayFormat"
         case parquet = "ParquetFormat"
 
-        /// Parses `format.class`, ignoring the Java package.
-        init(name: String) throws(SettingError) {
+        /// Whether a file has one schema for all of its records.
+        var hasSchema: Bool { self == .avro || self == .parquet }
+
+        /// Parses a format's class name, ignoring the Java package.
+        ///
+        /// - Parameter key: the config key, for the error.
+        init(name: String, of key: String = "format.class") throws(SettingError) {
             guard let kind = Self(rawValue: String(name.split(separator: ".").last ?? "")) else {
                 throw SettingError(
-                    "format.class", name,
+                    key, name,
                     "expected io.confluent.connect.s3.format.json.JsonFormat, ….avro.AvroFormat, "
                         + "….parquet.ParquetFormat or ….bytearray.ByteArrayFormat"
                 )
@@ -23,22 +28,26 @@ struct FileFormat {
         }
     }
 
-    private let kind: Kind
+    let kind: Kind
     private let separator: [UInt8]
     private let packing: BlockFormat
     private let codec: ParquetCodec
+    private var avro = AvroOptions()
     /// The memory budget for a Parquet row group, in bytes.
     private let groupSize: Int
     /// The most recent schema and its Avro text, as a cache.
-    private var lastSchema: (schema: ConnectSchema, text: String)?
+    private var lastSchema: (schema: ConnectSchema?, text: String)?
     private var lastLayout: (schema: ConnectSchema, layout: ParquetLayout)?
     private var json: any Converter
     /// The file name extension.
     let fileExtension: String
 
+    /// - Parameters:
+    ///   - format: the format's class name; nil for that of `format.class`.
+    ///   - key: the config key that has this name.
     /// - Throws: `SettingError` for an unsupported format.
-    init(_ settings: S3Settings) throws {
-        let kind = try Kind(name: settings.format)
+    init(_ settings: S3Settings, name format: String? = nil, of key: String = "format.class") throws {
+        let kind = try Kind(name: format ?? settings.format, of: key)
         // Other formats accept `parquet.codec` but ignore it.
         let name = kind == .parquet ? settings.parquetCodec.lowercased() : "none"
         guard let codec = ParquetCodec(rawValue: name) else {
@@ -49,6 +58,9 @@ struct FileFormat {
         self.codec = codec
         groupSize = settings.partSize
         self.kind = kind
+        avro.isEnhanced = settings.enhancesAvro
+        avro.keepsMetadata = settings.writesConnectMetadata
+        avro.allowsOptionalMapKeys = settings.allowsOptionalMapKeys
         separator = Array(kind == .json ? "\n".utf8 : settings.separator.unescaped.utf8)
         let isPacked = settings.compression.lowercased() == "gzip"
         let end = isPacked ? ".gz" : ""
@@ -61,7 +73,7 @@ struct FileFormat {
         let level = settings.compressionLevel < 0 ? nil : settings.compressionLevel
         packing =
             kind == .avro
-            ? .avro(deflates: settings.avroCodec == "deflate", marker: [])
+            ? .avro(AvroFile.Codec(rawValue: settings.avroCodec) ?? .null, marker: [])
             : isPacked ? .gzip(level: level) : .plain
         let converter = "org.apache.kafka.connect.json.JsonConverter"
         let plain = [
@@ -78,41 +90,40 @@ struct FileFormat {
     mutating func start(
         _ record: ConnectRecord, key: String
     ) throws(DataError) -> (body: any FileBody, header: [UInt8]) {
-        guard let schema = record.value.schema else { return (BlockBody(packing), []) }
-        if kind == .parquet {
+        if kind == .parquet, let schema = record.value.schema {
             let writer = ParquetWriter(
                 try layout(of: schema), codec, createdBy: "martlet version \(ConnectVersion.kafka)",
-                avroSchema: Self.avroText(of: schema),
+                avroSchema: avroText(of: schema),
                 groupSize: groupSize)
             return (ParquetBody(writer), ParquetWriter.magic)
         }
-        guard case .avro(let deflates, _) = packing else { return (BlockBody(packing), []) }
+        guard case .avro(let codec, _) = packing else { return (BlockBody(packing), []) }
         // Derive the sync marker from the object key, so that the same records produce the same
         // bytes.
         let marker = Array(SHA256.hash(data: Array(key.utf8)).prefix(16))
-        let text = try text(of: schema)
+        let text = try text(of: record.value.schema)
         return (
-            BlockBody(.avro(deflates: deflates, marker: marker)),
-            AvroFile.header(schema: text, deflates: deflates, marker: marker)
+            BlockBody(.avro(codec, marker: marker)),
+            AvroFile.header(schema: text, codec: codec, marker: marker)
         )
     }
 
     /// Returns the Avro schema to embed in a Parquet file's metadata, or nil if the schema has
     /// names that are valid in Parquet but not in Avro.
-    private static func avroText(of schema: ConnectSchema) -> String? {
-        do throws(DataError) { return try AvroSchemaGenerator.text(schema) } catch { return nil }
+    private func avroText(of schema: ConnectSchema) -> String? {
+        do throws(DataError) { return try AvroSchemaGenerator.text(schema, avro) } catch { return nil }
     }
 
     private mutating func layout(of schema: ConnectSchema) throws(DataError) -> ParquetLayout {
         if let lastLayout, lastLayout.schema == schema { return lastLayout.layout }
-        let layout = try ParquetLayout(schema)
+        let layout = try ParquetLayout(schema, allowsOptionalMapKeys: avro.allowsOptionalMapKeys)
         lastLayout = (schema, layout)
         return layout
     }
 
-    private mutating func text(of schema: ConnectSchema) throws(DataError) -> String {
+    private mutating func text(of schema: ConnectSchema?) throws(DataError) -> String {
         if let lastSchema, lastSchema.schema == schema { return lastSchema.text }
-        let text = try AvroSchemaGenerator.text(schema)
+        let text = try AvroSchemaGenerator.text(schema, avro)
         lastSchema = (schema, text)
         return text
     }
@@ -126,12 +137,12 @@ struct FileFormat {
             let text = try json.fromConnect(topic: record.topic, record.value) ?? []
             return .bytes(text + separator)
         case .avro:
-            let schema = try schema(of: record)
+            let schema = record.value.schema
             // Validate the schema here, so that one that Avro cannot represent rejects only this
             // record.
             _ = try text(of: schema)
             var bytes: [UInt8] = []
-            try AvroWriter.write(record.value.value, schema, to: &bytes)
+            try AvroWriter.write(record.value.value, schema, avro, to: &bytes)
             return .bytes(bytes)
         case .parquet:
             let schema = try schema(of: record)

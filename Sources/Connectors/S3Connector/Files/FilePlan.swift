@@ -6,7 +6,9 @@ struct FilePlan {
     let times: RecordTimes
     let rules: Rotation.Rules
     let partitioner: DirectoryPartitioner
-    let format: FileFormat
+    let files: RecordFiles
+    /// The tags of `s3.object.tagging.key.value.pairs`.
+    let tags: [(key: String, value: String)]
 
     /// - Throws: `SettingError` for the first key with an invalid value.
     init(_ settings: S3Settings) throws {
@@ -17,15 +19,43 @@ struct FilePlan {
                     + "\(RecordTimes.Source.allCases.map(\.rawValue).joined(separator: ", "))"
             )
         }
-        times = RecordTimes(source: source, field: settings.timestampField)
         partitioner = try DirectoryPartitioner(settings)
-        format = try FileFormat(settings)
+        let needsTimes = partitioner.isByTime || settings.rotateInterval > 0
+        times = RecordTimes(source: needsTimes ? source : .wallclock, field: settings.timestampField)
+        files = try RecordFiles(settings)
+        tags = try Self.tags(settings.tagPairs ?? [])
         rules = Rotation.Rules(
             flushSize: settings.flushSize,
             interval: settings.rotateInterval > 0 ? settings.rotateInterval : nil,
             schedule: settings.rotateSchedule > 0 ? settings.rotateSchedule : nil,
-            isByTime: partitioner.isByTime, usesWallClock: source == .wallclock,
-            offsets: partitioner.offsets)
+            isByTime: partitioner.isByTime && settings.rotatesOnDirectoryChange,
+            maxDirectories: settings.maxOpenFiles > 0 ? settings.maxOpenFiles : nil,
+            usesWallClock: source == .wallclock, offsets: partitioner.offsets)
+        if settings.onNull.lowercased() == "write", !settings.storesKeys {
+            throw SettingError(
+                "behavior.on.null.values", settings.onNull,
+                "only the key of a tombstone is written; set store.kafka.keys=true")
+        }
+        if settings.compression.lowercased() == "gzip", files.kinds.contains(where: \.hasSchema) {
+            throw SettingError(
+                "s3.compression.type", settings.compression,
+                "it applies only to JsonFormat and ByteArrayFormat; use avro.codec or parquet.codec"
+            )
+        }
+    }
+
+    private static func tags(
+        _ pairs: [String]
+    ) throws(SettingError) -> [(key: String, value: String)] {
+        var tags: [(key: String, value: String)] = []
+        for pair in pairs where !pair.isEmpty {
+            let parts = pair.splitScalars(separator: ":", maxSplits: 1)
+            guard parts.count == 2 else {
+                throw SettingError("s3.object.tagging.key.value.pairs", pair, "expected key:value")
+            }
+            tags.append((String(parts[0]), String(parts[1])))
+        }
+        return tags
     }
 }
 
@@ -47,14 +77,12 @@ extension S3Settings {
 extension S3Sink {
     public static func check(_ settings: S3Settings) -> [(key: String, error: String)] {
         var errors: [SettingError] = []
-        do {
-            _ = try FilePlan(settings)
-            _ = try S3Address(settings)
-            _ = try settings.httpProxy
-        } catch let error as SettingError { errors.append(error) } catch {
+        do { _ = try FilePlan(settings) } catch let error as SettingError {
+            errors.append(error)
+        } catch {
             return [("format.class", "\(error)")]
         }
-        errors += settings.credentialErrors
+        errors += settings.bucketErrors
         return errors.map { ($0.key, $0.description) }
     }
 }

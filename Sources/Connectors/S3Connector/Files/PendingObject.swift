@@ -5,6 +5,10 @@ final class PendingObject {
     var upload: String?
     /// The ETags of the uploaded parts.
     var parts: [String] = []
+    /// Whether the store has the complete object, so that only its tags remain to be written.
+    var isStored = false
+    /// The first and last offset and the number of records of an object that is tagged with them.
+    var records: (first: Int64, last: Int64, count: Int)?
 
     private var body: any FileBody
     private var isFinished = false

@@ -1,17 +1,21 @@
 import MartletConnect
 
 extension ConnectRecord {
-    /// Returns a field of the value; nested fields use a dotted path.
+    /// Returns a field of the value; nested fields use a dotted path. Returns null if the field or
+    /// a struct around it is null.
     ///
-    /// - Throws: `DataError` naming the field if it is missing or null.
+    /// - Throws: `DataError` naming the field if it does not exist.
     func field(_ path: String) throws(DataError) -> ConnectValue {
-        if let found = value.value.member(path), !found.isNull { return found }
-        var current = value.value
-        for name in path.split(separator: ".") {
-            guard let next = current.member(String(name)), !next.isNull else {
+        if let found = value.value.member(path) { return found }
+        var (current, schema) = (value.value, value.schema)
+        for name in path.split(separator: ".").map({ String($0) }) {
+            let member = schema?.field(name)?.schema
+            // Below a null, only the schema shows whether the field exists.
+            let isBelowNull = current.isNull && (member != nil || schema?.type != .struct)
+            guard let next = isBelowNull ? .null : current.member(name) else {
                 throw DataError("the record value has no field \(path)")
             }
-            current = next
+            (current, schema) = (next, member)
         }
         return current
     }

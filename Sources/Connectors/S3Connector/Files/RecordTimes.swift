@@ -33,7 +33,7 @@ struct RecordTimes {
             if case .date(let time) = value { return time }
             if let time = value.integer { return time }
             if case .float64(let time) = value, let whole = Int64(exactly: time) { return whole }
-            guard let text = value.string, let time = Self.time(text) else {
+            guard let text = value.string, let time = Int64(text) ?? Self.time(text) else {
                 throw DataError(
                     "the field \(field) is not a timestamp; expected epoch milliseconds or an ISO "
                         + "8601 string"

@@ -12,7 +12,11 @@ struct Rotation {
         let offset: Int64
         var directory: String
         let time: Int64
-        let schema: ConnectSchema?
+        var schema: ConnectSchema?
+        /// The key's schema, if a file of keys depends on it.
+        var keySchema: ConnectSchema?
+        /// Whether the directory is that of tombstones, which is not part of the sequence in time.
+        var isTombstone = false
     }
 
     struct Rules {
@@ -21,9 +25,11 @@ struct Rotation {
         let interval: Int64?
         /// The wall-clock rotation period in milliseconds; nil for no schedule.
         let schedule: Int64?
-        /// Whether directories are time-based. With `rotate.interval.ms`, a record for a later
-        /// directory then finishes the open files.
+        /// Whether, with `rotate.interval.ms`, a record for a later time-based directory finishes
+        /// the open files.
         let isByTime: Bool
+        /// The maximum number of directories with open files; nil for no limit.
+        let maxDirectories: Int?
         /// Whether record timestamps are wall-clock times, so that the interval also finishes the
         /// files of idle topics.
         let usesWallClock: Bool
@@ -46,7 +52,7 @@ struct Rotation {
     private var firstTime: Int64 = 0
     /// The timestamp and directory of the record with the latest timestamp.
     private var latest: (time: Int64, directory: String)?
-    private var schemas = UTF8Dictionary<ConnectSchema?>()
+    private var schemas = UTF8Dictionary<(value: ConnectSchema?, key: ConnectSchema?)>()
     private var scheduled: Int64?
 
     init(_ rules: Rules) { self.rules = rules }
@@ -65,17 +71,24 @@ struct Rotation {
     /// Returns the current directory for a late record (`append.late.data`), or nil if the record
     /// is not late.
     func current(for entry: Entry) -> String? {
-        entry.time < firstTime ? latest?.directory : nil
+        entry.time < firstTime && !entry.isTombstone ? latest?.directory : nil
     }
+
+    /// Returns the schema of the open file in a directory.
+    func schema(in directory: String) -> ConnectSchema? { schemas[directory]?.value }
 
     /// Whether the files have to be finished before a record is written.
     func ends(before entry: Entry, now: Int64) -> Bool {
         guard first != nil else { return false }
         if isDue(now) { return true }
-        if let schema = schemas[entry.directory], schema != entry.schema { return true }
+        if let open = schemas[entry.directory] {
+            if open.value != entry.schema || open.key != entry.keySchema { return true }
+        } else if schemas.count >= rules.maxDirectories ?? .max {
+            return true
+        }
         guard let interval = rules.interval else { return false }
-        if entry.time - firstTime >= interval { return true }
-        guard rules.isByTime, let latest else { return false }
+        if Int128(entry.time) - Int128(firstTime) >= interval { return true }
+        guard rules.isByTime, !entry.isTombstone, let latest else { return false }
         // A late record reopens its directory but does not trigger a rotation.
         return entry.time > latest.time && !entry.directory.hasSameBytes(as: latest.directory)
     }
@@ -89,8 +102,12 @@ struct Rotation {
             scheduled = rules.nextScheduled(after: now)
         }
         count += 1
-        if entry.time >= latest?.time ?? .min { latest = (entry.time, entry.directory) }
-        if schemas[entry.directory] == nil { schemas[entry.directory] = .some(entry.schema) }
+        if !entry.isTombstone, entry.time >= latest?.time ?? .min {
+            latest = (entry.time, entry.directory)
+        }
+        if schemas[entry.directory] == nil {
+            schemas[entry.directory] = (entry.schema, entry.keySchema)
+        }
     }
 
     /// Resets the state after the files are finished.

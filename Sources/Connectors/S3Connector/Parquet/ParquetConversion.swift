@@ -4,14 +4,16 @@ import Parquet
 extension ParquetLayout {
     /// Lays out the columns for a Connect schema.
     ///
+    /// - Parameter allowsOptionalMapKeys: whether a map with optional string keys stays a map.
     /// - Throws: `DataError` if the schema is not a struct, or Parquet cannot represent it.
-    init(_ schema: ConnectSchema) throws(DataError) {
+    init(_ schema: ConnectSchema, allowsOptionalMapKeys: Bool = false) throws(DataError) {
         guard schema.type == .struct else {
             throw DataError(
                 "ParquetFormat requires a struct, but the value's schema is \(schema); wrap the "
                     + "value with the HoistField transform")
         }
-        try self.init(name: schema.name ?? "ConnectDefault", fields: try schema.parquetFields())
+        let fields = try schema.parquetFields(allowsOptionalMapKeys)
+        try self.init(name: schema.name ?? "ConnectDefault", fields: fields)
     }
 }
 
@@ -26,29 +28,37 @@ extension ParquetRow {
 }
 
 extension ConnectSchema {
-    /// The precision of decimals whose schema specifies none: the maximum that query engines can
-    /// read.
-    private static let defaultPrecision = 38
-
-    private func decimalPrecision() throws(DataError) -> Int {
-        let precision = parameter("connect.decimal.precision").flatMap { Int($0) }
-        return max(precision ?? Self.defaultPrecision, Int(try decimalScale))
+    /// Returns the precision of a decimal's column, or nil if Parquet has no decimal with its
+    /// scale. The column then holds the unscaled value as plain bytes, as in Confluent's connector.
+    ///
+    /// If the schema specifies none, the precision is 38, the maximum that most query engines can
+    /// read, or else the 64 of Confluent's connector.
+    private func decimalPrecision() throws(DataError) -> Int? {
+        let scale = Int(try decimalScale)
+        let declared = parameter("connect.decimal.precision").flatMap { Int($0) } ?? 0
+        let precision = declared > 0 ? min(declared, Int(Int32.max)) : scale < 38 ? 38 : 64
+        return (0...precision).contains(scale) ? precision : nil
     }
 
-    fileprivate func parquetFields() throws(DataError) -> [ParquetType.Field] {
-        try fields.map { field throws(DataError) in
-            .init(field.name, try field.schema.parquetType())
+    fileprivate func parquetFields(_ optionalKeys: Bool) throws(DataError) -> [ParquetType.Field] {
+        // The branches of an Avro union are numbered, as in parquet-avro.
+        let isUnion = name == "io.confluent.connect.avro.Union"
+        return try fields.map { field throws(DataError) in
+            let name = isUnion ? "member\(field.index)" : field.name
+            return .init(name, try field.schema.parquetType(optionalKeys))
         }
     }
 
-    private func parquetType() throws(DataError) -> ParquetType {
-        isOptional ? .optional(try requiredParquetType()) : try requiredParquetType()
+    private func parquetType(_ optionalKeys: Bool) throws(DataError) -> ParquetType {
+        let required = try requiredParquetType(optionalKeys)
+        return isOptional ? .optional(required) : required
     }
 
-    private func requiredParquetType() throws(DataError) -> ParquetType {
+    private func requiredParquetType(_ optionalKeys: Bool) throws(DataError) -> ParquetType {
         switch (logicalType, type) {
         case (.decimal?, _):
-            return .decimal(precision: try decimalPrecision(), scale: Int(try decimalScale))
+            guard let precision = try decimalPrecision() else { return .bytes }
+            return .decimal(precision: precision, scale: Int(try decimalScale))
         case (.date?, _): return .date
         case (.time?, _): return .time
         case (.timestamp?, _): return .timestamp
@@ -59,14 +69,15 @@ extension ConnectSchema {
         case (nil, .float64): return .double
         case (nil, .string): return .string
         case (nil, .bytes): return .bytes
-        case (nil, .struct): return .group(try parquetFields())
-        case (nil, .array): return .list(try (valueSchema ?? .optionalString).parquetType())
+        case (nil, .struct): return .group(try parquetFields(optionalKeys))
+        case (nil, .array):
+            return .list(try (valueSchema ?? .optionalString).parquetType(optionalKeys))
         case (nil, .map):
-            let key = try (keySchema ?? .string).parquetType()
-            let value = try (valueSchema ?? .optionalString).parquetType()
+            let key = try (keySchema ?? .string).parquetType(optionalKeys)
+            let value = try (valueSchema ?? .optionalString).parquetType(optionalKeys)
             // A map whose keys are not strings becomes a list of key-value entries, as in Avro.
-            return key == .string
-                ? .map(key, value) : .list(.group([.init("key", key), .init("value", value)]))
+            return key == .string || (optionalKeys && key == .optional(.string))
+                ? .map(.string, value) : .list(.group([.init("key", key), .init("value", value)]))
         }
     }
 
@@ -114,7 +125,7 @@ extension ConnectSchema {
     private func checkedDigits(_ decimal: ConnectDecimal) throws(DataError) -> [UInt8] {
         let (bytes, precision) = (try unscaled(decimal), try decimalPrecision())
         // A byte holds fewer than 2.5 decimal digits, so most values need no exact digit count.
-        guard bytes.count * 5 / 2 >= precision else { return bytes }
+        guard let precision, bytes.count * 5 / 2 >= precision else { return bytes }
         let text = ConnectDecimal(unscaled: bytes, scale: 0).description
         let digits = text.utf8.count { $0 != UInt8(ascii: "-") }
         guard digits <= precision else {

@@ -31,25 +31,3 @@ struct StreamedFile: FileContent {
         return try parser.records(in: bytes, isLast: end == size)
     }
 }
-
-extension S3Client {
-    /// The maximum number of bytes per request.
-    private static let requestSize = 16 << 20
-
-    /// Returns exactly the requested byte range of an object.
-    func part(of object: StoredObject, _ range: Range<Int>) async throws -> [UInt8] {
-        var bytes: [UInt8] = []
-        while bytes.count < range.count {
-            let start = range.lowerBound + bytes.count
-            let end = min(start + Self.requestSize, range.upperBound)
-            let found = try await read(object, start..<end)
-            guard found.count == end - start else {
-                throw RetriableError(
-                    "\(object.key): the object store returned a different byte range than requested"
-                )
-            }
-            bytes += found
-        }
-        return bytes
-    }
-}

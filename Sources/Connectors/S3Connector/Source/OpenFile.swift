@@ -1,4 +1,5 @@
 import MartletConnect
+import ObjectStore
 
 /// A file that is being read.
 struct OpenFile {
@@ -26,7 +27,7 @@ struct OpenFile {
         // Read at least one record beyond the limit, to detect whether the file continues.
         let object = file.object
         while ready.count <= limit, !isAtEnd {
-            let found = try await content.more { try await client.part(of: object, $0) }
+            let found = try await content.more { try await client.read(object, $0) }
             guard let found else {
                 isAtEnd = true
                 break

@@ -1,6 +1,7 @@
 import KafkaText
 import KafkaRecords
 public import MartletConnect
+import ObjectStore
 
 /// Reads files from a bucket into Kafka. Uses the class name and configuration keys of Confluent's
 /// connector.
@@ -9,18 +10,16 @@ public struct S3Source: SourceConnector {
 
     private let settings: S3SourceSettings
     private let task: TaskContext
-    private let client: S3Client
+    private let bucket: Bucket
     private let format: SourceFormat
 
     public static func check(
         _ settings: S3SourceSettings
     ) -> [(key: String, error: String)] {
-        var errors = settings.credentialErrors
+        var errors = settings.bucketErrors
         do throws(SettingError) {
             let format = try SourceFormat(settings)
             _ = try SourceFiles(settings, fileExtension: format.fileExtension)
-            _ = try S3Address(settings)
-            _ = try settings.httpProxy
         } catch { errors.append(error) }
         return errors.map { ($0.key, $0.description) }
     }
@@ -44,19 +43,15 @@ public struct S3Source: SourceConnector {
         self.settings = settings
         self.task = task
         format = try SourceFormat(settings)
-        client = try S3Client(settings)
-        do { try await client.check() } catch {
-            await client.close()
-            throw error
-        }
+        bucket = try await Bucket(settings, task)
     }
 
-    public func stop() async { await client.close() }
+    public func stop() async { await bucket.close() }
 
     public func batches(after offsets: SourceOffsets) throws -> S3Records {
         S3Records(
-            settings: settings, format: format, client: client, task: task, offsets: offsets,
-            files: try SourceFiles(settings, fileExtension: format.fileExtension))
+            settings: settings, format: format, client: bucket.client, task: task,
+            offsets: offsets, files: try SourceFiles(settings, fileExtension: format.fileExtension))
     }
 }
 
@@ -86,6 +81,12 @@ public struct S3Records: AsyncSequence {
         init(source: S3Records) { self.source = source }
 
         public mutating func next() async throws -> [SourceRecord]? {
+            do { return try await nextBatch() } catch let error as ObjectStoreError {
+                throw error.taskError
+            }
+        }
+
+        private mutating func nextBatch() async throws -> [SourceRecord] {
             while true {
                 try Task.checkCancellation()
                 if open != nil {

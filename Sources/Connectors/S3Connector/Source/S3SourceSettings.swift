@@ -26,11 +26,13 @@ public struct S3SourceSettings: ConnectorSettings, BucketSettings {
 
     var batchSize: Int
     var pollInterval: Int64
+    var earliestModification: Int64
     var onError: String
 
     /// `format.bytearray.separator`, the text between records. It is read from the raw config,
     /// because decoding would trim its whitespace.
     var separator = "\n"
+    var provider = ProviderSettings()
     /// This task's index and the number of tasks.
     var share = (task: 0, count: 1)
     static let shareKey = "task.share"
@@ -38,6 +40,7 @@ public struct S3SourceSettings: ConnectorSettings, BucketSettings {
     var encryption: String? { nil }
     var encryptionKey: String? { nil }
     var acl: String? { nil }
+    var sendsDigest: Bool { false }
 
     enum CodingKeys: String, CodingKey {
         case mode
@@ -62,20 +65,33 @@ public struct S3SourceSettings: ConnectorSettings, BucketSettings {
         case topicPatterns = "topic.regex.list"
         case batchSize = "record.batch.max.size"
         case pollInterval = "s3.poll.interval.ms"
+        case earliestModification = "file.discovery.starting.timestamp"
         case onError = "behavior.on.error"
     }
 
-    /// Keys that are accepted but ignored: all directories are read, regardless of the partitioner
-    /// that named them.
-    public static let prefixes = [
-        "confluent.", "partitioner.class", "partition.field.name", "path.format",
-        "schema.cache.size", "task.batch.size", "s3.part.retries", "s3.retry.backoff.ms",
-        "s3.http.send.expect.continue", "bucket.", "s3.ssea.name", "format.bytearray.separator",
-        "s3.credentials.provider.", shareKey,
-    ]
+    public static let otherKeys: [PluginKey] =
+        PluginKey.bucketKeys + partitionerKeys + [
+            .separator, .confluentLicense,
+            .irrelevant("task.batch.size", "Each task reads all of its files, one at a time."),
+            .irrelevant(
+                "bucket.listing.max.objects.threshold",
+                "The bucket is listed one page at a time, whatever its size."),
+            .irrelevant("s3.ssea.name", "The store decrypts objects whose keys it manages."),
+            .irrelevant(shareKey, "The connector sets it for each of its tasks."),
+            .unsupported("folders", instead: "Select the files with topics.dir"),
+            .unsupported(
+                "parse.error.topic.prefix",
+                instead: "Set behavior.on.error=log to log the files that cannot be read"),
+        ]
+
+    private static let partitionerKeys: [PluginKey] = [
+        "partitioner.class", "partition.field.name", "partition.duration.ms", "path.format",
+        "locale", "timezone", "timestamp.extractor", "timestamp.field",
+    ].map { .irrelevant($0, "All directories are read, whichever partitioner named them.") }
 
     public mutating func take(_ config: [String: String]) {
         if let given = config["format.bytearray.separator"] { separator = given }
+        provider = ProviderSettings(config)
         let parts = (config[Self.shareKey] ?? "").split(separator: "/").compactMap { Int($0) }
         if parts.count == 2 { share = (parts[0], parts[1]) }
     }
@@ -103,11 +119,7 @@ extension S3SourceSettings {
                 + "the host name."
         ),
         .acceleration,
-        .init(
-            "aws.access.key.id",
-            "The AWS access key id. By default, credentials are read from the environment or from "
-                + "~/.aws/credentials."
-        ),
+        .accessKey,
         .init("aws.secret.access.key", "The AWS secret access key."),
         .credentialsClass,
         .init(
@@ -143,6 +155,10 @@ extension S3SourceSettings {
         .init(
             "s3.poll.interval.ms", default: "60000", allowed: .atLeast(1), importance: .low,
             "The interval in milliseconds between checks for new files."),
+        .init(
+            "file.discovery.starting.timestamp", default: "0", allowed: .atLeast(0),
+            importance: .low,
+            "Files modified before this time, in milliseconds since the epoch, are not read."),
         .init(
             "behavior.on.error", default: "fail",
             allowed: .oneOfIgnoringCase(["FAIL", "IGNORE", "LOG"]),

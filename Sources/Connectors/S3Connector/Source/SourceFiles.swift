@@ -1,5 +1,6 @@
 import KafkaText
 import MartletConnect
+import ObjectStore
 
 /// A file to read, and the destination of its records.
 struct SourceFile {
@@ -63,6 +64,7 @@ struct SourceFiles {
         let topics = isGeneric ? try topicPatterns() : []
         let (task, count) = settings.share
         return objects.compactMap { object in
+            guard object.modified ?? .max >= settings.earliestModification else { return nil }
             let file = isGeneric ? Self.file(object, topics) : restored(object, name)
             guard let file, file.lane.stableHash % UInt64(count) == UInt64(task) else { return nil }
             return file
@@ -88,7 +90,10 @@ struct SourceFiles {
     ) -> SourceFile? {
         let path = object.key.dropFirst(prefix.count)
         let isOfFormat = [fileExtension, fileExtension + ".gz"].contains { path.hasSuffix($0) }
-        guard isOfFormat, let topicEnd = path.firstRange(of: settings.directoryDelimiter),
+        // The sink's files of keys and headers do not hold values.
+        let extensions = path.reversed().prefix { !$0.isNumber }.reversed()
+        let isOfValues = ![".keys.", ".headers."].contains { String(extensions).hasPrefix($0) }
+        guard isOfFormat, isOfValues, let topicEnd = path.firstRange(of: settings.directoryDelimiter),
             let nameStart = path.ranges(of: settings.directoryDelimiter).last?.upperBound,
             let parts = pattern.groups(in: String(path[nameStart...])),
             parts.count > 2, let partition = parts[2].flatMap({ Int32($0) })

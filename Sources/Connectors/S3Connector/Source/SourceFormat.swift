@@ -1,4 +1,5 @@
 import MartletConnect
+import ObjectStore
 
 /// How the files of a source are read (`format.class`).
 struct SourceFormat {

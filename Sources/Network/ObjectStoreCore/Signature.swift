@@ -1,21 +1,24 @@
-import MartletConnect
 import Crypto
 import KafkaText
 
-/// A request to S3 before it is signed.
-struct S3Request {
-    let method: String
+/// A request to an AWS service before it is signed.
+package struct AWSRequest: Sendable {
+    package let method: String
     /// The host and port, as in the `Host` header.
     let host: String
     /// The path, with a leading slash and without percent-encoding.
     let path: String
-    var query: [(name: String, value: String)] = []
+    package var query: [(name: String, value: String)] = []
     /// The headers, with lowercase names.
-    var headers: [(name: String, value: String)] = []
-    var body: [UInt8] = []
+    package var headers: [(name: String, value: String)] = []
+    package var body: [UInt8] = []
+
+    package init(method: String, host: String, path: String) {
+        (self.method, self.host, self.path) = (method, host, path)
+    }
 
     /// The percent-encoded path and query.
-    var target: String {
+    package var target: String {
         let encoded = PercentEncoding.encode(path, keeping: "/")
         return query.isEmpty ? encoded : "\(encoded)?\(encodedQuery)"
     }
@@ -27,14 +30,20 @@ struct S3Request {
 }
 
 /// Signs requests with AWS Signature Version 4.
-struct Signature {
-    let credentials: Credentials
-    let region: String
+package struct Signature: Sendable {
+    private let credentials: AWSCredentials
+    private let region: String
+    private let service: String
+
+    /// - Parameter service: the service's signing name, such as `s3` or `sts`.
+    package init(credentials: AWSCredentials, region: String, service: String) {
+        (self.credentials, self.region, self.service) = (credentials, region, service)
+    }
 
     /// Returns all headers of the request, including the signature.
     ///
     /// - Parameter now: milliseconds since 1970-01-01 UTC.
-    func headers(_ request: S3Request, now: Int64) -> [(String, String)] {
+    package func headers(_ request: AWSRequest, now: Int64) -> [(String, String)] {
         let time = Self.time(now)
         let day = time.prefix(8)
         let payload = Hex.encode(SHA256.hash(data: request.body))
@@ -51,21 +60,21 @@ struct Signature {
                 request.encodedQuery,
             ]
             + headers.map { "\($0.name):\($0.value)" } + ["", names, payload]
-        let scope = "\(day)/\(region)/s3/aws4_request"
+        let scope = "\(day)/\(region)/\(service)/aws4_request"
         let text = [
             "AWS4-HMAC-SHA256", time, scope,
             Hex.encode(SHA256.hash(data: Array(canonical.joined(separator: "\n").utf8))),
         ].joined(separator: "\n")
         var key = SymmetricKey(data: Array("AWS4\(credentials.secretKey)".utf8))
-        for part in [String(day), region, "s3", "aws4_request"] {
+        for part in [String(day), region, service, "aws4_request"] {
             key = SymmetricKey(data: Self.code(part, key))
         }
         let signature = Hex.encode(Self.code(text, key))
         headers.append(
             (
                 "authorization",
-                "AWS4-HMAC-SHA256 Credential=\(credentials.accessKey)/\(scope),"
-                    + "SignedHeaders=\(names),Signature=\(signature)"
+                "AWS4-HMAC-SHA256 Credential=\(credentials.accessKey)/\(scope), "
+                    + "SignedHeaders=\(names), Signature=\(signature)"
             ))
         return headers
     }
