@@ -60,20 +60,20 @@ def node(tmp_path):
 
 
 @pytest.fixture
-def store():
+def store(request):
     store = ObjectStore()
     # All instances of moto in a process share their buckets.
-    store.bucket = "formats"
+    store.bucket = request.node.name[:40].replace("_", "")
     store.client.create_bucket(Bucket=store.bucket)
     yield store
     store.close()
 
 
-def register(node, topic, schema):
+def register(node, subject, schema, language="AVRO"):
     """Returns the schema's ID, or None while the registry is starting."""
     request = urllib.request.Request(
-        f"{node.registry}/subjects/{topic}-value/versions",
-        json.dumps({"schema": json.dumps(schema)}).encode(),
+        f"{node.registry}/subjects/{subject}/versions",
+        json.dumps({"schema": json.dumps(schema), "schemaType": language}).encode(),
         {"Content-Type": "application/json"},
     )
     try:
@@ -81,6 +81,10 @@ def register(node, topic, schema):
             return json.load(response)["id"]
     except OSError:
         return None
+
+
+def id_prefix(*arguments):
+    return b"\0" + wait_for(lambda: register(*arguments), "schema ID", 60).to_bytes(4)
 
 
 def produce(node, schemas, folder):
@@ -93,14 +97,14 @@ def produce(node, schemas, folder):
     )
     values = RandomAvro(SEED)
     for topic, schema in schemas.items():
-        number = wait_for(lambda t=topic, s=schema: register(node, t, s), "schema ID", 60)
+        prefix = id_prefix(node, f"{topic}-value", schema)
         records = [values.value(schema) for _ in range(RECORDS)]
         with open(folder / topic, "wb") as file:
             fastavro.writer(file, schema, records)
         for record in records:
             data = io.BytesIO()
             fastavro.schemaless_writer(data, schema, record)
-            producer.produce(topic, b"\0" + number.to_bytes(4) + data.getvalue())
+            producer.produce(topic, prefix + data.getvalue())
     assert producer.flush(60) == 0
 
 
@@ -189,3 +193,32 @@ def test_files_have_the_schemas_and_records_of_avro_data(node, store, tmp_path):
     ref, state, count, _ = read_avro(files["enhanced", "order"])[0]["fields"]
     assert ref["type"] == ["null", "int", "string"] and count["default"] == 1
     assert state["type"]["symbols"] == STATE["symbols"]
+
+
+def test_keys_and_values_may_have_different_schema_languages(node, store, tmp_path):
+    admin = AdminClient({"bootstrap.servers": node.bootstrap})
+    admin.create_topics([NewTopic("mixed", 1, 1)])["mixed"].result(60)
+    key_schema = {"type": "object", "properties": {"id": {"type": "integer"}}}
+    key = id_prefix(node, "mixed-key", key_schema, "JSON") + b'{"id":7}'
+    value_schema = {"type": "record", "name": "R", "fields": [{"name": "n", "type": "int"}]}
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
+    producer.produce("mixed", id_prefix(node, "mixed-value", value_schema) + b"\2", key)
+    assert producer.flush(60) == 0
+    config = sink(store, "mixed", flush_size=1, store_kafka_keys="true") | {
+        "keys.format.class": "io.confluent.connect.s3.format.json.JsonFormat",
+        "key.converter": "io.confluent.connect.json.JsonSchemaConverter",
+        "key.converter.schema.registry.url": node.registry,
+        "value.converter": "io.confluent.connect.avro.AvroConverter",
+        "value.converter.schema.registry.url": node.registry,
+    }
+    worker = ConnectWorker(tmp_path / "worker", node.bootstrap)
+
+    def contents():
+        assert "FAILED" not in worker.states("s3"), worker.tail()
+        return set(store.objects().values())
+
+    try:
+        worker.start(config)
+        wait_for(lambda: contents() == {b'{"id":7}\n', b'{"n":1}\n'}, "files", 60)
+    finally:
+        worker.kill()

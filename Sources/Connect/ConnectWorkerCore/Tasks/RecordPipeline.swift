@@ -38,6 +38,8 @@ public struct RecordPipeline: Sendable {
     private var transforms: TransformationChain
     private var keys: Named<any Converter>
     private var values: Named<any Converter>
+    /// Whether the key converter requested the most recent schema lookup.
+    private var isLookupForKey = false
     private var headers: Named<any HeaderConverter>
 
     /// - Parameters:
@@ -76,18 +78,25 @@ public struct RecordPipeline: Sendable {
     /// `applyLookup`.
     public mutating func takeLookup() -> SchemaLookup? {
         let lookups = [keys.instance.takeLookup(), values.instance.takeLookup()]
-        return lookups.compactMap { $0 }.first
+        isLookupForKey = lookups[0] != nil
+        return lookups[0] ?? lookups[1]
     }
 
+    /// Passes the result to the converter that requested it. The other may use another schema
+    /// language.
+    ///
     /// - Throws: `RecordFailure` for a schema that the converter cannot use.
     public mutating func applyLookup(
         _ lookup: SchemaLookup, _ answer: SchemaLookupResult
     ) throws(RecordFailure) {
-        try attempt(.keyConverter, keys.className) { () throws(DataError) in
-            try keys.instance.applyLookup(lookup, answer)
-        }
-        try attempt(.valueConverter, values.className) { () throws(DataError) in
-            try values.instance.applyLookup(lookup, answer)
+        if isLookupForKey {
+            try attempt(.keyConverter, keys.className) { () throws(DataError) in
+                try keys.instance.applyLookup(lookup, answer)
+            }
+        } else {
+            try attempt(.valueConverter, values.className) { () throws(DataError) in
+                try values.instance.applyLookup(lookup, answer)
+            }
         }
     }
 
