@@ -47,7 +47,8 @@ enum BulkResponse {
     /// without applying any action. The response does not identify that document.
     static func documentError(ofRequest response: HTTPCalls.Reply) -> String? {
         if response.status == 413 { return "413: the document is too large" }
-        guard response.status == 400, let error = (try? JSONValue(parsing: response.body))?["error"],
+        guard response.status == 400,
+            let error = (try? JSONValue(parsing: response.body))?["error"],
             let type = error["type"]?.string, let reason = error["reason"]?.string
         else { return nil }
         let concernsDocument =

@@ -20,13 +20,14 @@ extension ElasticsearchSettings {
     ]
 
     /// The keys for Kerberos and TLS.
-    static let securityKeys: [PluginKey] = [
-        PluginKey(
-            "kerberos.user.principal", .string, default: nil, importance: .low,
-            "The principal for Kerberos authentication."
-        ).restricted(to: [], instead: withoutKerberos),
-        .unsupported("kerberos.keytab.path", instead: withoutKerberos),
-    ] + PluginKey.tlsOptions(prefix: "elastic.https.ssl.")
+    static let securityKeys: [PluginKey] =
+        [
+            PluginKey(
+                "kerberos.user.principal", .string, default: nil, importance: .low,
+                "The principal for Kerberos authentication."
+            ).restricted(to: [], instead: withoutKerberos),
+            .unsupported("kerberos.keytab.path", instead: withoutKerberos),
+        ] + PluginKey.tlsOptions(prefix: "elastic.https.ssl.")
 
     private static let withoutKerberos = "Use connection.username or connection.api.key"
 }

@@ -142,7 +142,9 @@ public actor S3Sink: SinkConnector {
             entry.directory = present
         }
         var stored = record.record
-        if let value = projection.project(record.value, to: open.rotation.schema(in: entry.directory)) {
+        if let value = projection.project(
+            record.value, to: open.rotation.schema(in: entry.directory))
+        {
             var projected = entry
             projected.schema = value.schema
             // The first record of a new file keeps its own schema.

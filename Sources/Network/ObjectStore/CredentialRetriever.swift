@@ -104,7 +104,8 @@ struct CredentialRetriever: Sendable {
         let token = try Self.body(of: session, "\(base)/latest/api/token")
         let headers = [("X-aws-ec2-metadata-token", token.javaTrimmed)]
         let list = "\(base)/latest/meta-data/iam/security-credentials/"
-        let roles = try Self.body(of: try await metadata.response("GET", list, headers: headers), list)
+        let roles = try Self.body(
+            of: try await metadata.response("GET", list, headers: headers), list)
         guard let role = roles.javaTrimmed.textLines.first else {
             throw ObjectStoreError(
                 .noCredentials, "no AWS credentials were found: the instance has no IAM role")
@@ -140,7 +141,8 @@ struct CredentialRetriever: Sendable {
     // MARK: Files
 
     /// Returns the content of a profile file, which is empty if the file does not exist.
-    private func profileFile(_ variable: String, _ name: String) throws(ObjectStoreError) -> String {
+    private func profileFile(_ variable: String, _ name: String) throws(ObjectStoreError) -> String
+    {
         var path = environment[variable] ?? "~/.aws/\(name)"
         if let rest = path.droppingBytePrefix("~/") {
             path = "\(environment["HOME"] ?? NSHomeDirectory())/\(rest)"

@@ -151,7 +151,9 @@ package struct S3Client: Sendable {
         while bytes.count < range.count {
             let start = range.lowerBound + bytes.count
             let count = min(Self.maxReadBytes, range.upperBound - start)
-            let headers = [("if-match", object.tag), ("range", "bytes=\(start)-\(start + count - 1)")]
+            let headers = [
+                ("if-match", object.tag), ("range", "bytes=\(start)-\(start + count - 1)"),
+            ]
             let response = try await send("GET", object.key, headers: options.dataHeaders + headers)
             switch response.status {
             case 200, 206:

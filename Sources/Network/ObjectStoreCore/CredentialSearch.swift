@@ -174,7 +174,8 @@ package struct CredentialSearch {
             return try role(arn, of: name, properties, chain: chain + [name])
         }
         if let keys = Self.keys(properties) { return keys }
-        try reject(["credential_process", "sso_session", "sso_start_url"], in: properties, of: name)
+        try reject(
+            ["credential_process", "sso_session", "sso_start_url"], in: properties, of: name)
         return nil
     }
 

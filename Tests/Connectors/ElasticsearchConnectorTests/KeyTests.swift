@@ -28,7 +28,9 @@ import Testing
 
     @Test func aTrustStoreRequiresSSL() throws {
         let store = ["elastic.https.ssl.truststore.location": "trust.jks"]
-        #expect(ElasticsearchSink.check(try settings(store)).map(\.key) == ["elastic.security.protocol"])
+        #expect(
+            ElasticsearchSink.check(try settings(store)).map(\.key) == ["elastic.security.protocol"]
+        )
         let secure = store.merging(["elastic.security.protocol": "SSL"]) { $1 }
         #expect(ElasticsearchSink.check(try settings(secure)).isEmpty)
     }

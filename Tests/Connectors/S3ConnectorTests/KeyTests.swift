@@ -23,8 +23,10 @@ import Testing
 
     @Test(arguments: ["s3-sink", "s3-source"])
     func everyKeyOfTheOriginalHasAClass(plugin: String) throws {
-        let names = try Repository.text("Tests/Connectors/S3ConnectorTests/Golden/\(plugin)-keys.txt")
-            .split(separator: "\n").map { String($0) }
+        let names = try Repository.text(
+            "Tests/Connectors/S3ConnectorTests/Golden/\(plugin)-keys.txt"
+        )
+        .split(separator: "\n").map { String($0) }
         let keys = plugin == "s3-sink" ? S3Settings.keys : S3SourceSettings.keys
         #expect(names.count > 40 && names.filter { keys.key(for: $0) == nil } == [])
     }

@@ -38,7 +38,9 @@ import Testing
             ])
     }
 
-    @Test(arguments: [(-1, nil), (0, 38), (37, 38), (38, 64), (64, 64), (127, nil)] as [(Int32, Int?)])
+    @Test(
+        arguments: [(-1, nil), (0, 38), (37, 38), (38, 64), (64, 64), (127, nil)] as [(Int32, Int?)]
+    )
     func decimalsOfAnyScaleHaveAColumn(scale: Int32, precision: Int?) throws {
         let schema = ConnectSchema.struct(["a": .decimal(scale: scale)])
         let layout = try ParquetLayout(schema)

@@ -30,9 +30,13 @@ import Testing
         let values: [ConnectValue] = [.array([.int32(1)]), "x"]
         for mode in ["BACKWARD", "FULL"] {
             #expect(
-                project(mode, values, from: old, to: new) == [.null, .array([.int64(1)]), .int32(7)])
+                project(mode, values, from: old, to: new) == [
+                    .null, .array([.int64(1)]), .int32(7),
+                ])
         }
-        for mode in ["NONE", "FORWARD"] { #expect(project(mode, values, from: old, to: new) == nil) }
+        for mode in ["NONE", "FORWARD"] {
+            #expect(project(mode, values, from: old, to: new) == nil)
+        }
     }
 
     @Test func newerRecordsLoseTheirNewFieldsOnlyWithForward() throws {

@@ -46,8 +46,8 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
     @Test func skipsFilesModifiedBeforeTheStartingTimestamp() throws {
         let files = try SourceFiles(
             settings(["file.discovery.starting.timestamp": "10"]), fileExtension: ".json")
-        let objects = [9, 10].map {
-            StoredObject(key: "topics/a/b/a+0+\($0).json", size: 1, tag: "", modified: $0)
+        let objects = [Int64(9), 10].map { (time: Int64) in
+            StoredObject(key: "topics/a/b/a+0+\(time).json", size: 1, tag: "", modified: time)
         }
         #expect(try files.files(objects).map(\.object.modified) == [10])
     }
@@ -148,7 +148,7 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
     }
 
     @Test func parsesObjectListing() {
-        let response = S3Response(
+        let response = XMLContent(
             Array(
                 """
                 <ListBucketResult><Contents><Key>a &amp; b</Key><ETag>&quot;x&quot;</ETag>\

@@ -11,8 +11,10 @@ import Testing
         _ provider: CredentialProvider = .defaultChain
     ) throws(ObjectStoreError) -> CredentialSource {
         let profiles = Profiles(config: config, credentials: credentials)
-        return try CredentialSearch(environment: environment, profiles: profiles, region: "eu-west-1")
-            .source(of: provider)
+        return try CredentialSearch(
+            environment: environment, profiles: profiles, region: "eu-west-1"
+        )
+        .source(of: provider)
     }
 
     private func keys(_ key: String, _ secret: String, _ token: String? = nil) -> CredentialSource {
@@ -55,7 +57,9 @@ import Testing
 
     @Test func everyEndpointIsConfigurable() throws {
         #expect(Self.sts.url == "https://sts.eu-west-1.amazonaws.com")
-        #expect(ServiceEndpoint(service: "s3", region: "cn-north-1", environment: [:]).url.hasSuffix(".cn"))
+        #expect(
+            ServiceEndpoint(service: "s3", region: "cn-north-1", environment: [:]).url.hasSuffix(
+                ".cn"))
         let urls = ["AWS_ENDPOINT_URL": "http://all", "AWS_ENDPOINT_URL_STS": "http://sts"]
         #expect(ServiceEndpoint(service: "sts", region: "r", environment: urls).url == "http://sts")
         #expect(ServiceEndpoint(service: "s3", region: "r", environment: urls).url == "http://all")

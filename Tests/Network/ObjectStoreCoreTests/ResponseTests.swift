@@ -9,7 +9,8 @@ import Testing
     }
 
     @Test func decodesReferences() {
-        let escaped = XMLContent(Array("<K>&#34;a&quot;&#x9;&apos;&#39;&amp;lt;&#xD800;&x;</K>".utf8))
+        let escaped = XMLContent(
+            Array("<K>&#34;a&quot;&#x9;&apos;&#39;&amp;lt;&#xD800;&x;</K>".utf8))
         #expect(escaped.element("K") == "\"a\"\t''&lt;&#xD800;&x;")
         #expect(XMLContent(Array("<K>\u{301}a</K>".utf8)).element("K") == "\u{301}a")
         #expect(XMLContent.escaped("a<b&") == "a&lt;b&amp;")

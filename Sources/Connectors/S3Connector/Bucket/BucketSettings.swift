@@ -93,7 +93,9 @@ extension BucketSettings {
 
     private func serverSideEncryption() throws(SettingError) -> BucketOptions.Encryption? {
         guard let text = (customerKey?.text).nonEmpty else {
-            return encryption.nonEmpty.map { .managed(algorithm: $0, keyID: encryptionKey.nonEmpty) }
+            return encryption.nonEmpty.map {
+                .managed(algorithm: $0, keyID: encryptionKey.nonEmpty)
+            }
         }
         guard let key = Base64.decode(text), key.count == 32 else {
             throw SettingError(

@@ -46,7 +46,8 @@ struct FileFormat {
     ///   - format: the format's class name; nil for that of `format.class`.
     ///   - key: the config key that has this name.
     /// - Throws: `SettingError` for an unsupported format.
-    init(_ settings: S3Settings, name format: String? = nil, of key: String = "format.class") throws {
+    init(_ settings: S3Settings, name format: String? = nil, of key: String = "format.class") throws
+    {
         let kind = try Kind(name: format ?? settings.format, of: key)
         // Other formats accept `parquet.codec` but ignore it.
         let name = kind == .parquet ? settings.parquetCodec.lowercased() : "none"
@@ -111,7 +112,9 @@ struct FileFormat {
     /// Returns the Avro schema to embed in a Parquet file's metadata, or nil if the schema has
     /// names that are valid in Parquet but not in Avro.
     private func avroText(of schema: ConnectSchema) -> String? {
-        do throws(DataError) { return try AvroSchemaGenerator.text(schema, avro) } catch { return nil }
+        do throws(DataError) { return try AvroSchemaGenerator.text(schema, avro) } catch {
+            return nil
+        }
     }
 
     private mutating func layout(of schema: ConnectSchema) throws(DataError) -> ParquetLayout {

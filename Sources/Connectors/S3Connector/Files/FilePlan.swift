@@ -21,7 +21,8 @@ struct FilePlan {
         }
         partitioner = try DirectoryPartitioner(settings)
         let needsTimes = partitioner.isByTime || settings.rotateInterval > 0
-        times = RecordTimes(source: needsTimes ? source : .wallclock, field: settings.timestampField)
+        times = RecordTimes(
+            source: needsTimes ? source : .wallclock, field: settings.timestampField)
         files = try RecordFiles(settings)
         tags = try Self.tags(settings.tagPairs ?? [])
         rules = Rotation.Rules(

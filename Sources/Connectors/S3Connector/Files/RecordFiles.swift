@@ -85,7 +85,8 @@ struct RecordFiles {
     /// Returns a new object that starts with a piece.
     ///
     /// - Parameter key: returns the object key for a file name extension.
-    mutating func start(_ piece: Piece, key: (String) -> String) throws(DataError) -> PendingObject {
+    mutating func start(_ piece: Piece, key: (String) -> String) throws(DataError) -> PendingObject
+    {
         var format = (piece.part == .key ? keys : piece.part == .headers ? headers : nil) ?? values
         let name = key(piece.part.rawValue + format.fileExtension)
         let (body, header) = try format.start(piece.record, key: name)

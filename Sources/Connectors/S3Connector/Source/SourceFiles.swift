@@ -93,7 +93,8 @@ struct SourceFiles {
         // The sink's files of keys and headers do not hold values.
         let extensions = path.reversed().prefix { !$0.isNumber }.reversed()
         let isOfValues = ![".keys.", ".headers."].contains { String(extensions).hasPrefix($0) }
-        guard isOfFormat, isOfValues, let topicEnd = path.firstRange(of: settings.directoryDelimiter),
+        guard isOfFormat, isOfValues,
+            let topicEnd = path.firstRange(of: settings.directoryDelimiter),
             let nameStart = path.ranges(of: settings.directoryDelimiter).last?.upperBound,
             let parts = pattern.groups(in: String(path[nameStart...])),
             parts.count > 2, let partition = parts[2].flatMap({ Int32($0) })
