@@ -50,7 +50,7 @@ enum IndexMapping {
         }
     }
 
-    /// Returns the value that is indexed in place of null: the default of a number, date or boolean.
+    /// Returns the value that is indexed for null: the default of a number, date or boolean.
     private static func nullValue(_ schema: ConnectSchema) -> JSONValue? {
         switch schema.defaultValue {
         case .boolean(let flag): .boolean(flag)
