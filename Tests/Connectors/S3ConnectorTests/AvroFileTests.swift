@@ -91,6 +91,6 @@ import Testing
         let values = try #require(records.first?.value.struct?.values)
         #expect(records.count == 1 && records.first?.schema?.name == "shop.Order")
         #expect(Array(values.prefix(4)) == Self.values)
-        #expect(values.last?.array?.first?.struct?.values == [.int32(1), .int32(2)])
+        #expect(values.last?.map?[ConnectValue.int32(1)] == .int32(2))
     }
 }
