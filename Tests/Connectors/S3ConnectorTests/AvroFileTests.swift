@@ -84,13 +84,13 @@ import Testing
             + #""connect.type":"map"}}]}"#
         let marker = [UInt8](repeating: 7, count: 16)
         let file =
-            AvroFile.header(schema: schema, deflates: false, marker: marker)
+            AvroFile.header(schema: schema, codec: .null, marker: marker)
             + AvroFile.block(Self.encoded + [2, 2, 4, 0], count: 1, marker: marker)
         var parser = AvroParser()
         let records = try parser.records(in: file, isLast: true)
         let values = try #require(records.first?.value.struct?.values)
         #expect(records.count == 1 && records.first?.schema?.name == "shop.Order")
         #expect(Array(values.prefix(4)) == Self.values)
-        #expect(values.last?.array?.first?.struct?.values == [.int32(1), .int32(2)])
+        #expect(values.last?.map?[ConnectValue.int32(1)] == .int32(2))
     }
 }
