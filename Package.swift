@@ -131,6 +131,9 @@ let swiftTargets: [Target] = [
         ]),
     core("Connectors/AMQPWire", []),
     shell(
+        "Connectors/ChangeCapture",
+        ["ConnectCore", "Crypto", "KafkaConfig", "KafkaText", "Logging"]),
+    shell(
         "Connectors/ConnectorNetwork", ["KafkaTLS", "KafkaText", "NIOCore", "NIOPosix", "NIOSSL"]),
     shell("Connectors/ElasticsearchConnector", ["KafkaRecords", "KafkaText", "MartletConnect"]),
     shell(
@@ -151,8 +154,9 @@ let swiftTargets: [Target] = [
     shell(
         "Connectors/PostgresConnector",
         [
-            "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork", "KafkaConfig", "KafkaSecurity",
-            "KafkaTLS", "KafkaText", "Logging", "MartletConnect", "NIOSSL", "PostgresWire",
+            "ChangeCapture", "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork", "KafkaConfig",
+            "KafkaSecurity", "KafkaTLS", "KafkaText", "Logging", "MartletConnect", "NIOSSL",
+            "PostgresWire",
         ]),
     core("Connectors/PostgresWire", ["Crypto", "KafkaSASL", "KafkaSecurity", "KafkaText"]),
     shell(
@@ -386,6 +390,7 @@ let testTargets: [Target] = [
             "TestSupport",
         ]),
     tests("Connectors/AMQPWire", ["AMQPWire"]),
+    tests("Connectors/ChangeCapture", ["ChangeCapture", "ConnectCore", "KafkaText", "Logging"]),
     tests("Connectors/ConnectorNetwork", ["ConnectorNetwork", "NIOCore"]),
     tests("Connectors/ElasticsearchConnector", ["ElasticsearchConnector", "MartletConnect"]),
     tests("Connectors/HTTPConnector", ["HTTPConnector", "KafkaText", "MartletConnect"]),
@@ -394,9 +399,9 @@ let testTargets: [Target] = [
     tests(
         "Connectors/PostgresConnector",
         [
-            "ConnectCore", "KafkaText", "Logging", "MartletConnect", "PostgresConnector",
-            "PostgresWire",
-        ]),
+            "ChangeCapture", "ConnectCore", "KafkaText", "Logging", "MartletConnect",
+            "PostgresConnector", "PostgresWire", "TestSupport",
+        ], data: ["Golden"]),
     tests("Connectors/PostgresWire", ["KafkaSASL", "KafkaSecurity", "PostgresWire"]),
     tests("Connectors/S3Connector", ["MartletConnect", "Parquet", "S3Connector"]),
     tests("Gateway/ConsoleCore", ["ConsoleCore", "KafkaText", "SchemaLanguages"]),

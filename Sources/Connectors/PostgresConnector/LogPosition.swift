@@ -54,12 +54,13 @@ struct LogPosition: Sendable, Equatable {
     }
 
     var offset: ConnectMap {
-        var entries: [ConnectMap.Entry] = [
-            .init("lsn_proc", number(place)), .init("lsn", number(place)),
-            .init("ts_usec", .int64(time)),
-        ]
-        if let lastCommit { entries.append(.init("lsn_commit", number(lastCommit))) }
-        if let flushLimit { entries.append(.init("lsn_flush_limit", number(flushLimit))) }
+        var entries: [ConnectMap.Entry] = []
+        entries.reserveCapacity(8)
+        entries.append(.init("lsn_proc", place.value))
+        entries.append(.init("lsn", place.value))
+        entries.append(.init("ts_usec", .int64(time)))
+        if let lastCommit { entries.append(.init("lsn_commit", lastCommit.value)) }
+        if let flushLimit { entries.append(.init("lsn_flush_limit", flushLimit.value)) }
         if let tableFilterHash { entries.append(.init("table_filter", .string(tableFilterHash))) }
         if let transaction { entries.append(.init("txId", .int64(Int64(transaction)))) }
         if event > 0 { entries.append(.init("event", .int64(Int64(event)))) }
@@ -70,8 +71,6 @@ struct LogPosition: Sendable, Equatable {
         }
         return ConnectMap(uniqueEntries: entries)
     }
-
-    private func number(_ lsn: LSN) -> ConnectValue { .int64(Int64(bitPattern: lsn.rawValue)) }
 }
 
 /// The transactions whose changes a snapshot has seen. Some of them also appear in the WAL stream.

@@ -1,3 +1,4 @@
+import ChangeCapture
 import ConnectCore
 import ConnectWorkerCore
 import Logging
@@ -15,21 +16,18 @@ final class StoredOffset: Sendable {
 }
 
 /// Streams the changes from a replication slot.
-struct LogReader {
+final class LogReader {
     private let log: PostgresConnection
     /// The connection for catalog queries.
     private let control: PostgresConnection
+    private let settings: PostgresSourceSettings
     private let records: ChangeRecords
-    private let partition: ConnectMap
+    private let messages: MessageRecords
+    private var source: SourceFields
+    private var relations: StreamedRelations
     private let stored: StoredOffset
     private let logger: Logger
-    private var types: PostgresTypes
-    private var formats: [UInt32: TableFormat] = [:]
-    /// Partitions whose changes are produced under the name of a partitioned table.
-    private var routedPartitions: Set<UInt32> = []
     private var snapshot: IncrementalSnapshot?
-    /// The relation id of the signal table, once the stream has announced it.
-    private var signals: UInt32?
     /// Builds the transaction metadata; nil unless `provide.transaction.metadata` is enabled.
     private var events: TransactionEvents?
     /// Messages that arrived together with the response to START_REPLICATION.
@@ -56,48 +54,53 @@ struct LogReader {
     private var nextStatus = ContinuousClock.now
     private var nextHeartbeat: ContinuousClock.Instant?
 
-    private var settings: PostgresSourceSettings { records.settings }
+    /// PostgreSQL's epoch, 2000-01-01, in µs since 1970.
+    private static let epoch: Int64 = 946_684_800_000_000
 
+    /// Starts streaming on the replication connection `log`.
     init(
-        _ log: PostgresConnection, _ control: PostgresConnection, _ records: ChangeRecords,
-        _ types: PostgresTypes, _ publication: Publication, after position: LogPosition,
-        _ stored: StoredOffset, _ logger: Logger
+        _ changes: PostgresChanges, _ log: PostgresConnection, _ control: PostgresConnection,
+        _ publication: Publication, after position: LogPosition
     ) async throws {
+        let settings = changes.settings
         self.log = log
         self.control = control
-        self.records = records
-        self.types = types
-        self.stored = stored
-        self.logger = logger
+        self.settings = settings
         self.publication = publication
-        partition = records.partition
+        records = changes.records
+        stored = changes.stored
+        logger = changes.log
+        messages = MessageRecords(settings.capture)
+        source = SourceFields(records: changes.records, database: settings.database)
+        relations = try await StreamedRelations(settings, control, changes.log)
         self.position = position
         self.position.isSnapshotDone = nil
-        self.position.tableFilterHash = records.settings.tableFilterHash
+        self.position.tableFilterHash = settings.tableFilterHash
         resumePosition = position.isSnapshotDone == nil && position.event > 0 ? position : nil
         // The slot's confirmed position may be further ahead; the server starts at the later of the
         // two.
         let start = position.lastCommit ?? LSN(0)
-        if records.settings.publicationCheckMs > 0 {
-            nextPublicationCheck = .now + .milliseconds(records.settings.publicationCheckMs)
+        if settings.publicationCheckMs > 0 {
+            nextPublicationCheck = .now + .milliseconds(settings.publicationCheckMs)
         }
-        if records.settings.heartbeatMs > 0 { nextHeartbeat = .now }
-        if records.settings.transactions { events = TransactionEvents() }
+        if settings.capture.heartbeatInterval != nil { nextHeartbeat = .now }
+        events = TransactionEvents(settings.capture)
         let version = try await control.query("SHOW server_version_num").first?[0].string
         let messages = Int(version ?? "") ?? 0 >= 140_000 ? ", messages 'true'" : ""
-        let (slot, publication) = (records.settings.slot, records.settings.publication)
+        let (slot, publication) = (settings.slot, settings.publication)
         early = try await log.stream(
             """
             START_REPLICATION SLOT \(slot.asName) LOGICAL \(start) \
             (proto_version '1', publication_names \(publication.asName.asText)\(messages))
             """)
-        snapshot = settings.signalTable.map { table in
-            IncrementalSnapshot(settings, signals: table, after: stored.value, logger)
+        if let table = settings.capture.signalTable {
+            let reader = ChunkReader(settings, signals: table, logger)
+            snapshot = IncrementalSnapshot(records, reader, after: stored.value, logger)
         }
     }
 
     /// Returns the records for the next received messages, which may be none.
-    mutating func next() async throws -> [SourceRecord] {
+    func next() async throws -> [SourceRecord] {
         var found: [SourceRecord] = []
         var isReplyRequested = false
         try snapshot?.checkRun()
@@ -132,14 +135,14 @@ struct LogReader {
         return found
     }
 
-    private mutating func emitHeartbeat(_ found: inout [SourceRecord]) async throws {
-        nextHeartbeat = .now + .milliseconds(settings.heartbeatMs)
-        if let query = settings.heartbeatQuery { try await control.query(query) }
+    private func emitHeartbeat(_ found: inout [SourceRecord]) async throws {
+        nextHeartbeat = settings.capture.heartbeatInterval.map { .now + $0 }
+        if let query = settings.capture.heartbeatQuery { try await control.query(query) }
         send([records.heartbeat()], &found)
     }
 
     /// Appends a change's records, each with the offset from which to resume after it.
-    private mutating func send(_ made: [ConnectRecord], _ found: inout [SourceRecord]) {
+    private func send(_ made: [ConnectRecord], _ found: inout [SourceRecord]) {
         let tables = snapshot?.progress.entries ?? []
         var position = position
         // Give all but the last record of a change the previous change's offset, so that a restart
@@ -150,7 +153,7 @@ struct LogReader {
             let place = position.offset
             found.append(
                 SourceRecord(
-                    record, sourcePartition: partition,
+                    record, sourcePartition: records.partition,
                     sourceOffset: tables.isEmpty
                         ? place : ConnectMap(uniqueEntries: place.entries + tables)))
         }
@@ -159,7 +162,7 @@ struct LogReader {
 
     /// Emits an offset without a record if the WAL position has advanced, so that the slot can
     /// advance while only uncaptured tables change.
-    private mutating func recordProgress(_ found: inout [SourceRecord]) {
+    private func recordProgress(_ found: inout [SourceRecord]) {
         guard !isInTransaction, emittedEnd != end else { return }
         position.place = max(position.place, end)
         send([.offsetOnly], &found)
@@ -167,12 +170,12 @@ struct LogReader {
 
     /// Confirms the stored offset to the slot. The slot never passes that offset, which is how the
     /// next start detects a slot that was recreated or advanced.
-    private mutating func sendStatus(isReply: Bool) {
+    private func sendStatus(isReply: Bool) {
         if let stored = stored.value.flatMap({ LogPosition($0) }) {
             done = max(done, stored.flushLimit ?? LSN(0))
         }
         nextStatus = .now + .seconds(1)
-        let clock = WallClock.microseconds - WallClock.postgresEpoch
+        let clock = WallClock.microseconds - Self.epoch
         log.send(ClientMessage.standbyStatus(received: end, done: done, clock: clock))
         guard isReply, done < end else { return }
         // Send a second status without a flush position. A server that is shutting down then waits
@@ -182,99 +185,131 @@ struct LogReader {
 
     // MARK: Changes
 
-    private mutating func take(
+    private func take(
         _ message: LogicalMessage, at place: LSN, _ found: inout [SourceRecord]
     ) async throws {
         switch message {
         case .begin(let transaction, let time): begin(transaction, time, at: place, &found)
         case .commit(let end): commit(end, &found)
-        case .relation(let relation): try await registerRelation(relation)
+        case .origin(let name, let commit): source.origin = (name, commit)
+        case .relation(let relation): try await relations.register(relation)
         case .insert(let id, let row):
             guard isNew(place) else { return }
-            if id == signals { try await takeSignal(row, isDeleted: false, &found) }
-            guard let format = wanted("c", id) else { return }
-            add(&found, format.table) {
-                [$0.change("c", format, before: nil, after: format.row(row), $1)]
+            if id == relations.signalTable { try await takeSignal(row, isDeleted: false, &found) }
+            guard let relation = relations[id], !settings.capture.skips(.create) else { return }
+            try add(&found, relation.format.table) {
+                records.create(relation.format, try relation.row(row), source: $0)
             }
         case .update(let id, let old, let row):
-            guard isNew(place), let format = wanted("u", id) else { return }
-            let before = old.map { format.row($0.row) }
-            let isWhole = old?.isWhole ?? false
-            let after = format.row(row, old: old?.row)
-            add(&found, format.table) {
-                $0.update(format, old: before, isOldWhole: isWhole, new: after, $1)
+            guard isNew(place), let relation = relations[id] else { return }
+            try add(&found, relation.format.table) {
+                records.update(
+                    relation.format, old: try old.map { try relation.row($0.row) },
+                    new: try relation.row(row, old: old?.row), source: $0)
             }
         case .delete(let id, let old):
             guard isNew(place) else { return }
-            if id == signals { try await takeSignal(old.row, isDeleted: true, &found) }
-            guard let format = wanted("d", id) else { return }
-            let before = format.row(old.row)
-            add(&found, format.table) { $0.delete(format, before, $1) }
+            if id == relations.signalTable {
+                try await takeSignal(old.row, isDeleted: true, &found)
+            }
+            guard let relation = relations[id], !settings.capture.skips(.delete) else { return }
+            try add(&found, relation.format.table) {
+                records.delete(relation.format, try relation.row(old.row), source: $0)
+            }
         case .truncate(let ids):
             guard isNew(place) else { return }
-            for format in try await truncatedTables(ids) {
-                snapshot?.recordTruncation(format.table)
-                guard !settings.skips("t") else { continue }
-                add(&found, format.table) {
-                    [$0.change("t", format, before: nil, after: nil, $1)]
-                }
-            }
+            try await takeTruncation(ids, &found)
         case .message(let isTransactional, let prefix, let content):
             // Non-transactional messages are streamed immediately, whether or not their transaction
             // commits.
             if isTransactional {
                 guard isNew(place) else { return }
             } else {
-                position.place = place
+                (position.place, position.transaction, position.event) = (place, nil, 0)
                 isSent = false
             }
-            guard settings.includes(messagePrefix: prefix) else { return }
-            add(&found, nil) { [$0.message(prefix, content, $1)] }
+            guard !settings.capture.skips(.message), settings.messagePrefixes.passes(prefix) else {
+                return
+            }
+            try add(&found, nil) {
+                [try messages.record(prefix: prefix, content: content, source: $0)]
+            }
         case .other: break
         }
     }
 
-    private mutating func begin(
+    /// Emits the records of all truncated tables as one change, so that a restart omits none.
+    private func takeTruncation(_ ids: [UInt32], _ found: inout [SourceRecord]) async throws {
+        var truncations: [ConnectRecord] = []
+        for format in try await relations.truncatedTables(ids) {
+            snapshot?.recordTruncation(format.table)
+            var made = records.truncate(
+                format, source: source.value(at: position, of: format.table))
+            count(&made, in: format.table)
+            truncations += made
+        }
+        if !isSent { send(truncations, &found) }
+    }
+
+    private func begin(
         _ transaction: UInt32, _ time: Int64, at place: LSN, _ found: inout [SourceRecord]
     ) {
         isInTransaction = true
         position.transaction = transaction
-        position.time = time + WallClock.postgresEpoch
+        position.time = time + Self.epoch
         position.event = 0
         skips = position.visible?.contains(transaction) ?? false
-        snapshot?.note(transaction: transaction)
+        snapshot?.note(transaction: UInt64(transaction))
+        source.origin = nil
         guard events != nil else { return }
         position.place = place
-        events?.begin(transaction)
-        if transaction != resumePosition?.transaction { emitTransactionEvent(isEnd: false, &found) }
+        let id = transactionID
+        guard let record = events?.begin(id: id, time: position.time), !skips,
+            transaction != resumePosition?.transaction
+        else { return }
+        send([record], &found)
     }
 
-    private mutating func commit(_ end: LSN, _ found: inout [SourceRecord]) {
+    /// The transaction's ID joined with the current LSN, as in Debezium's transaction metadata.
+    private var transactionID: String { "\(position.transaction ?? 0):\(position.place.rawValue)" }
+
+    private func commit(_ end: LSN, _ found: inout [SourceRecord]) {
         isInTransaction = false
         position.lastCommit = end
         position.place = end
         self.end = max(self.end, end)
         if let visible = position.visible, end >= visible.end { position.visible = nil }
         resumePosition = nil
-        emitTransactionEvent(isEnd: true, &found)
+        guard let events, !skips else { return }
+        send([events.end(id: transactionID, time: position.time)], &found)
     }
 
     /// Handles an insert into or a delete from the signal table.
-    private mutating func takeSignal(
+    private func takeSignal(
         _ row: RowText, isDeleted: Bool, _ found: inout [SourceRecord]
     ) async throws {
         guard var snapshot, !isSent else { return }
+        guard row.count >= 3, let id = row[0].string else {
+            logger.warning(
+                "ignoring a signal: the signal table must have the columns id, type and data")
+            return
+        }
+        let here = IncrementalSnapshot.Position(offset: position.offset) { [source, position] in
+            source.value(at: position, of: $0, .incremental)
+        }
         if isDeleted {
-            found += try await snapshot.takeDeleted(row, at: position, records)
+            found += try await snapshot.takeDeleted(id: id, at: here)
         } else {
-            found += try await snapshot.take(row, at: position, records, control)
+            found += try await snapshot.take(
+                id: id, type: row[1].string ?? "", data: row[2].string, at: here
+            ) { try await self.settings.coverage(self.control).captured }
         }
         self.snapshot = snapshot
     }
 
     /// Advances the position past a change. Returns false if the snapshot or the previous run
     /// already emitted it, unless it must still be counted for the transaction metadata.
-    private mutating func isNew(_ place: LSN) -> Bool {
+    private func isNew(_ place: LSN) -> Bool {
         position.place = place
         position.event += 1
         if skips { return false }
@@ -287,74 +322,26 @@ struct LogReader {
         return !isSent || events != nil
     }
 
-    /// Emits the transaction's BEGIN or END metadata record.
-    private mutating func emitTransactionEvent(isEnd: Bool, _ found: inout [SourceRecord]) {
-        guard let events, !skips else { return }
-        let topic = settings.topic([settings.prefix, settings.transactionTopic])
-        send([events.record(isEnd: isEnd, at: position, to: topic)], &found)
-    }
-
-    private func wanted(_ operation: String, _ relation: UInt32) -> TableFormat? {
-        settings.skips(operation) ? nil : formats[relation]
-    }
-
     /// Builds the records of a change and emits them, unless the previous run already did.
     ///
-    /// - Parameter table: nil for a message.
-    private mutating func add(
+    /// - Parameters:
+    ///   - table: nil for a message.
+    ///   - build: returns the records, given their `source` field.
+    private func add(
         _ found: inout [SourceRecord], _ table: TableName?,
-        _ make: (ChangeRecords, SourceFields) -> [ConnectRecord]
-    ) {
-        var made = make(records, records.source(position, table))
-        if events != nil, isInTransaction {
-            for index in made.indices {
-                events?.count(&made[index], of: table, at: position.place)
-            }
-        }
+        _ build: (ConnectValue) throws -> [ConnectRecord]
+    ) throws {
+        var made = try build(source.value(at: position, of: table))
+        count(&made, in: table)
         guard !isSent else { return }
         if let table { snapshot?.note(made, of: table) }
         send(made, &found)
     }
 
-    /// Returns the captured tables that a TRUNCATE affects. A partitioned table counts as truncated
-    /// only if all of its partitions were.
-    private func truncatedTables(_ ids: [UInt32]) async throws -> [TableFormat] {
-        var tables: [TableFormat] = []
-        var parents: Set<TableName> = []
-        for id in ids {
-            guard let format = formats[id] else { continue }
-            if routedPartitions.contains(id) {
-                guard parents.insert(format.table).inserted,
-                    Set(try await control.leafPartitions(of: format.table)).isSubset(of: ids)
-                else { continue }
-            }
-            tables.append(format)
-        }
-        return tables
-    }
-
-    private mutating func registerRelation(_ relation: LogicalMessage.Relation) async throws {
-        let name = TableName(schema: relation.schema, name: relation.name)
-        if name == settings.signalTable { signals = relation.id }
-        let ancestors = try await control.ancestors(ofRelation: relation.id)
-        routedPartitions.remove(relation.id)
-        guard let table = settings.destination(of: [name] + ancestors) else {
-            formats[relation.id] = nil
-            return
-        }
-        if table != name { routedPartitions.insert(relation.id) }
-        if !relation.columns.allSatisfy({ types.has($0.type) }) {
-            types = try await PostgresTypes(control)
-        }
-        let known = try await TableColumns(table, control)
-        let marked = relation.columns.filter(\.isKey).map(\.name)
-        let format = try TableFormat(
-            table, settings, types, rows: relation.columns, known: known,
-            ancestors: Array(ancestors.drop { table != name && $0 != table }),
-            primaryKey: known.columns.isEmpty ? marked : known.key)
-        if formats[relation.id]?.envelope != format.envelope {
-            format.warnOfUnmaskedColumns(logger)
-        }
-        formats[relation.id] = format
+    /// Adds the transaction metadata to records, if it is enabled.
+    private func count(_ made: inout [ConnectRecord], in table: TableName?) {
+        guard events != nil, isInTransaction else { return }
+        let (collection, id) = (table?.description ?? MessageRecords.collection, transactionID)
+        for index in made.indices { events?.count(&made[index], in: collection, id: id) }
     }
 }

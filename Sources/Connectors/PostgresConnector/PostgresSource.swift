@@ -1,19 +1,9 @@
+import ChangeCapture
 import ConnectCore
 import ConnectWorkerCore
 import Logging
-public import MartletConnect
+import MartletConnect
 import PostgresWire
-
-/// The connectors for PostgreSQL.
-public enum PostgresConnectors {
-    public static let all = [
-        ConnectorPlugin(source: PostgresSource.self),
-        ConnectorPlugin(source: PollingSource<ConfluentJDBCSource>.self),
-        ConnectorPlugin(source: PollingSource<AivenJDBCSource>.self),
-        ConnectorPlugin(sink: JDBCSink<ConfluentJDBCSink>.self),
-        ConnectorPlugin(sink: JDBCSink<AivenJDBCSink>.self),
-    ]
-}
 
 /// Captures table changes. Uses the class name, configuration keys and record format of Debezium's
 /// PostgreSQL connector.
@@ -21,10 +11,11 @@ struct PostgresSource: SourceConnector {
     typealias Settings = PostgresSourceSettings
 
     static let className = "io.debezium.connector.postgresql.PostgresConnector"
-    static let version = SourceFields.version
+    static let version = SourceBlock.version
 
     private let settings: PostgresSourceSettings
     private let task: TaskContext
+    private let records: ChangeRecords
     private let offset = StoredOffset()
     private let contention = SlotContention()
     private let lateTables = LateTables()
@@ -33,9 +24,12 @@ struct PostgresSource: SourceConnector {
         try requireValidConfig(Self.check(settings))
         self.settings = settings
         self.task = task
+        records = ChangeRecords(settings.capture)
         // In mode `filtered`, update the publication now, so that newly included tables are
         // published before the task reports RUNNING.
-        guard settings.publications == .filtered else { return }
+        guard settings.publications == .filtered, settings.capture.snapshotMode.streams else {
+            return
+        }
         do {
             let control = try await PostgresConnection.open(settings.address())
             lateTables.add(try await Publication(settings, control, task.log).update())
@@ -50,12 +44,23 @@ struct PostgresSource: SourceConnector {
         PostgresSourceSettings.check(settings)
     }
 
+    static func checkConnection(_ settings: Settings) async -> [(key: String, error: String)] {
+        await SourceValidation.errors(settings)
+    }
+
+    func stop() async {
+        guard settings.dropsSlot else { return }
+        do { try await ReplicationSlot.drop(settings) } catch {
+            task.log.error("cannot drop the slot \(settings.slot) (slot.drop.on.stop): \(error)")
+        }
+    }
+
     func batches(after offsets: SourceOffsets) -> PostgresChanges {
-        let records = ChangeRecords(settings: settings)
         let stored = offsets[records.partition]
         offset.set(stored)
         return PostgresChanges(
-            records: records, start: stored.flatMap { LogPosition($0) }, stored: offset,
+            settings: settings, records: records, start: stored.flatMap { LogPosition($0) },
+            stored: offset,
             contention: contention, lateTables: lateTables, log: task.log)
     }
 
@@ -76,6 +81,7 @@ struct PostgresSource: SourceConnector {
 
 /// The records of the initial snapshot, followed by the streamed changes.
 struct PostgresChanges: AsyncSequence {
+    let settings: PostgresSourceSettings
     let records: ChangeRecords
     let start: LogPosition?
     let stored: StoredOffset
@@ -88,7 +94,8 @@ struct PostgresChanges: AsyncSequence {
     struct Iterator: AsyncIteratorProtocol {
         private enum Phase {
             case new
-            case snapshot(SnapshotReader, SlotSession)
+            /// The session is nil if no changes are streamed afterwards.
+            case snapshot(InitialSnapshot<SnapshotReader>, SlotSession?)
             case log(LogReader)
             case done
         }
@@ -107,33 +114,44 @@ struct PostgresChanges: AsyncSequence {
         private mutating func step() async throws -> [SourceRecord]? {
             switch phase {
             case .done: return nil
-            case .log(var reader):
-                let records = try await reader.next()
-                phase = .log(reader)
-                return records
-            case .snapshot(var reader, let session):
-                if let records = try await reader.next() {
-                    phase = .snapshot(reader, session)
+            case .log(let reader): return try await reader.next()
+            case .snapshot(var snapshot, let session):
+                if let records = try await snapshot.next() {
+                    phase = .snapshot(snapshot, session)
                     return records
                 }
-                changes.log.info("the snapshot is complete; streaming changes")
-                if changes.records.settings.snapshots == .initialOnly {
-                    phase = .done
-                    return nil
-                }
-                phase = .log(try await session.follow(after: reader.position))
-                return []
+                changes.log.info("the snapshot is complete")
+                let reader = try await session?.follow(after: snapshot.source.position)
+                phase = reader.map { .log($0) } ?? .done
             case .new:
-                let session = try await SlotSession(changes)
-                if let reader = try await session.snapshot() {
-                    phase = .snapshot(reader, session)
-                } else {
-                    phase = .log(
-                        try await session.follow(
-                            after: changes.start ?? LogPosition(place: LSN(0), time: 0)))
-                }
-                return []
+                let streams = changes.settings.capture.snapshotMode.streams
+                phase = streams ? try await start() : try await startWithoutSlot()
             }
+            return []
+        }
+
+        private func start() async throws -> Phase {
+            let session = try await SlotSession(changes)
+            if let reader = try await session.snapshot() {
+                return .snapshot(InitialSnapshot(reader, changes.records), session)
+            }
+            return .log(
+                try await session.follow(
+                    after: changes.start ?? LogPosition(place: LSN(0), time: 0)))
+        }
+
+        /// Starts a run that only takes a snapshot. A slot would retain WAL that is never read.
+        private func startWithoutSlot() async throws -> Phase {
+            let settings = changes.settings
+            let isComplete = changes.start.map { $0.isSnapshotDone ?? true } ?? false
+            let schedule = settings.capture.snapshotMode.rows
+            guard schedule == .everyStart || (schedule == .once && !isComplete) else {
+                return .done
+            }
+            let control = try await PostgresConnection.open(settings.address())
+            let slot = try await ReplicationSlot.position(settings, control)
+            let reader = try await SnapshotReader(changes, snapshot: nil, slotPosition: slot)
+            return .snapshot(InitialSnapshot(reader, changes.records), nil)
         }
     }
 }

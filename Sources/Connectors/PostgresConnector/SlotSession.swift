@@ -1,3 +1,4 @@
+import ChangeCapture
 import ConnectWorkerCore
 import Logging
 import MartletConnect
@@ -10,7 +11,6 @@ struct SlotSession {
     /// The replication connection. A new slot's exported snapshot stays valid until it starts
     /// streaming.
     private let log: PostgresConnection
-    private let types: PostgresTypes
     private var publication: Publication
     /// The slot's confirmed position when the session started.
     private let confirmed: LSN
@@ -18,13 +18,13 @@ struct SlotSession {
     private let canResume: Bool
     private let snapshotName: String?
 
-    private var settings: PostgresSourceSettings { changes.records.settings }
+    private var settings: PostgresSourceSettings { changes.settings }
 
     /// Creates the publication and the slot if they are missing.
     ///
     /// - Throws: `RunFailure` if streaming would miss changes.
     init(_ changes: PostgresChanges) async throws {
-        let settings = changes.records.settings
+        let settings = changes.settings
         self.changes = changes
         control = try await PostgresConnection.open(settings.address())
         let slot = try await ReplicationSlot.read(settings, control)
@@ -44,14 +44,17 @@ struct SlotSession {
         let lateTables = try await publication.update() + changes.lateTables.take()
         // Fail if non-empty tables were published only now although the table filters are
         // unchanged: their changes should have been captured, and were missed.
-        if canResume, !lateTables.isEmpty, ![.always, .initialOnly].contains(settings.snapshots),
+        if canResume, !lateTables.isEmpty, settings.capture.snapshotMode.rows != .everyStart,
             changes.start?.tableFilterHash == settings.tableFilterHash
         {
             throw publication.failure(addedLate: lateTables)
         }
         try await settings.checkSignalTable(control)
         try await publication.checkAtStart()
-        types = try await PostgresTypes(control)
+        if !settings.replicaIdentities.isEmpty {
+            let captured = try await settings.coverage(control).captured
+            try await settings.replicaIdentities.apply(to: captured, control, changes.log)
+        }
         log = try await PostgresConnection.open(settings.address(), isReplication: true)
         if let slot {
             (confirmed, snapshotName) = (slot.confirmed, nil)
@@ -73,7 +76,7 @@ struct SlotSession {
     private static func canResume(_ changes: PostgresChanges, _ slot: ReplicationSlot?) throws
         -> Bool
     {
-        let settings = changes.records.settings
+        let settings = changes.settings
         guard let start = changes.start, start.isSnapshotDone ?? true else { return false }
         guard let gap = SlotGap(slot, after: start) else { return true }
         let problem = "the slot \(settings.slot) \(gap)"
@@ -85,7 +88,7 @@ struct SlotSession {
             }
             remedy += ", or offset.mismatch.strategy=trust_slot to skip these changes"
         }
-        guard settings.snapshots == .whenNeeded || settings.snapshots == .always else {
+        guard settings.capture.snapshotMode.repairsGaps else {
             throw RunFailure("\(problem). \(remedy)")
         }
         changes.log.warning("\(problem). Taking a new snapshot")
@@ -96,7 +99,7 @@ struct SlotSession {
     private static func canFailOver(
         _ changes: PostgresChanges, _ control: PostgresConnection
     ) async throws -> Bool {
-        guard changes.records.settings.failsOver else { return false }
+        guard changes.settings.failsOver else { return false }
         let version = try await control.query("SHOW server_version_num").first?[0].string
         if let version, let number = Int(version), number >= 170_000 { return true }
         changes.log.warning(
@@ -107,18 +110,15 @@ struct SlotSession {
     /// Returns a reader for the initial snapshot, or nil if no snapshot is needed.
     func snapshot() async throws -> SnapshotReader? {
         let isWanted =
-            switch settings.snapshots {
-            case .initial, .initialOnly, .whenNeeded: !canResume
-            case .always: true
-            case .never, .noData: false
+            switch settings.capture.snapshotMode.rows {
+            case .once: !canResume
+            case .everyStart: true
+            case .never: false
             }
         guard isWanted else { return nil }
         // The snapshot supersedes the stored offset, which must not advance the slot any more.
         changes.stored.set(nil)
-        changes.log.info("taking a snapshot of the database \(settings.database)")
-        return try await SnapshotReader(
-            try await PostgresConnection.open(settings.address()), changes.records, types,
-            snapshot: snapshotName, slotPosition: confirmed, changes.log)
+        return try await SnapshotReader(changes, snapshot: snapshotName, slotPosition: confirmed)
     }
 
     /// Starts streaming the changes after `position`.
@@ -127,9 +127,7 @@ struct SlotSession {
     func follow(after position: LogPosition) async throws -> LogReader {
         var position = position
         position.flushLimit = max(position.processed, confirmed)
-        let reader = try await LogReader(
-            log, control, changes.records, types, publication, after: position, changes.stored,
-            changes.log)
+        let reader = try await LogReader(changes, log, control, publication, after: position)
         guard try await ReplicationSlot.read(settings, control)?.confirmed == confirmed else {
             throw RetriableError(
                 "the replication slot \(settings.slot) advanced before streaming started")

@@ -1,154 +1,127 @@
+import ChangeCapture
 import ConnectCore
 import KafkaText
 import Logging
-import MartletConnect
 import PostgresWire
 
 /// Reads a consistent snapshot of all captured tables.
-struct SnapshotReader {
+struct SnapshotReader: SnapshotSource {
     private let connection: PostgresConnection
-    private let records: ChangeRecords
+    private let settings: PostgresSourceSettings
+    private let sourceFields: SourceFields
     private let types: PostgresTypes
     private let log: Logger
-    private var tables: [TableName]
+    private var tables: ArraySlice<TableName>
+    /// The position from which to stream once the snapshot is complete.
     private(set) var position: LogPosition
-    /// The source offset of every record but the last.
-    private let offset: ConnectMap
-    private let partition: ConnectMap
-    private var format: TableFormat?
-    /// The last row read, held back because its record's `snapshot` field depends on whether
-    /// another row follows.
-    private var held: (format: TableFormat, row: RowText, isFirst: Bool)?
-    private var isFirst = true
-    private var isDone = false
-
-    private var settings: PostgresSourceSettings { records.settings }
+    /// The table that is being read, and the rows of its cursor's current FETCH.
+    private var current: (format: RelationFormat, rows: RowStream)?
 
     /// Begins the snapshot transaction.
     ///
-    /// - Parameter snapshot: the name of the snapshot exported when the slot was created. If nil, a
-    ///   new one is taken, and the transactions visible to it are skipped when streaming.
-    /// - Parameter slotPosition: the slot's confirmed position.
-    init(
-        _ connection: PostgresConnection, _ records: ChangeRecords, _ types: PostgresTypes,
-        snapshot: String?, slotPosition: LSN, _ log: Logger
-    ) async throws {
-        self.log = log
-        self.connection = connection
-        self.records = records
-        self.types = types
+    /// - Parameters:
+    ///   - snapshot: the name of the snapshot exported when the slot was created. If nil, a new one
+    ///     is taken, and the transactions visible to it are skipped when streaming.
+    ///   - slotPosition: the slot's confirmed position; nil if there is no slot.
+    init(_ changes: PostgresChanges, snapshot: String?, slotPosition: LSN?) async throws {
+        settings = changes.settings
+        log = changes.log
+        sourceFields = SourceFields(records: changes.records, database: settings.database)
+        log.info("taking a snapshot of the database \(changes.settings.database)")
+        connection = try await PostgresConnection.open(settings.address())
         try await connection.query("BEGIN ISOLATION LEVEL REPEATABLE READ")
         if let snapshot {
             try await connection.query("SET TRANSACTION SNAPSHOT \(snapshot.asText)")
         }
+        position = try await Self.position(connection)
+        position.flushLimit = slotPosition ?? position.place
+        position.tableFilterHash = settings.tableFilterHash
+        types = try await PostgresTypes(connection)
+        let captured = try await settings.coverage(connection).captured
+        tables = settings.capture.filters.snapshotOrder(of: captured)[...]
+        guard settings.locksTables, !tables.isEmpty else { return }
+        try await connection.query(
+            """
+            SET LOCAL lock_timeout = \(Int32(clamping: settings.capture.snapshotLockTimeoutMs));
+            LOCK TABLE \(tables.map(\.quoted).joined(separator: ", ")) IN ACCESS SHARE MODE
+            """)
+    }
+
+    private static func position(_ connection: PostgresConnection) async throws -> LogPosition {
         let rows = try await connection.query(
             """
-            SELECT txid_current_snapshot(), pg_current_wal_insert_lsn(), txid_current(),
+            SELECT txid_current_snapshot(),
+                CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()
+                    ELSE pg_current_wal_insert_lsn() END,
+                CASE WHEN NOT pg_is_in_recovery() THEN txid_current() END,
                 (extract(epoch FROM now()) * 1000000)::bigint
             """)
         guard let row = rows.first, let end = row[1].string.flatMap({ LSN($0) }) else {
             throw PostgresError.malformed("the current WAL position is missing or invalid")
         }
-        position = LogPosition(
+        var position = LogPosition(
             place: end,
             transaction: row[2].string.flatMap { UInt64($0) }.map {
                 UInt32(truncatingIfNeeded: $0)
             },
             time: row[3].string.flatMap { Int64($0) } ?? 0)
         position.visible = VisibleTransactions(snapshot: row[0].string ?? "", end: end)
-        position.isSnapshotDone = false
-        position.flushLimit = slotPosition
-        position.tableFilterHash = records.settings.tableFilterHash
-        offset = position.offset
-        partition = records.partition
-        tables = try await records.settings.coverage(connection).captured
-            .filter(records.settings.wantsSnapshot)
+        position.isSnapshotDone = true
+        return position
     }
 
-    /// Returns the next records, or nil once all tables have been read.
-    mutating func next() async throws -> [SourceRecord]? {
-        while !isDone {
-            guard let format else {
-                if let next = try await openNextTable() {
-                    format = next
-                    continue
-                }
-                isDone = true
-                try await connection.query("COMMIT")
-                return held.map { [record($0, isLastOfTable: true, isLast: true)] } ?? []
-            }
-            let rows = try await connection.query(
-                "FETCH FORWARD \(settings.snapshotRows) FROM rows")
-            if rows.count < settings.snapshotRows {
-                try await connection.query("CLOSE rows")
-                self.format = nil
-            }
-            let found = take(rows, format)
-            if !found.isEmpty { return found }
+    func source(of table: TableName, _ mark: SnapshotMark) -> ConnectValue {
+        sourceFields.value(at: position, of: table, mark)
+    }
+
+    func offset(isLast: Bool) -> ConnectMap {
+        var position = position
+        position.isSnapshotDone = isLast
+        return position.offset
+    }
+
+    mutating func nextBatch() async throws -> RowBatch? {
+        if current == nil, let table = tables.popFirst() {
+            current = (try await declareCursor(table), fetch())
         }
-        return nil
+        guard let format = current?.format, var stream = current?.rows else {
+            try await connection.query("COMMIT")
+            return nil
+        }
+        let rows = try await stream.next(bytes: RowBatch.maxBytes)
+        if !stream.isFinished {
+            current = (format, stream)
+        } else if stream.count == settings.capture.snapshotFetchRows {
+            current = (format, fetch())
+        } else {
+            try await connection.query("CLOSE rows")
+            current = nil
+        }
+        return RowBatch(format.format, try rows.map { try format.row($0) })
     }
 
-    private mutating func openNextTable() async throws -> TableFormat? {
-        guard !tables.isEmpty else { return nil }
-        let table = tables.removeFirst()
+    private func fetch() -> RowStream {
+        RowStream("FETCH FORWARD \(settings.capture.snapshotFetchRows) FROM rows", connection)
+    }
+
+    private func declareCursor(_ table: TableName) async throws -> RelationFormat {
         let known = try await TableColumns(table, connection)
-        let ancestors = try await connection.ancestors(of: table)
-        let format = try TableFormat(selecting: table, known, ancestors: ancestors, settings, types)
-        format.warnOfUnmaskedColumns(log)
-        let (rows, available) = try await source(of: table, known)
-        // Select NULL in place of excluded columns, so that the user needs no privilege on them.
-        let list = known.columns.enumerated().map { place, column in
-            format.usesColumn(at: place) && available.contains(column.name)
-                ? column.name.asName : "NULL"
+        let format = try await RelationFormat.selecting(
+            table, known, connection, settings, types, log)
+        format.format.warnOfUnmaskedColumns()
+        var list = format.selectList(known)
+        let rows: String
+        if let statement = settings.capture.filters.snapshotStatement(for: table) {
+            // The line break keeps a trailing SQL comment from hiding the closing parenthesis.
+            rows = "(\(statement)\n) AS selected"
+            let result = try await connection.select("SELECT * FROM \(rows) LIMIT 0")
+            let available = UTF8Set(result.columns.map(\.name.asName))
+            list = list.map { available.contains($0) ? $0 : "NULL" }
+        } else {
+            rows = try await table.fromClause(connection)
         }
         try await connection.query(
             "DECLARE rows NO SCROLL CURSOR FOR SELECT \(list.joined(separator: ", ")) FROM \(rows)")
         return format
-    }
-
-    /// Returns the FROM clause for a table, which may be an override, and the columns that it has.
-    private func source(
-        of table: TableName, _ known: TableColumns
-    ) async throws -> (rows: String, columns: UTF8Set) {
-        guard let statement = settings.snapshotStatement(for: table) else {
-            return (try await table.fromClause(connection), UTF8Set(known.columns.map(\.name)))
-        }
-        // The line break keeps a trailing SQL comment from hiding the closing parenthesis.
-        let rows = "(\(statement)\n) AS selected"
-        let columns = try await connection.select("SELECT * FROM \(rows) LIMIT 0").columns
-        return (rows, UTF8Set(columns.map(\.name)))
-    }
-
-    private mutating func take(_ rows: [RowText], _ format: TableFormat) -> [SourceRecord] {
-        var found: [SourceRecord] = []
-        found.reserveCapacity(rows.count)
-        for row in rows {
-            let isSameTable = held?.format.table == format.table
-            if let held { found.append(record(held, isLastOfTable: !isSameTable, isLast: false)) }
-            held = (format, row, !isSameTable)
-        }
-        return found
-    }
-
-    private mutating func record(
-        _ held: (format: TableFormat, row: RowText, isFirst: Bool), isLastOfTable: Bool,
-        isLast: Bool
-    ) -> SourceRecord {
-        let mark =
-            isLast
-            ? "last"
-            : isFirst
-                ? "first"
-                : isLastOfTable
-                    ? "last_in_data_collection"
-                    : held.isFirst ? "first_in_data_collection" : "true"
-        isFirst = false
-        if isLast { position.isSnapshotDone = true }
-        let source = records.source(position, held.format.table, snapshot: mark)
-        return SourceRecord(
-            records.change(
-                "r", held.format, before: nil, after: held.format.row(held.row), source),
-            sourcePartition: partition, sourceOffset: isLast ? position.offset : offset)
     }
 }

@@ -1,67 +1,98 @@
+import ChangeCapture
 import ConnectCore
 import PostgresWire
 
-/// The origin of a change: the `source` field of its record.
-struct SourceFields {
-    /// The Debezium version whose records are reproduced, field by field.
-    static let version = "3.6.3.Final"
-
-    let connector: String
-    let database: String
-    /// `true`, `last` and so on for the initial snapshot, `false` for streamed changes, and
-    /// `incremental` for an incremental snapshot.
-    var snapshot = "false"
-    /// The LSN at which the last committed transaction ends.
-    var lastCommit: LSN?
-    var place: LSN
-    var transaction: UInt32?
-    /// The commit time, in µs since 1970.
-    var time: Int64
-    var table: TableName?
-
-    static let schema: ConnectSchema = {
-        var snapshot = SchemaBuilder(SchemaType.string)
-        snapshot.name = "io.debezium.data.Enum"
-        snapshot.version = 1
-        snapshot.isOptional = true
-        snapshot.parameters = [
-            .init(
-                "allowed",
-                "true,first,first_in_data_collection,last_in_data_collection,last,false,incremental"
-            )
-        ]
-        snapshot.defaultValue = .string("false")
-        return .struct(
-            name: "io.debezium.connector.postgresql.Source", version: 1,
+extension CaptureDialect {
+    /// The dialect of Debezium's connector for PostgreSQL.
+    static let postgres = CaptureDialect(
+        name: "postgresql", namespace: .schema,
+        source: SourceBlock.schema(
+            name: "io.debezium.connector.postgresql.Source",
             [
-                "version": .string, "connector": .string, "name": .string, "ts_ms": .int64,
-                "snapshot": (try? snapshot.build()) ?? .optionalString, "db": .string,
-                "sequence": .optionalString, "ts_us": .optionalInt64, "ts_ns": .optionalInt64,
-                "schema": .string, "table": .string, "txId": .optionalInt64,
-                "lsn": .optionalInt64, "xmin": .optionalInt64, "origin": .optionalString,
-                "origin_lsn": .optionalInt64,
+                "schema": .string, "table": .string, "txId": .optionalInt64, "lsn": .optionalInt64,
+                "xmin": .optionalInt64, "origin": .optionalString, "origin_lsn": .optionalInt64,
+            ]),
+        snapshotModes: [
+            "initial", "always", "never", "initial_only", "no_data", "when_needed",
+            "configuration_based",
+        ])
+}
+
+/// Builds the `source` field of records.
+struct SourceFields {
+    let records: ChangeRecords
+    let database: String
+    /// The replication origin of the current transaction, and its commit LSN there.
+    var origin: (name: String, lsn: LSN)?
+
+    /// Returns the field for a change at a position.
+    ///
+    /// - Parameter table: nil for a logical decoding message.
+    func value(at position: LogPosition, of table: TableName?, _ mark: SnapshotMark = .streamed)
+        -> ConnectValue
+    {
+        let commit = position.lastCommit.map { "\"\($0.rawValue)\"" } ?? "null"
+        // Rows of an incremental snapshot belong to no transaction, and have no LSN of their own.
+        let isLogged = mark != .incremental
+        let transaction = isLogged ? position.transaction : nil
+        return SourceBlock.value(
+            records, time: isLogged ? position.time : WallClock.microseconds, snapshot: mark,
+            database: database, sequence: "[\(commit),\"\(position.place.rawValue)\"]",
+            [
+                .string(table?.schema ?? ""), .string(table?.name ?? ""),
+                transaction.map { .int64(Int64($0)) } ?? .null,
+                isLogged ? position.place.value : .null, .null,
+                origin.map { .string($0.name) } ?? .null, origin?.lsn.value ?? .null,
             ])
-    }()
-
-    /// The schema of a change's position in its transaction.
-    static let transaction: ConnectSchema = .struct(
-        name: "event.block", version: 1, isOptional: true,
-        ["id": .string, "total_order": .int64, "data_collection_order": .int64])
-
-    var value: ConnectValue {
-        // Rows of an incremental snapshot have no LSN of their own.
-        let place = snapshot == "incremental" ? nil : Int64(bitPattern: place.rawValue)
-        let commit = lastCommit.map { "\"\($0.rawValue)\"" } ?? "null"
-        return .struct(
-            ConnectStruct(
-                Self.schema,
-                [
-                    .string(Self.version), .string("postgresql"), .string(connector),
-                    .int64(time / 1000), .string(snapshot), .string(database),
-                    .string("[\(commit),\"\(self.place.rawValue)\"]"), .int64(time),
-                    .int64(time &* 1000), .string(table?.schema ?? ""), .string(table?.name ?? ""),
-                    transaction.map { .int64(Int64($0)) } ?? .null,
-                    place.map { .int64($0) } ?? .null, .null, .null, .null,
-                ]))
     }
+}
+
+/// Builds the records of messages that were written with `pg_logical_emit_message`.
+struct MessageRecords {
+    /// The data collection name under which Debezium counts messages in a transaction.
+    static let collection = "LOGICAL_DECODING_MESSAGE"
+
+    private static let keySchema = ConnectSchema.struct(
+        name: "io.debezium.connector.postgresql.MessageKey", version: 1,
+        ["prefix": .optionalString])
+    private let contentSchema: ConnectSchema
+    private let valueSchema: ConnectSchema
+    private let content: FieldType<[UInt8]>
+    private let topic: String
+
+    init(_ settings: CaptureSettings) {
+        content = settings.modes.bytes
+        topic = RecordNames.legal(settings.names.prefix + ".message")
+        contentSchema = .struct(
+            name: "io.debezium.connector.postgresql.Message", version: 1,
+            [
+                "prefix": .optionalString,
+                "content": content.schema.type == .bytes ? .optionalBytes : .optionalString,
+            ])
+        valueSchema = .struct(
+            name: "io.debezium.connector.postgresql.MessageValue", version: 1,
+            [
+                "op": .string, "ts_ms": .optionalInt64, "source": settings.dialect.source,
+                "transaction": TransactionEvents.blockSchema, "message": contentSchema,
+            ])
+    }
+
+    /// Returns the record of a message.
+    func record(prefix: String, content bytes: [UInt8], source: ConnectValue) throws(DataError)
+        -> ConnectRecord
+    {
+        let message = ConnectStruct(contentSchema, [.string(prefix), try content.convert(bytes)])
+        let value = ConnectStruct(
+            valueSchema,
+            ["m", .int64(WallClock.microseconds / 1000), source, .null, .struct(message)])
+        return ConnectRecord(
+            topic: topic,
+            key: .init(Self.keySchema, .struct(ConnectStruct(Self.keySchema, [.string(prefix)]))),
+            value: .init(valueSchema, .struct(value)))
+    }
+}
+
+extension LSN {
+    /// The position as it appears in records and offsets.
+    var value: ConnectValue { .int64(Int64(bitPattern: rawValue)) }
 }

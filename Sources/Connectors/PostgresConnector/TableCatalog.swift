@@ -1,31 +1,14 @@
+import ChangeCapture
 import KafkaText
 import PostgresWire
 
-/// A table by its schema and name, which compare by their bytes.
-struct TableName: Hashable, Comparable, Sendable, CustomStringConvertible {
-    let schema: String
-    let name: String
+/// The table name of change data capture, which the JDBC connectors use too.
+typealias TableName = ChangeCapture.TableName
 
-    /// The name as written in configs.
-    var description: String { schema.isEmpty ? name : "\(schema).\(name)" }
+extension TableName {
     /// The name quoted for SQL. Without a schema, it is resolved through `search_path`.
     var quoted: String { schema.isEmpty ? name.asName : schema.asName + "." + name.asName }
 
-    static func == (a: TableName, b: TableName) -> Bool {
-        a.name.hasSameBytes(as: b.name) && a.schema.hasSameBytes(as: b.schema)
-    }
-
-    static func < (a: TableName, b: TableName) -> Bool {
-        (UTF8Key(a.schema), UTF8Key(a.name)) < (UTF8Key(b.schema), UTF8Key(b.name))
-    }
-
-    func hash(into hasher: inout Hasher) {
-        hasher.combine(UTF8Key(schema))
-        hasher.combine(UTF8Key(name))
-    }
-}
-
-extension TableName {
     /// Reads the schema and the name from two adjacent columns of a catalog query.
     init(_ row: RowText, at index: Int = 0) {
         self.init(schema: row[index].string ?? "", name: row[index + 1].string ?? "")
@@ -53,7 +36,7 @@ struct TableColumns: Sendable {
             """
             SELECT a.attname, a.atttypid, a.atttypmod, a.attnotnull,
                 pg_get_expr(d.adbin, d.adrelid),
-                array_position(i.indkey::int2[], a.attnum)
+                array_position((i.indkey::int2[])[0:i.indnkeyatts - 1], a.attnum) - 1
             FROM pg_attribute a
             LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
             LEFT JOIN pg_index i ON i.indrelid = a.attrelid AND i.indisprimary
@@ -79,6 +62,24 @@ extension TableColumns {
     var key: [String] {
         columns.filter { $0.keyIndex != nil }
             .sorted { ($0.keyIndex ?? 0) < ($1.keyIndex ?? 0) }.map(\.name)
+    }
+
+    /// Returns the columns of record keys. As in Debezium, a table without a primary key uses the
+    /// first of its unique indexes, by name, that has no expression.
+    func recordKey(of table: TableName, _ connection: PostgresConnection) async throws -> [String] {
+        guard key.isEmpty else { return key }
+        return try await connection.query(
+            """
+            SELECT a.attname FROM (
+                SELECT i.indrelid, (i.indkey::int2[])[0:i.indnkeyatts - 1] AS numbers
+                FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid
+                WHERE i.indrelid = to_regclass(\(table.quoted.asText))
+                    AND i.indisunique AND i.indexprs IS NULL
+                ORDER BY NOT i.indisclustered, c.relname LIMIT 1) chosen
+            JOIN pg_attribute a ON a.attrelid = chosen.indrelid AND a.attnum = ANY (chosen.numbers)
+            ORDER BY array_position(chosen.numbers, a.attnum)
+            """
+        ).compactMap { $0[0].string }
     }
 }
 

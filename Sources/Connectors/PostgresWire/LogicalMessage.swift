@@ -60,7 +60,9 @@ public enum LogicalMessage: Sendable {
     case delete(relation: UInt32, OldRow)
     case truncate(relations: [UInt32])
     case message(isTransactional: Bool, prefix: String, content: [UInt8])
-    /// Type and origin messages, which the connector does not need.
+    /// Follows `begin` if the transaction was replicated from another server.
+    case origin(name: String, commit: LSN)
+    /// Type messages, which the connector does not need.
     case other
 
     /// The previous state of a row: all columns, or only those of the key.
@@ -88,6 +90,8 @@ public enum LogicalMessage: Sendable {
         public let id: UInt32
         public let schema: String
         public let name: String
+        /// Whether the table has `REPLICA IDENTITY FULL`, which marks every column as a key column.
+        public let hasFullIdentity: Bool
         public let columns: [Column]
     }
 
@@ -134,6 +138,9 @@ public enum LogicalMessage: Sendable {
             self = .message(
                 isTransactional: flags & 1 != 0, prefix: prefix,
                 content: Array(reader.bytes[try reader.range(Int(length))]))
+        case UInt8(ascii: "O"):
+            let commit = LSN(try reader.integer())
+            self = .origin(name: try reader.text(), commit: commit)
         default: self = .other
         }
     }
@@ -145,7 +152,7 @@ extension LogicalMessage.Relation {
         let schema = try reader.text()
         self.schema = schema.isEmpty ? "pg_catalog" : schema
         name = try reader.text()
-        _ = try reader.range(1)
+        hasFullIdentity = try reader.integer(UInt8.self) == UInt8(ascii: "f")
         var columns: [Column] = []
         for _ in 0..<max(0, try reader.integer(Int16.self)) {
             let flags = try reader.integer(UInt8.self)

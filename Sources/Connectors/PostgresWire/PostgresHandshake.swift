@@ -1,5 +1,7 @@
+import Crypto
 public import KafkaSASL
 import KafkaSecurity
+import KafkaText
 
 /// The startup and authentication state machine. It takes the server's messages and returns the
 /// responses to send.
@@ -56,8 +58,8 @@ public struct PostgresHandshake: Sendable {
             return .send(ClientMessage.password(bytes))
         case 5:
             let salt = reader.rest()
-            let inner = MessageDigest.md5.hexDigits(of: Array((try known().text + user).utf8))
-            var bytes = Array("md5".utf8) + MessageDigest.md5.hexDigits(of: inner + salt)
+            let inner = md5Digits(of: Array((try known().text + user).utf8))
+            var bytes = Array("md5".utf8) + md5Digits(of: inner + salt)
             bytes.append(0)
             return .send(ClientMessage.password(bytes))
         case 10:
@@ -109,4 +111,8 @@ public struct PostgresHandshake: Sendable {
             return ClientMessage.saslInitial(mechanism, try client.begin())
         } catch { throw .login("\(error)") }
     }
+}
+
+private func md5Digits(of bytes: [UInt8]) -> [UInt8] {
+    Array(Hex.encode(Array(Insecure.MD5.hash(data: bytes))).utf8)
 }

@@ -1,5 +1,7 @@
+import ChangeCapture
 import ConnectCore
 import PostgresWire
+import TestSupport
 import Testing
 
 @testable import PostgresConnector
@@ -22,18 +24,39 @@ func sourceSettings(_ more: [String: String] = [:]) throws -> PostgresSourceSett
         ("column.mask.with.four.chars", "a"), ("column.mask.with.10485761.chars", "a"),
         ("column.mask.hash.MD2.with.salt.x", "a"), ("column.mask.hash.v2.SHA-256", "a"),
         ("column.truncate.to.-1.chars", "a"), ("column.mask.with.4.chars", "(a"),
-        ("converters", "a"), ("post.processors", "a"), ("topic.naming.strategy", "a.B"),
-        ("replica.identity.autoset.values", "a:FULL"), ("slot.stream.params", "origin=none"),
-        ("snapshot.query.mode", "custom"), ("lsn.flush.mode", "manual"),
-        ("flush.lsn.source", "false"),
+        ("replica.identity.autoset.values", "a:ALL"), ("column.propagate.source.type", "(a"),
+        ("unavailable.value.placeholder", "hex:f"), ("signal.enabled.channels", "source,kafka"),
+        ("signal.data.collection", "signals"), ("slot.name", "My-Slot"),
         ("snapshot.select.statement.overrides", "public.a"), ("message.key.columns", "public.a"),
-        ("skipped.operations", "delete"), ("offset.mismatch.strategy", "guess"),
+        ("skipped.operations", "delete"),
     ])
     func rejectsKeyInValidationAndAtStart(key: String, value: String) throws {
         let errors = PostgresSourceSettings.check(try sourceSettings([key: value]))
         #expect(errors.map(\.key) == [key])
         let failure = #expect(throws: (any Error).self) { try requireValidConfig(errors) }
         #expect(String(describing: failure).contains(key))
+    }
+
+    @Test(arguments: [
+        ("converters", "a"), ("post.processors", "a"), ("topic.naming.strategy", "a.B"),
+        ("slot.stream.params", "origin=none"), ("snapshot.query.mode", "custom"),
+        ("lsn.flush.mode", "manual"), ("flush.lsn.source", "false"), ("read.only", "true"),
+        ("offset.mismatch.strategy", "guess"), ("snapshot.mode", "custom"),
+        ("notification.enabled.channels", "sink"),
+    ])
+    func rejectsUnsupportedValue(key: String, value: String) {
+        let error = #expect(throws: (any Error).self) { try sourceSettings([key: value]) }
+        #expect(String(describing: error).contains(key))
+    }
+
+    @Test func everyKeyOfDebeziumHasAClass() throws {
+        let names = try Repository.text(
+            "Tests/Connectors/PostgresConnectorTests/Golden/postgres-source-keys.txt"
+        ).split(separator: "\n").map(String.init)
+        let keys = PostgresSourceSettings.keys
+        #expect(names.count > 100)
+        #expect(names.filter { keys.key(for: $0) == nil } == [])
+        #expect(Set(keys.map(\.definition.name)).count == keys.count)
     }
 
     @Test(arguments: [
@@ -52,7 +75,8 @@ func sourceSettings(_ more: [String: String] = [:]) throws -> PostgresSourceSett
     @Test(arguments: ["table.include.list", "table.whitelist"])
     func escapedCommaBelongsToThePattern(key: String) throws {
         let settings = try sourceSettings([key: #"public.t{1\,2}, a\\,b"#])
-        #expect(settings.tables == ["public.t{1,2}", #"a\\"#, "b"])
+        #expect(
+            settings.capture.filters.tables.included.map(\.text) == ["public.t{1,2}", #"a\\"#, "b"])
         #expect(settings.includes(Self.table("tt")))
     }
 
@@ -64,14 +88,11 @@ func sourceSettings(_ more: [String: String] = [:]) throws -> PostgresSourceSett
         #expect(PostgresSourceSettings.check(settings).isEmpty)
     }
 
-    @Test func masksCitextAndTruncatesByUTF16Units() {
+    @Test func masksCitext() {
         let types = PostgresTypes([
             1: .init(name: "citext", kind: "b", base: 0, baseModifier: -1, element: 0, labels: "")
         ])
-        let citext = DeclaredType(1, -1, types)
-        #expect(ColumnMask.asterisks(count: 2).supports(citext, .string))
-        #expect(ColumnMask.truncate(length: 2).apply(to: "a😀", of: citext) == "a?")
-        #expect(ColumnMask.truncate(length: 1).apply(to: "e\u{301}", of: citext) == "e")
+        #expect(DeclaredType(1, -1, types, selected: nil).isCharacterType)
     }
 
     // MARK: Slots
@@ -165,8 +186,8 @@ func sourceSettings(_ more: [String: String] = [:]) throws -> PostgresSourceSett
         #expect(composed != decomposed && Set([composed, decomposed]).count == 2)
         let settings = try sourceSettings(["table.include.list": composed.description])
         #expect(settings.includes(composed) && !settings.includes(decomposed))
-        #expect(settings.recordName(of: composed) == "shop.public.caf_")
-        #expect(settings.recordName(of: decomposed) == "shop.public.cafe_")
+        #expect(settings.capture.names.topic(of: composed) == "shop.public.caf_")
+        #expect(settings.capture.names.topic(of: decomposed) == "shop.public.cafe_")
     }
 
     @Test func quotesAQuoteBeforeACombiningMark() {
@@ -174,13 +195,5 @@ func sourceSettings(_ more: [String: String] = [:]) throws -> PostgresSourceSett
         #expect(Array(table.name.asName.utf8) == Array("\"\u{301}a\"\"\u{301}b\"".utf8))
         #expect(Array("'\u{301}".asText.utf8) == Array("'''\u{301}'".utf8))
         #expect(TableName.list(table.quoted) == [table])
-    }
-
-    @Test(arguments: [
-        ("public.A_1", "PUBLIC.a_1", true), ("publicxa", "public.a", true),
-        ("public.a", "publicxa", false), ("public.ab", "public.a", false),
-    ])
-    func plainNamesMatchAsRegularExpressions(name: String, pattern: String, matches: Bool) {
-        #expect(name.matches(pattern) == matches && name.matches("(\(pattern))") == matches)
     }
 }

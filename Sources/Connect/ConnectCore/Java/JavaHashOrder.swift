@@ -3,12 +3,12 @@
 /// Kafka Connect reads JSON objects into such maps, and some transforms create them. Their order
 /// affects the serialized bytes, and a key's bytes determine partitioning and compaction. A
 /// connector migrated from a Java worker must therefore produce the same order.
-struct JavaHashOrder {
+package struct JavaHashOrder: Sendable {
     /// The number of buckets, a power of two.
     private let buckets: Int
 
     /// The order of a map created with the default capacity.
-    static let filled = JavaHashOrder(buckets: 16)
+    package static let filled = JavaHashOrder(buckets: 16)
 
     /// Returns the order of a map created with an initial capacity of `count`.
     static func sized(_ count: Int) -> JavaHashOrder {
@@ -30,7 +30,7 @@ struct JavaHashOrder {
     }
 
     /// Reorders entries with unique keys from insertion order to the map's iteration order.
-    func callAsFunction(_ entries: [ConnectMap.Entry]) -> ConnectMap {
+    package func callAsFunction(_ entries: [ConnectMap.Entry]) -> ConnectMap {
         guard entries.count > 1 else { return ConnectMap(uniqueEntries: entries) }
         var buckets = buckets
         while entries.count > buckets * 3 / 4 { buckets *= 2 }

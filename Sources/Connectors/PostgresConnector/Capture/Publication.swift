@@ -1,3 +1,4 @@
+import ChangeCapture
 import ConnectWorkerCore
 import Logging
 import PostgresWire
@@ -23,8 +24,9 @@ struct Publication {
         let missingOperations: [String]
     }
 
-    private static let operations = ["insert": "c", "update": "u", "delete": "d", "truncate": "t"]
-        .sorted { $0.key < $1.key }
+    private static let operations: [(key: String, value: ChangeOperation)] = [
+        ("delete", .delete), ("insert", .create), ("truncate", .truncate), ("update", .update),
+    ]
 
     /// - Parameter control: a connection outside any transaction.
     init(_ settings: PostgresSourceSettings, _ control: PostgresConnection, _ log: Logger) {
@@ -51,7 +53,7 @@ struct Publication {
                     + "postgresql.conf and restart it")
         }
         guard let properties = try await properties() else {
-            try await create()
+            try await control.query(try await creationStatement())
             return []
         }
         guard settings.publications == .filtered, !properties.isForAllTables else { return [] }
@@ -71,7 +73,13 @@ struct Publication {
         return late
     }
 
-    private func create() async throws {
+    /// Returns whether the publication exists.
+    func exists() async throws -> Bool { try await properties() != nil }
+
+    /// Returns the statement that creates the publication.
+    ///
+    /// - Throws: `RunFailure` if the config does not allow that, or selects no table.
+    func creationStatement() async throws -> String {
         let tables: String
         switch settings.publications {
         case .disabled:
@@ -90,7 +98,7 @@ struct Publication {
             tables = " FOR TABLE \(Self.list(captured))"
         }
         let options = settings.publishesViaRoot ? " WITH (publish_via_partition_root = true)" : ""
-        try await control.query("CREATE PUBLICATION \(name.asName)\(tables)\(options)")
+        return "CREATE PUBLICATION \(name.asName)\(tables)\(options)"
     }
 
     /// Checks, before streaming starts, that the publication sends every captured change.
@@ -197,7 +205,8 @@ struct Publication {
     /// Whether every captured table must be published. Without an include list, a user-maintained
     /// publication selects the tables instead.
     private var requiresAllTables: Bool {
-        settings.publications == .filtered || !settings.tables.isEmpty || !settings.schemas.isEmpty
+        settings.publications == .filtered || !settings.capture.filters.tables.included.isEmpty
+            || !settings.capture.filters.namespaces.included.isEmpty
     }
 
     private func checkedState() async throws -> (Properties, PublicationCoverage) {
@@ -242,7 +251,7 @@ struct Publication {
             """)
         guard let row = rows.first else { return nil }
         let missing = Self.operations.enumerated()
-            .filter { !row.isTrue(3 + $0.offset) && !settings.skips($0.element.value) }
+            .filter { !row.isTrue(3 + $0.offset) && !settings.capture.skips($0.element.value) }
         return Properties(
             isForAllTables: row.isTrue(0), isViaRoot: row.isTrue(1), isExclusive: row.isTrue(2),
             missingOperations: missing.map(\.element.key))
@@ -291,7 +300,13 @@ struct Publication {
 
 extension PostgresSourceSettings {
     /// Reads the user tables of the database, and their relation to the publication.
-    func coverage(_ connection: PostgresConnection) async throws -> PublicationCoverage {
+    ///
+    /// - Parameter assumingPublished: whether to treat every table as published, as is always done
+    ///   if the connector does not stream.
+    func coverage(
+        _ connection: PostgresConnection, assumingPublished: Bool = false
+    ) async throws -> PublicationCoverage {
+        let isAssumed = assumingPublished || !capture.snapshotMode.streams
         let rows = try await connection.query(
             """
             SELECT n.nspname, c.relname, pn.nspname, p.relname, c.relkind = 'p',
@@ -311,7 +326,8 @@ extension PostgresSourceSettings {
         let tables = rows.map { row in
             PublicationCoverage.Table(
                 name: TableName(row), parent: row[2] == .null ? nil : TableName(row, at: 2),
-                isPartitioned: row.isTrue(4), isLogged: row.isTrue(5), isPublished: row.isTrue(6),
+                isPartitioned: row.isTrue(4), isLogged: row.isTrue(5),
+                isPublished: isAssumed ? row.isTrue(5) : row.isTrue(6),
                 isListed: row[7] != .null, id: row[8].string, entryID: row[7].string)
         }
         return PublicationCoverage(tables, self)

@@ -1,3 +1,5 @@
+import ChangeCapture
+
 /// Compares the tables that the config captures with those that a publication sends.
 struct PublicationCoverage {
     /// A user table, with its relation to the publication.
@@ -93,7 +95,7 @@ struct PublicationCoverage {
     /// Tables that the publication names although they are not captured.
     var surplus: [TableName] {
         tables.filter(\.isListed).map(\.name)
-            .filter { !settings.includes($0) && $0 != settings.signalTable }
+            .filter { !settings.includes($0) && $0 != settings.capture.signalTable }
     }
 
     /// Returns the tables that a filtered publication needs once `removed` are dropped from it.
@@ -117,7 +119,7 @@ struct PublicationCoverage {
         var destinations: Set<TableName> = []
         for table in tables where table.parent != nil {
             let ancestors = lineage(table).dropFirst().map(\.name)
-            if settings.excludes(table.name) { aboveExcluded.formUnion(ancestors) }
+            if settings.capture.filters.excludes(table.name) { aboveExcluded.formUnion(ancestors) }
             guard table.isPublished else { continue }
             above.formUnion(ancestors)
             if let destination = destination(table) { destinations.insert(destination) }

@@ -45,6 +45,34 @@ struct ReplicationSlot {
             confirmed: lsn(4) ?? LSN(0), restart: lsn(5) ?? LSN(0), walEnd: lsn(6),
             isActive: row.isTrue(3))
     }
+
+    /// Returns the confirmed position of the connector's slot; nil if this database has none.
+    static func position(
+        _ settings: PostgresSourceSettings, _ control: PostgresConnection
+    ) async throws -> LSN? {
+        try await control.query("SELECT confirmed_flush_lsn \(selection(settings))")
+            .first?[0].string.flatMap { LSN($0) }
+    }
+
+    /// Drops the connector's slot, if it exists, once the server has noticed that it is released.
+    static func drop(_ settings: PostgresSourceSettings) async throws {
+        let control = try await PostgresConnection.open(settings.address())
+        let deadline = ContinuousClock.now + .seconds(10)
+        while true {
+            do {
+                try await control.query(
+                    "SELECT pg_drop_replication_slot(slot_name) \(selection(settings))")
+                return
+            } catch let error as PostgresError where error.code == "55006" && .now < deadline {
+                try await Task.sleep(for: .milliseconds(50))
+            }
+        }
+    }
+
+    private static func selection(_ settings: PostgresSourceSettings) -> String {
+        "FROM pg_replication_slots WHERE slot_name = \(settings.slot.asText) "
+            + "AND database = current_database()"
+    }
 }
 
 /// The reason why a slot cannot supply all changes after the stored offset.

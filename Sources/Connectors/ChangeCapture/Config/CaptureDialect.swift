@@ -1,0 +1,32 @@
+import ConnectCore
+
+/// The properties in which Debezium's connectors for different databases differ.
+package struct CaptureDialect: Sendable {
+    /// The first part of a table's qualified name. Raw values are the prefixes of the filter keys.
+    package enum Namespace: String, Sendable { case schema, database }
+
+    /// The connector's name in the `source` field and in headers, such as `postgresql`.
+    package let name: String
+    package let namespace: Namespace
+    /// The schema of the `source` field. See `SourceBlock`.
+    package let source: ConnectSchema
+    /// The values of `snapshot.mode`.
+    package let snapshotModes: [String]
+    /// The defaults that differ from those in `CaptureSettings.keys`, by key.
+    package let defaults: [String: String]
+    /// Whether `skipped.operations` applies to log events instead of records. The two differ for an
+    /// update of the key, whose records are a delete and a create.
+    package let skipsLogEvents: Bool
+
+    package init(
+        name: String, namespace: Namespace, source: ConnectSchema, snapshotModes: [String],
+        defaults: [String: String] = [:], skipsLogEvents: Bool = false
+    ) {
+        self.name = name
+        self.namespace = namespace
+        self.source = source
+        self.snapshotModes = snapshotModes
+        self.defaults = defaults
+        self.skipsLogEvents = skipsLogEvents
+    }
+}

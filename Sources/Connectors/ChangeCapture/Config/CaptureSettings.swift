@@ -1,0 +1,138 @@
+import KafkaConfig
+
+/// The settings that all change data capture sources share.
+package struct CaptureSettings: Sendable {
+    /// `incremental.snapshot.watermarking.strategy`
+    package enum Watermarks: String, CaseIterable, Sendable {
+        case insertInsert = "insert_insert"
+        case insertDelete = "insert_delete"
+    }
+
+    /// `event.converting.failure.handling.mode`
+    package enum ConversionFailures: String, CaseIterable, Sendable { case fail, warn, skip }
+
+    package let dialect: CaptureDialect
+    package let names: RecordNames
+    package let filters: CaptureFilters
+    package let masks: ColumnMaskRules
+    package let modes: HandlingModes
+    package let conversionFailures: ConversionFailures
+    package let emitsTombstones: Bool
+    /// `skip.messages.without.change`
+    package let skipsUnchanged: Bool
+    /// `extended.headers.enabled`
+    package let hasContextHeaders: Bool
+    /// `provide.transaction.metadata`
+    package let hasTransactionMetadata: Bool
+    /// The interval between heartbeats; nil if they are disabled.
+    package let heartbeatInterval: Duration?
+    package let heartbeatQuery: String?
+    package let snapshotMode: SnapshotMode
+    /// The number of rows to request at once in the initial snapshot, at least 1.
+    package let snapshotFetchRows: Int
+    package let snapshotLockTimeoutMs: Int64
+    /// The table into which users insert signals; nil if none is configured.
+    package let signalTable: TableName?
+    /// The maximum number of rows in a chunk of an incremental snapshot.
+    package let chunkRows: Int
+    package let watermarks: Watermarks
+    /// The keys that cannot be applied. A connector with errors must not start.
+    package let errors: [(key: String, error: String)]
+    private let skipped: [ChangeOperation]
+
+    /// Reads the keys that `keys(_:)` declares.
+    package init(_ config: [String: String], _ dialect: CaptureDialect) {
+        var values = KeyValues(config, Self.keys(dialect))
+        self.dialect = dialect
+        names = RecordNames(values, dialect.namespace)
+        filters = CaptureFilters(&values, dialect.namespace)
+        masks = ColumnMaskRules(&values)
+        modes = HandlingModes(
+            decimals: values.choice("decimal.handling.mode"),
+            times: values.choice("time.precision.mode"),
+            binary: values.choice("binary.handling.mode"))
+        conversionFailures = values.choice("event.converting.failure.handling.mode")
+        emitsTombstones = values.flag("tombstones.on.delete")
+        skipsUnchanged = values.flag("skip.messages.without.change")
+        hasContextHeaders = values.flag("extended.headers.enabled")
+        hasTransactionMetadata = values.flag("provide.transaction.metadata")
+        let heartbeatMs = min(values.number("heartbeat.interval.ms"), Int64(Int32.max))
+        heartbeatInterval = heartbeatMs > 0 ? .milliseconds(heartbeatMs) : nil
+        heartbeatQuery = values.nonEmptyText("heartbeat.action.query")
+        snapshotMode = SnapshotMode(values)
+        let fetchRows = Int(Int32(clamping: values.number("snapshot.fetch.size")))
+        snapshotFetchRows = fetchRows > 0 ? fetchRows : Int(Int32.max)
+        snapshotLockTimeoutMs = values.number("snapshot.lock.timeout.ms")
+        signalTable = Self.signalTable(&values, dialect.namespace)
+        chunkRows = Int(values.number("incremental.snapshot.chunk.size"))
+        watermarks = values.choice("incremental.snapshot.watermarking.strategy")
+        skipped = Self.skippedOperations(&values)
+        errors = values.errors
+    }
+
+    /// Returns whether `skipped.operations` contains an operation.
+    package func skips(_ operation: ChangeOperation) -> Bool { skipped.contains(operation) }
+
+    private static func skippedOperations(_ values: inout KeyValues) -> [ChangeOperation] {
+        values.list("skipped.operations").compactMap { text in
+            let operation = ChangeOperation(rawValue: text.lowercased())
+            if operation == nil, text.lowercased() != "none" {
+                values.reject("skipped.operations", "expected c, u, d, t or none, got '\(text)'")
+            }
+            return operation
+        }
+    }
+
+    private static func signalTable(
+        _ values: inout KeyValues, _ namespace: CaptureDialect.Namespace
+    ) -> TableName? {
+        let channels = values.list("signal.enabled.channels")
+        if channels.contains(where: { $0.lowercased() != "source" }) {
+            values.reject(
+                "signal.enabled.channels",
+                "only the source channel (the table in signal.data.collection) is supported, got "
+                    + "'\(channels.joined(separator: ","))'")
+        }
+        guard let text = values.nonEmptyText("signal.data.collection") else { return nil }
+        let table = TableName(text)
+        if table.schema.isEmpty {
+            values.reject(
+                "signal.data.collection", "expected \(namespace.rawValue).table, got '\(text)'")
+        }
+        return channels.isEmpty ? nil : table
+    }
+}
+
+/// The meaning of `snapshot.mode`.
+package struct SnapshotMode: Sendable {
+    /// When the existing rows are read.
+    package enum Schedule: Sendable { case never, once, everyStart }
+
+    /// The prefix of the keys that define the mode `configuration_based`.
+    package static let switchPrefix = "snapshot.mode.configuration.based."
+
+    /// The key's value, in lowercase.
+    package let name: String
+    package let rows: Schedule
+    /// Whether changes are streamed after the snapshot.
+    package let streams: Bool
+    /// Whether a new snapshot is taken if the log no longer reaches back to the stored offset.
+    package let repairsGaps: Bool
+
+    init(_ values: KeyValues) {
+        name = (values.text("snapshot.mode") ?? "").lowercased()
+        switch name {
+        case "initial", "initial_only", "when_needed": rows = .once
+        case "always": rows = .everyStart
+        case "configuration_based":
+            rows = values.flag(Self.switchPrefix + "snapshot.data") ? .everyStart : .never
+        default: rows = .never
+        }
+        let isConfigured = name == "configuration_based"
+        streams =
+            isConfigured ? values.flag(Self.switchPrefix + "start.stream") : name != "initial_only"
+        repairsGaps =
+            name == "when_needed" || rows == .everyStart
+            || (isConfigured && values.flag(Self.switchPrefix + "snapshot.on.data.error"))
+    }
+}

@@ -1,0 +1,133 @@
+import ConnectCore
+import KafkaText
+
+/// The remaining work of incremental snapshots. It is stored in the offset, with the same field
+/// names as in Debezium.
+package struct SnapshotProgress: Sendable, Equatable {
+    /// A table that a signal requested.
+    package struct Table: Sendable, Equatable {
+        package let name: TableName
+        /// An SQL condition that selects the rows to read.
+        package var filter: String?
+        /// The column by which to order the rows instead of the key.
+        package var surrogateKey: String?
+        /// The id of the signal that requested the table.
+        var signal: String?
+
+        /// Returns the columns by which to order the rows.
+        ///
+        /// - Throws: `DataError` if the table does not exist or has no such columns.
+        package func order(
+            columns: [String], primaryKey: [String], _ filters: CaptureFilters
+        ) throws(DataError) -> [String] {
+            guard !columns.isEmpty else { throw DataError("the table does not exist") }
+            if let surrogateKey {
+                if columns.containsBytes(of: surrogateKey) { return [surrogateKey] }
+                throw DataError("the table has no column \(surrogateKey) (surrogate-key)")
+            }
+            let key = filters.messageKey(of: name, columns: columns) ?? primaryKey
+            guard key.isEmpty else { return key }
+            throw DataError(
+                "the table has no primary key, which an incremental snapshot needs to read rows in "
+                    + "order")
+        }
+    }
+
+    /// The remaining tables; the first is being read.
+    private(set) var tables: [Table] = []
+    /// The key of the last emitted row; nil before the first.
+    var lastKey: [JavaValue]?
+    /// The largest key when the table's snapshot started. Later rows are captured from the WAL.
+    var maximumKey: [JavaValue]?
+    /// The ID of the last signal that added tables to the snapshot.
+    private(set) var signal: String?
+    /// The serialized table list, cached because every row's offset includes it.
+    private var tablesText = ""
+
+    init() {}
+
+    mutating func add(_ new: [Table], signal: String) {
+        tables += new
+        self.signal = signal
+        tablesText = text
+    }
+
+    /// Advances to the next table.
+    mutating func finishTable() {
+        (lastKey, maximumKey) = (nil, nil)
+        tables.removeFirst()
+        tablesText = text
+        if tables.isEmpty { signal = nil }
+    }
+
+    /// Removes tables from the snapshot.
+    mutating func remove(where isUnwanted: (TableName) -> Bool) {
+        guard let first = tables.first else { return }
+        tables = [first] + tables.dropFirst().filter { !isUnwanted($0.name) }
+        tablesText = text
+        if isUnwanted(first.name) { finishTable() }
+    }
+
+    // MARK: Storage
+
+    private static let prefix = "incremental_snapshot"
+    private static let idKey = prefix + "_collections_id"
+    private static let filterKey = prefix + "_collections_additional_condition"
+    private static let surrogateKey = prefix + "_collections_surrogate_key"
+    private static let signalKey = prefix + "_collections_correlation_id"
+
+    /// The entries to append to an offset; empty if no tables remain.
+    package var entries: [ConnectMap.Entry] {
+        guard !tables.isEmpty else { return [] }
+        return [
+            .init(.string(Self.prefix + "_primary_key"), Self.stored(lastKey)),
+            .init(.string(Self.prefix + "_maximum_key"), Self.stored(maximumKey)),
+            .init(.string(Self.prefix + "_collections"), .string(tablesText)),
+            .init(
+                .string(Self.prefix + "_correlation_id"), signal.map { .string($0) } ?? .null),
+        ]
+    }
+
+    /// Restores the progress from a source offset. Returns nil if it has no incremental snapshot.
+    init?(_ offset: ConnectMap) {
+        guard let text = offset[Self.prefix + "_collections"]?.string,
+            let found = PlainJSON.value(Array(text.utf8))?.array, !found.isEmpty
+        else { return nil }
+        tables = found.compactMap { entry in
+            guard let table = entry.map, let name = table[Self.idKey]?.string else { return nil }
+            return Table(
+                name: TableName(name), filter: table[Self.filterKey]?.string,
+                surrogateKey: table[Self.surrogateKey]?.string,
+                signal: table[Self.signalKey]?.string)
+        }
+        tablesText = self.text
+        signal = offset[Self.prefix + "_correlation_id"]?.string
+        maximumKey = Self.key(offset[Self.prefix + "_maximum_key"])
+        // Without a maximum key, the table is read again from the start.
+        if maximumKey != nil { lastKey = Self.key(offset[Self.prefix + "_primary_key"]) }
+    }
+
+    private var text: String {
+        let entries = tables.map { table -> ConnectValue in
+            .map([
+                Self.idKey: .string(table.name.description),
+                Self.filterKey: table.filter.map { .string($0) } ?? .null,
+                Self.surrogateKey: table.surrogateKey.map { .string($0) } ?? .null,
+                Self.signalKey: table.signal.map { .string($0) } ?? .null,
+            ])
+        }
+        return String(decoding: PlainJSON.bytes(.array(entries)), as: UTF8.self)
+    }
+
+    private static func stored(_ key: [JavaValue]?) -> ConnectValue {
+        .string(Hex.encode(JavaArray.bytes(key)))
+    }
+
+    /// Decodes a stored key. Returns nil if it is missing or has values of unsupported types.
+    private static func key(_ stored: ConnectValue?) -> [JavaValue]? {
+        guard let text = stored?.string, let bytes = Hex.decode(text.utf8) else { return nil }
+        do throws(JavaArray.Unreadable) {
+            return try JavaArray.values(bytes)
+        } catch { return nil }
+    }
+}

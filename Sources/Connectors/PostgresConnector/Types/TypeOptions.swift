@@ -1,0 +1,55 @@
+import ChangeCapture
+import ConnectCore
+import KafkaConfig
+import KafkaText
+
+/// The settings that decide how PostgreSQL's types appear in records.
+struct TypeOptions: Sendable {
+    /// `interval.handling.mode`
+    enum Intervals: String, CaseIterable, Sendable { case numeric, string }
+    /// `hstore.handling.mode`
+    enum HStores: String, CaseIterable, Sendable { case json, map }
+
+    var modes = HandlingModes()
+    var intervals = Intervals.numeric
+    var hstores = HStores.json
+    /// Whether types without a representation of their own are sent as the bytes of their text.
+    var includesUnknown = false
+    /// The stand-in for a TOASTed value that is not in the WAL.
+    var placeholder = Array(Self.defaultPlaceholder.utf8)
+
+    private static let defaultPlaceholder = "__debezium_unavailable_value"
+    private static let placeholderKey = "unavailable.value.placeholder"
+
+    static let keys: [PluginKey] = [
+        .choice(
+            "interval.handling.mode", Intervals.numeric,
+            "The representation of INTERVAL values in change events."),
+        .choice(
+            "hstore.handling.mode", HStores.json,
+            "The representation of HSTORE values in change events."),
+        PluginKey(
+            "include.unknown.datatypes", .boolean, default: "false",
+            "Whether columns of unknown types are sent as the bytes of their text, or omitted."),
+        PluginKey(
+            placeholderKey, .string, default: defaultPlaceholder,
+            "The placeholder for a TOASTed value that an update did not change. After hex:, it is "
+                + "given in hexadecimal digits."),
+    ]
+}
+
+extension TypeOptions {
+    /// Reads `keys`, and records an error for an invalid placeholder.
+    init(_ values: inout KeyValues, _ modes: HandlingModes) {
+        let text = values.text(Self.placeholderKey) ?? ""
+        let bytes = text.hasPrefix("hex:") ? Hex.decode(text.utf8.dropFirst(4)) : Array(text.utf8)
+        if bytes == nil {
+            values.reject(
+                Self.placeholderKey, "expected pairs of hexadecimal digits, got '\(text)'")
+        }
+        self.init(
+            modes: modes, intervals: values.choice("interval.handling.mode"),
+            hstores: values.choice("hstore.handling.mode"),
+            includesUnknown: values.flag("include.unknown.datatypes"), placeholder: bytes ?? [])
+    }
+}
