@@ -1,5 +1,6 @@
 import ConnectorNetwork
 import KafkaSecurity
+import KafkaText
 import PostgresWire
 import Synchronization
 
@@ -16,6 +17,8 @@ final class PostgresConnection: Sendable {
     private let socket: ByteConnection
     private let input = Mutex(Input())
     private let reportsErrorDetail: Bool
+    /// The maximum wait for each response to a statement.
+    private let statementTimeout: Duration?
 
     /// The interval at which `receive` returns even if no message has arrived.
     private static let wakeInterval = Duration.seconds(5)
@@ -26,11 +29,14 @@ final class PostgresConnection: Sendable {
     private static let session = [
         ("DateStyle", "ISO, YMD"), ("IntervalStyle", "iso_8601"), ("TimeZone", "UTC"),
         ("extra_float_digits", "3"), ("bytea_output", "hex"), ("lc_monetary", "C"),
+        // `asText` does not escape backslashes.
+        ("standard_conforming_strings", "on"),
     ]
 
-    private init(_ socket: ByteConnection, reportsErrorDetail: Bool) {
+    private init(_ socket: ByteConnection, _ address: PostgresAddress) {
         self.socket = socket
-        self.reportsErrorDetail = reportsErrorDetail
+        reportsErrorDetail = address.reportsErrorDetail
+        statementTimeout = address.socketTimeoutSeconds.map { .seconds($0) }
         socket.wakeReader(every: Self.wakeInterval)
     }
 
@@ -39,29 +45,29 @@ final class PostgresConnection: Sendable {
         socket.close()
     }
 
-    /// Connects and authenticates.
+    /// Connects to one server and authenticates. `open` chooses among an address's servers.
     ///
-    /// - Parameter isReplication: whether to open a replication connection, for streaming the WAL.
     /// - Throws: `PostgresError`.
     static func open(
-        _ address: PostgresAddress, isReplication: Bool = false
+        _ server: HostPort, of address: PostgresAddress, isReplication: Bool
     ) async throws -> PostgresConnection {
-        let connection = PostgresConnection(
-            try await connect(address), reportsErrorDetail: address.reportsErrorDetail)
+        let connection = PostgresConnection(try await connect(server, address), address)
         try await connection.authenticate(address, isReplication)
-        if !isReplication { try await connection.prepareSession(address) }
+        // Disable the read timeout, because the connection may be idle for any length of time.
+        connection.socket.keepAlive(idleTimeout: nil)
         return connection
     }
 
-    private static func connect(_ address: PostgresAddress) async throws -> ByteConnection {
+    private static func connect(
+        _ server: HostPort, _ address: PostgresAddress
+    ) async throws -> ByteConnection {
         let socket: ByteConnection
         do throws(ConnectionFailure) {
             socket = try await ByteConnection.open(
-                ServerAddress(host: address.host, port: address.port), tls: nil,
+                ServerAddress(host: server.host, port: server.port), tls: nil,
                 timeout: .seconds(address.connectTimeoutSeconds), readAhead: readAhead)
         } catch { throw PostgresError(error) }
-        // Disable the read timeout, because a statement may run for any length of time.
-        socket.keepAlive(idleTimeout: nil)
+        socket.keepAlive(idleTimeout: address.loginTimeoutSeconds.map { .seconds($0) })
         do {
             if address.encryption.isRequested { try await negotiateTLS(socket, address) }
             return socket
@@ -113,23 +119,6 @@ final class PostgresConnection: Sendable {
         }
     }
 
-    private func prepareSession(_ address: PostgresAddress) async throws {
-        if let requiresPrimary = address.requiresPrimary {
-            // Ignore a read-only setting that comes from this client: the `readOnly` option sets it
-            // on a primary, too.
-            let rows = try await query(
-                """
-                SELECT pg_is_in_recovery() OR (setting = 'on' AND source <> 'client')
-                FROM pg_settings WHERE name = 'default_transaction_read_only'
-                """)
-            guard rows.first?.isTrue(0) == !requiresPrimary else {
-                throw PostgresError.disconnected(
-                    "\(address.host):\(address.port) does not match targetServerType")
-            }
-        }
-        if let statements = address.initialStatements { try await query(statements) }
-    }
-
     // MARK: Messages
 
     private func error(in message: ServerMessage) -> PostgresError {
@@ -159,12 +148,20 @@ final class PostgresConnection: Sendable {
 
     // MARK: Queries
 
+    /// Starts or ends the wait for a statement's responses, to which `socketTimeout` applies.
+    private func setWaiting(_ isWaiting: Bool) {
+        guard let statementTimeout else { return }
+        socket.keepAlive(idleTimeout: isWaiting ? statementTimeout : nil)
+    }
+
     /// Runs one or more statements and returns all their rows.
     @discardableResult
     func query(_ text: String) async throws -> [RowText] { try await select(text).rows }
 
     /// Runs a statement and returns its column descriptions and rows.
     func select(_ text: String) async throws -> (columns: [ResultColumn], rows: [RowText]) {
+        setWaiting(true)
+        defer { setWaiting(false) }
         send(ClientMessage.query(text))
         var columns: [ResultColumn] = []
         var rows: [RowText] = []
@@ -185,22 +182,22 @@ final class PostgresConnection: Sendable {
         }
     }
 
-    /// Runs `parse` and `execute` messages as one transaction. Returns the number of statements
-    /// that succeeded, and the error of the next one with its origin.
-    func run(_ messages: [UInt8]) async throws -> (
-        done: Int, failure: PostgresError?, origin: ErrorOrigin
-    ) {
-        var origin = ErrorOrigin()
-        send(messages + ClientMessage.sync)
+    /// Ends the `parse` and `execute` messages sent so far, and waits for their results. Outside a
+    /// transaction block, they run as one transaction. Returns nil if all succeeded.
+    func sync() async throws -> StatementFailure? {
+        setWaiting(true)
+        defer { setWaiting(false) }
+        send(ClientMessage.sync)
         var done = 0
-        var failure: PostgresError?
+        var failure: StatementFailure?
         while true {
             for message in try await receive() {
                 switch message.kind {
                 case .commandComplete: done += 1
                 case .errorResponse:
-                    (failure, origin) = (error(in: message), ErrorOrigin(message.body))
-                case .readyForQuery: return (done, failure, origin)
+                    failure = StatementFailure(
+                        index: done, error: error(in: message), origin: ErrorOrigin(message.body))
+                case .readyForQuery: return failure
                 default: break
                 }
             }
@@ -222,6 +219,14 @@ final class PostgresConnection: Sendable {
             }
         }
     }
+}
+
+/// The error that ended a sequence of statements.
+struct StatementFailure: Sendable {
+    /// The position of the failed statement, or the number of statements if the commit failed.
+    let index: Int
+    let error: PostgresError
+    let origin: ErrorOrigin
 }
 
 extension PostgresError {

@@ -41,24 +41,25 @@ public enum ClientMessage {
         return message("P", body)
     }
 
-    /// Returns the Bind and Execute messages that run a prepared statement. Values are in text
+    /// Appends the Bind and Execute messages that run a prepared statement. Values are in text
     /// format, with nil for NULL.
-    public static func execute(_ name: String, _ values: [[UInt8]?]) -> [UInt8] {
-        var body: [UInt8] = []
-        body.append(text: "")
-        body.append(text: name)
-        body.append(integer: Int16(0))
-        body.append(integer: UInt16(truncatingIfNeeded: values.count))
+    public static func execute(_ name: String, _ values: [[UInt8]?], into bytes: inout [UInt8]) {
+        let size = values.reduce(12 + name.utf8.count) { $0 + 4 + ($1?.count ?? 0) }
+        bytes.append(UInt8(ascii: "B"))
+        bytes.append(integer: Int32(clamping: size))
+        bytes.append(text: "")
+        bytes.append(text: name)
+        bytes.append(integer: Int16(0))
+        bytes.append(integer: UInt16(truncatingIfNeeded: values.count))
         for value in values {
-            body.append(integer: Int32(value?.count ?? -1))
-            if let value { body += value }
+            bytes.append(integer: Int32(clamping: value?.count ?? -1))
+            if let value { bytes += value }
         }
-        body.append(integer: Int16(0))
-        var run: [UInt8] = []
-        run.append(text: "")
-        run.append(integer: Int32(0))
-        return message("B", body) + message("E", run)
+        bytes.append(integer: Int16(0))
+        bytes += executeUnnamedPortal
     }
+
+    private static let executeUnnamedPortal = message("E", [0, 0, 0, 0, 0])
 
     /// Ends a sequence of `parse` and `execute` messages, which run as one transaction.
     public static let sync = message("S", [])

@@ -1,4 +1,5 @@
 import ConnectCore
+import KafkaText
 import PostgresWire
 import Testing
 
@@ -11,6 +12,14 @@ import Testing
             "connection.url": "jdbc:postgresql://db/shop?" + options, "connection.user": "me",
         ]
         return try JDBCSinkSettings(config: config.merging(more) { $1 })
+    }
+
+    private func errors(
+        _ options: String, _ more: [String: String] = [:]
+    ) throws -> [(key: String, error: String)] {
+        let rejected = JDBCSinkSettings.keys.rejections(in: more)
+        guard rejected.isEmpty else { return rejected.map { ($0.key, $0.error.description) } }
+        return JDBCSink<ConfluentJDBCSink>.check(try sink(options, more))
     }
 
     @Test func sendsSchemaAndOptionsAtStartup() throws {
@@ -51,35 +60,52 @@ import Testing
     ])
     func rejectsOptionByName(option: String) throws {
         let parts = option.split(separator: "=").map(String.init)
-        let inURL = JDBCSinkSettings.check(try sink(option))
+        let inURL = try errors(option)
         #expect(inURL.map(\.key) == ["connection.url"] && inURL[0].error.contains(parts[0]))
         let key = "connection." + parts[0]
-        #expect(JDBCSinkSettings.check(try sink("", [key: parts[1]])).map(\.key) == [key])
-        for key in ["database." + parts[0], "driver." + parts[0]] where key != "database.sslmode" {
-            #expect(
-                PostgresSourceSettings.check(try sourceSettings([key: parts[1]])).map(\.key) == [
-                    key
-                ])
-        }
+        #expect(try errors("", [key: parts[1]]).map(\.key) == [key])
+    }
+
+    @Test func parsesSeveralHostsAndTimeouts() throws {
+        let url =
+            "jdbc:postgresql://a,[::1]:7,c:8/shop?targetServerType=preferSlave&socketTimeout=9"
+            + "&loadBalanceHosts=true&loginTimeout=0.5"
+        let address = try sink("", ["connection.url": url]).address()
+        #expect(address.servers.map(\.description) == ["a:5432", "[::1]:7", "c:8"])
+        #expect(address.target == .preferSecondary && address.balancesLoad)
+        #expect(address.socketTimeoutSeconds == 9 && address.loginTimeoutSeconds == 1)
+    }
+
+    @Test(arguments: [(0, true), (1, false)])
+    func limitsTheNumberOfHosts(excess: Int, isValid: Bool) throws {
+        let hosts = Array(repeating: "db", count: PostgresAddress.maxServers + excess)
+        let url = "jdbc:postgresql://\(hosts.joined(separator: ","))/shop"
+        #expect(try errors("", ["connection.url": url]).isEmpty == isValid)
+    }
+
+    @Test func pointsToJavaConnectorsForOtherDatabases() throws {
+        let found = try errors("", ["connection.url": "jdbc:oracle:thin:me/hunter2@db"])
+        #expect(found.map(\.key) == ["connection.url"])
+        #expect(found.allSatisfy { $0.error.contains("docs/guides/java-connectors.md") })
     }
 
     @Test func acceptsDefaultsAndTuning() throws {
         let settings = try sink(
             "channelBinding=prefer&reWriteBatchedInserts=true&typo=1&password=a&b")
-        #expect(JDBCSinkSettings.check(settings).isEmpty)
+        #expect(JDBCSink<AivenJDBCSink>.check(settings).isEmpty)
         #expect(try settings.address().ignoredOptions == ["typo", "an option after the password"])
     }
 
     @Test(arguments: [
         "jdbc:mysql://db/x?password=hunter2", "jdbc:postgresql://me:hunter2@db:5432/x",
-        "jdbc:postgresql://db/x;password=hunter2", "jdbc:postgresql://a,b/x?password=hunter2",
+        "jdbc:postgresql://db/x;password=hunter2", "jdbc:postgresql://a,b;password=hunter2",
         "jdbc:postgresql://db/x?sslmode=hunter2", "jdbc:postgresql://db/x?user=me?password=hunter2",
     ])
     func errorsOmitThePassword(url: String) throws {
         let polling = try PollingSettings(
             config: ["connection.url": url, "mode": "bulk", "topic.prefix": "p"])
         for errors in [
-            JDBCSinkSettings.check(try sink("", ["connection.url": url])),
+            try errors("", ["connection.url": url]),
             PollingSettings.check(polling),
         ] {
             #expect(errors.count == 1 && !errors.contains { $0.error.contains("hunter2") })
@@ -87,12 +113,12 @@ import Testing
     }
 
     @Test(arguments: [
-        ("timestamp.fields.list", "at"), ("topics.to.tables.mapping", "a:b"),
-        ("table.name.normalize", "true"), ("jdbc.credentials.provider.class", "a.B"),
-        ("db.timezone", "Mars"), ("date.timezone", "Mars"), ("quote.sql.identifiers", "often"),
+        ("topics.to.tables.mapping", "a"), ("jdbc.credentials.provider.class", "a.B"),
+        ("db.timezone", "Mars"), ("dialect.name", "MySqlDatabaseDialect"),
+        ("table.name.format", "\"a"),
     ])
     func rejectsSinkKey(key: String, value: String) throws {
-        #expect(JDBCSinkSettings.check(try sink("", [key: value])).map(\.key) == [key])
+        #expect(try errors("", [key: value]).map(\.key) == [key])
     }
 
     @Test func rejectsKeyFieldsThatWouldFailEveryRecord() throws {

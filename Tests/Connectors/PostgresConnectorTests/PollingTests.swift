@@ -162,8 +162,23 @@ import Testing
         #expect(record.sourceOffset.isEmpty && record.sourcePartition == ["table": "goods"])
     }
 
+    @Test func readsNumericWithoutScaleAtScale127() throws {
+        var poll = try poll([:], [column("price", 1700)])
+        let record = try #require(try poll.records([row(["-7.25"])], isEnd: true).first)
+        let number = try #require(ConnectDecimal("-7.25" + String(repeating: "0", count: 125)))
+        #expect(record.record.value.value.struct?.values == [.decimal(number)])
+        #expect(record.record.value.schema?.fields[0].schema.parameter("scale") == "127")
+    }
+
+    @Test func readsNumericWithNegativeScale() throws {
+        var poll = try poll(["numeric.mapping": "best_fit"], [column("n", 1700, (2 << 16 | 0x7fe) + 4)])
+        let record = try #require(try poll.records([row(["9900"])], isEnd: true).first)
+        #expect(record.record.value.value.struct?.values == [.int16(9900)])
+    }
+
     @Test func reportsValuesThatDoNotFit() throws {
-        var poll = try poll([:], [column("price", 1700), column("from", 869)])
+        var poll = try poll(
+            ["numeric.mapping": "BEST_FIT"], [column("price", 1700), column("from", 869)])
         #expect(try poll.records([row(["7.00", "::1"])], isEnd: true).count == 1)
         let error = #expect(throws: (any Error).self) {
             try poll.records([row(["7.25", "::1"])], isEnd: true)
@@ -210,6 +225,25 @@ import Testing
         #expect(try wanted(["table.whitelist": #"x,b.y,"b"."z""#]) == ["a.x", "b.y", "b.z"])
         #expect(try wanted(["table.blacklist": "a.y"]) == ["a.x", "b.y", "b.z"])
         #expect(throws: JDBCError.self) { try wanted([:]) }
+        let patterns = ["table.include.list": #"a\..*,.*z"#, "table.exclude.list": "a.x"]
+        #expect(try wanted(patterns) == ["a.y", "b.z"])
+        #expect(try wanted(["table.names.qualify": "false"]) == ["x", "y", "z"])
+        #expect(TableName.list(#""x""#) == [TableName(schema: "", name: "x")])
+    }
+
+    @Test func eachTableMatchesExactlyOneMapping() throws {
+        let rules = try TableRules(settings(["timestamp.columns.mapping": "a.*:[at| born],.*y:[b]"]))
+        #expect(try rules.timestampColumns(of: TableName(schema: "a", name: "x")) == ["at", "born"])
+        for table in [TableName(schema: "a", name: "y"), TableName(schema: "b", name: "z")] {
+            #expect(throws: JDBCError.self) { try rules.timestampColumns(of: table) }
+        }
+    }
+
+    @Test func appliesTheIsolationLevel() throws {
+        #expect(try settings([:]).begin == "BEGIN")
+        #expect(
+            try settings(["transaction.isolation.mode": "REPEATABLE_READ"]).begin
+                == "BEGIN ISOLATION LEVEL repeatable read")
     }
 
     @Test(arguments: [
@@ -219,7 +253,11 @@ import Testing
         (["table.whitelist": "a", "table.blacklist": "b"], "table.blacklist"),
         (["db.timezone": "Mars/Base"], "db.timezone"), (["table.types": "CHAIR"], "table.types"),
         (["catalog.pattern": "stock"], "catalog.pattern"),
-        (["table.include.list": "a.*"], "table.include.list"),
+        (["table.include.list": "a("], "table.include.list"),
+        (["table.include.list": "a", "table.whitelist": "a"], "table.include.list"),
+        (["timestamp.columns.mapping": "a:b"], "timestamp.columns.mapping"),
+        (["incrementing.column.mapping": "a:"], "incrementing.column.mapping"),
+        (["query": "SELECT 1", "topic.prefix": ""], "topic.prefix"),
         (["connection.url": "jdbc:mysql://db/x"], "connection.url"),
     ])
     func reportsInvalidSettings(config: [String: String], key: String) throws {

@@ -1,58 +1,16 @@
+import ConnectCore
+import KafkaConfig
 import KafkaSecurity
 import KafkaText
 
 /// Connection options of PostgreSQL's JDBC driver, from a URL or from pass-through config keys.
 ///
-/// Every option of driver 42.7 is implemented, irrelevant or unsupported. Errors name the option
-/// and never its value, which could contain a misplaced password.
+/// Every option of driver 42.7 is implemented, irrelevant or unsupported. Errors name the option,
+/// and quote its value only if the option takes a keyword.
 struct DriverOptions: Sendable {
-    private static let implemented = [
-        "ApplicationName", "connectTimeout", "currentSchema", "logServerErrorDetail", "options",
-        "password", "readOnly", "readOnlyMode", "ssl", "sslcert", "sslfactory", "sslkey", "sslmode",
-        "sslpassword", "sslrootcert", "targetServerType", "user",
-    ]
-
-    /// Options that are accepted but ignored: driver tuning, and parameters of features that only
-    /// an unsupported option could enable.
-    private static let irrelevant = [
-        "adaptiveFetch", "adaptiveFetchMaximum", "adaptiveFetchMinimum", "allowEncodingChanges",
-        "assumeMinServerVersion", "autosave", "binaryTransfer", "binaryTransferDisable",
-        "binaryTransferEnable", "cancelSignalTimeout", "classLoaderStrategy", "cleanupSavepoints",
-        "connectExecutor", "connectExecutorArg", "convertBooleanToNumeric",
-        "databaseMetadataCacheFields", "databaseMetadataCacheFieldsMiB", "defaultRowFetchSize",
-        "disableColumnSanitiser", "escapeSyntaxCallMode", "flushCacheOnDdl",
-        "groupStartupParameters", "gssResponseTimeout", "gssUseDefaultCreds", "gsslib",
-        "hostRecheckSeconds", "jaasApplicationName", "jaasLogin", "kerberosServerName",
-        "loadBalanceHosts", "logUnclosedConnections", "loggerFile", "loggerLevel", "loginTimeout",
-        "maxResultBuffer", "maxSendBufferSize", "pemKeyAlgorithm", "preferQueryMode",
-        "prepareThreshold", "preparedStatementCacheQueries", "preparedStatementCacheSizeMiB",
-        "protocolVersion", "queryTimeout", "quoteReturningIdentifiers", "reWriteBatchedInserts",
-        "reWriteBatchedInsertsSize", "receiveBufferSize", "sendBufferSize", "socketFactoryArg",
-        "socketTimeout", "sslNegotiation", "sslResponseTimeout", "sslfactoryarg",
-        "sspiServiceClass", "stringtype", "tcpKeepAlive", "tcpNoDelay", "unknownLength",
-        "useSpnego", "xmlFactoryFactory",
-    ]
-
-    private static let unsupported: [UnsupportedKey] = [
-        .init("PGDBNAME", "Put the database in the URL's path"),
-        .init("PGHOST", "Put the host after // in the URL"),
-        .init("PGPORT", "Put the port after the host in the URL"),
-        .init("authenticationPluginClassName", "Supply the password through a config provider"),
-        .init("channelBinding", accepts: ["prefer", "disable"], "Use sslmode=verify-full"),
-        .init("gssEncMode", accepts: ["allow", "prefer", "disable"], "Use sslmode=verify-full"),
-        .init("hideUnprivilegedObjects", accepts: ["false"], "List the tables in the config"),
-        .init("localSocketAddress", "Select the source address with a route"),
-        .init("replication", accepts: ["false"], "Remove the option"),
-        .init("requireAuth", "Use sslmode=verify-full to authenticate the server"),
-        .init("scramMaxIterations", accepts: ["100000"], "Remove the option"),
-        .init("service", "Set the host, port and database in the config"),
-        .init("socketFactory", "Connect directly or through a local proxy"),
-        .init("sslhostnameverifier", "Use sslmode=verify-full or verify-ca"),
-        .init("sslpasswordcallback", "Use sslpassword"),
-    ]
-
     /// The names of all options of the driver.
-    static let names = implemented + irrelevant + unsupported.map(\.name)
+    static let names = declarations.map(\.definition.name)
+    private static let declarations = keys(prefix: "")
 
     /// Each option's value, and the config key that set it.
     private var options: UTF8Dictionary<(value: String, key: String)> = [:]
@@ -77,29 +35,36 @@ struct DriverOptions: Sendable {
     ///
     /// - Throws: `JDBCError` for an unsupported option or an invalid value.
     func apply(to address: inout PostgresAddress) throws(JDBCError) {
-        for option in Self.unsupported {
-            guard let (value, key) = options[option.name], let error = option.error(for: value)
+        for (name, option) in options.sortedByKey() {
+            guard let rejection = Self.declarations.rejections(in: [name: option.value]).first
             else { continue }
-            throw JDBCError("the driver option \(error)", key: key)
+            throw JDBCError("the driver option \(rejection.error)", key: option.key)
         }
-        if let user = self["user"] { address.user = user }
-        if let password = self["password"] { address.password = Secret(password) }
+        if let user = self["user"] {
+            (address.user, address.userKey) = (user, options["user"]?.key)
+        }
+        if let password = self["password"] {
+            (address.password, address.passwordKey) = (Secret(password), options["password"]?.key)
+        }
         try applyTLS(to: &address)
         try applySession(to: &address)
-        if let text = self["connectTimeout"] {
-            guard let seconds = Int32(text), seconds >= 0 else {
-                throw invalid("connectTimeout", expected: "a number of seconds")
-            }
-            address.connectTimeoutSeconds = Int64(seconds == 0 ? .max : seconds)
+        if let seconds = try seconds("connectTimeout") {
+            address.connectTimeoutSeconds = seconds == 0 ? Int64(Int32.max) : seconds
+        }
+        if let seconds = try seconds("loginTimeout"), seconds > 0 {
+            address.loginTimeoutSeconds = seconds
+        }
+        if let seconds = try seconds("socketTimeout"), seconds > 0 {
+            address.socketTimeoutSeconds = seconds
         }
         if try flag("logServerErrorDetail") == false { address.reportsErrorDetail = false }
-        address.requiresPrimary = try choice(
-            "targetServerType",
-            [
-                "any": nil, "primary": true, "master": true, "secondary": false, "slave": false,
-                "preferPrimary": nil, "preferSecondary": nil, "preferSlave": nil,
-            ] as KeyValuePairs<String, Bool?>
-        ).flatMap { $0 }
+        address.balancesLoad = try flag("loadBalanceHosts") ?? false
+        let targets: KeyValuePairs<String, PostgresAddress.Target> = [
+            "any": .any, "primary": .primary, "master": .primary, "secondary": .secondary,
+            "slave": .secondary, "preferPrimary": .preferPrimary,
+            "preferSecondary": .preferSecondary, "preferSlave": .preferSecondary,
+        ]
+        address.target = try choice("targetServerType", targets) ?? .any
     }
 
     private func applyTLS(to address: inout PostgresAddress) throws(JDBCError) {
@@ -131,6 +96,7 @@ struct DriverOptions: Sendable {
         let enforces = try choice(
             "readOnlyMode", ["ignore": false, "transaction": true, "always": true])
         if try flag("readOnly") == true, enforces ?? true {
+            address.isReadOnly = true
             address.parameters.append(("default_transaction_read_only", "on"))
         }
     }
@@ -138,6 +104,14 @@ struct DriverOptions: Sendable {
     /// Returns a driver option's value; nil if it is unset or empty.
     private subscript(name: String) -> String? {
         options[name].flatMap { $0.value.isEmpty ? nil : $0.value }
+    }
+
+    /// Returns a timeout, rounded up to whole seconds.
+    private func seconds(_ name: String) throws(JDBCError) -> Int64? {
+        guard let text = self[name] else { return nil }
+        guard let seconds = Double(text.javaTrimmed), (0...Double(Int32.max)).contains(seconds)
+        else { throw invalid(name, expected: "a number of seconds") }
+        return Int64(seconds.rounded(.up))
     }
 
     private func flag(_ name: String) throws(JDBCError) -> Bool? {

@@ -3,24 +3,27 @@ import KafkaText
 import Logging
 
 extension PostgresAddress {
-    /// Parses `jdbc:postgresql://host:port/database?option=value&…`, in which every part is
-    /// optional. As in the driver, the URL's options override all other arguments.
+    /// Parses `jdbc:postgresql://host:port,host:port/database?option=value&…`, in which every part
+    /// is optional. As in the driver, the URL's options override all other arguments.
     ///
     /// - Throws: `JDBCError`, which never quotes the URL.
     init(
         jdbc text: String, user: String?, password: Secret?,
-        options: DriverOptions = DriverOptions()
+        options: DriverOptions = DriverOptions(), userKey: String = "connection.user"
     ) throws(JDBCError) {
         let scheme = "jdbc:postgresql:"
         guard text.hasBytePrefix(scheme) else {
-            throw JDBCError("the URL must start with \(scheme)//; only PostgreSQL is supported")
+            throw JDBCError(
+                "the URL must start with \(scheme)//, because only PostgreSQL is supported; for "
+                    + "other databases, run the Java connector as described in "
+                    + "docs/guides/java-connectors.md")
         }
         let (location, query) = Self.split(text.utf8.dropFirst(scheme.utf8.count), at: "?")
         self.init(host: "localhost", port: 5432, database: "", user: user ?? "", password: password)
         var path = location
         if location.starts(with: "//".utf8) {
             let (server, rest) = Self.split(location.dropFirst(2), at: "/")
-            try setServer(Substring(server))
+            try setServers(Substring(server))
             path = rest
         }
         database = try Self.withoutPassword(
@@ -29,27 +32,33 @@ extension PostgresAddress {
         try addOptions(of: query, to: &options)
         try options.apply(to: &self)
         guard !self.user.isEmpty else {
-            throw JDBCError("no user is configured; set connection.user")
+            throw JDBCError("no user is configured; set \(userKey)", key: userKey)
         }
         if database.isEmpty { database = self.user }
     }
 
-    private mutating func setServer(_ server: Substring) throws(JDBCError) {
-        guard !server.contains("@") else {
+    /// The maximum number of hosts in a URL.
+    static let maxServers = 100
+
+    private mutating func setServers(_ list: Substring) throws(JDBCError) {
+        guard !list.contains("@") else {
             throw JDBCError(
-                "credentials before the host are not supported: use connection.user and "
-                    + "connection.password")
+                "credentials before the host are not supported; set them with their config keys")
         }
-        guard !server.contains(",") else {
-            throw JDBCError("multiple hosts are not supported; specify one server")
+        var servers: [HostPort] = []
+        for server in try Self.withoutPassword(String(list)).listParts() {
+            guard servers.count < Self.maxServers else {
+                throw JDBCError("the URL must not list more than \(Self.maxServers) hosts")
+            }
+            let parts = HostPort.split(server)
+            guard let number = UInt16(parts.port ?? "5432"), number > 0 else {
+                throw JDBCError("the port must be a number from 1 to 65535")
+            }
+            servers.append(
+                HostPort(host: parts.host.isEmpty ? "localhost" : parts.host, port: Int(number)))
         }
-        let parts = HostPort.split(server)
-        if !parts.host.isEmpty { host = try Self.withoutPassword(parts.host) }
-        guard let portText = parts.port else { return }
-        guard let number = UInt16(portText) else {
-            throw JDBCError("the port is not a valid number")
-        }
-        port = Int(number)
+        guard let first = servers.first else { return }
+        (host, port, otherServers) = (first.host, first.port, Array(servers.dropFirst()))
     }
 
     private mutating func addOptions(
@@ -125,21 +134,4 @@ struct JDBCError: Error, CustomStringConvertible {
 
     /// The error as validation reports it.
     var validationError: (key: String, error: String) { (key, "\(key): \(description)") }
-}
-
-/// The keys that the JDBC sink and the JDBC source share.
-enum JDBCConnectionKeys {
-    /// The prefix of keys that are passed to the driver.
-    static let driverPrefix = "connection."
-
-    /// The keys of both JDBC connectors that are rejected unless they have their default value.
-    static let unsupported = [
-        UnsupportedKey(
-            "jdbc.credentials.provider.class",
-            accepts: ["io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider"],
-            "Supply connection.password through a config provider")
-    ]
-
-    /// The names of all driver pass-through keys (`connection.*`) and unsupported keys.
-    static let names = DriverOptions.names.map { driverPrefix + $0 } + unsupported.map(\.name)
 }

@@ -1,6 +1,7 @@
 import Foundation
 import KafkaSecurity
 import KafkaTLS
+import KafkaText
 import NIOSSL
 
 /// The address of a database, with the credentials and options for connecting to it.
@@ -18,6 +19,16 @@ struct PostgresAddress: Sendable {
     /// How the server's certificate is verified: the driver's `sslfactory`.
     enum Trust: Sendable { case bySSLMode, systemRoots, anyCertificate }
 
+    /// The kind of server to connect to: the driver's `targetServerType`.
+    enum Target: Sendable {
+        case any, primary, secondary, preferPrimary, preferSecondary
+
+        /// Whether a writable (true) or a read-only (false) server is sought; nil for either.
+        var seeksPrimary: Bool? { self == .any ? nil : self == .primary || self == .preferPrimary }
+        /// Whether another kind of server is used if none of the kind sought is available.
+        var hasFallback: Bool { self == .preferPrimary || self == .preferSecondary }
+    }
+
     var host: String
     var port: Int
     var database: String
@@ -33,17 +44,32 @@ struct PostgresAddress: Sendable {
     var keyPassword: Secret?
     var trust = Trust.bySSLMode
     var connectTimeoutSeconds: Int64 = 10
+    /// The maximum wait for each response during startup and authentication; nil for no limit.
+    var loginTimeoutSeconds: Int64? = 40
+    /// The maximum wait for each response to a statement; nil for no limit.
+    var socketTimeoutSeconds: Int64?
     var applicationName = "martlet"
     /// Additional parameters of the startup message.
     var parameters: [(String, String)] = []
     /// SQL statements to run on every new connection, except for replication connections.
     var initialStatements: String?
-    /// Whether the server must be writable (true) or read-only (false); nil accepts both.
-    var requiresPrimary: Bool?
+    /// The servers to try after `host`.
+    var otherServers: [HostPort] = []
+    /// Whether the servers are tried in random order.
+    var balancesLoad = false
+    var target = Target.any
+    /// Whether the `readOnly` option makes all transactions read-only.
+    var isReadOnly = false
+    /// The config keys that set the user and the password, if driver options did.
+    var userKey: String?
+    var passwordKey: String?
     /// Whether errors include the server's detail and hint, which can quote whole rows.
     var reportsErrorDetail = true
     /// URL options that the driver does not define.
     var ignoredOptions: [String] = []
+
+    /// All servers, in the configured order.
+    var servers: [HostPort] { [HostPort(host: host, port: port)] + otherServers }
 
     /// How the server's certificate is verified.
     var verification: CertificateVerification {

@@ -21,7 +21,7 @@ struct PollSession {
     /// Opens a cursor over the new rows. Returns false if the table does not exist.
     mutating func begin(_ poll: inout TablePoll) async throws -> Bool {
         isNew = true
-        try await connection.query("BEGIN")
+        try await connection.query(settings.begin)
         let table = poll.table.map { settings.quoted($0) }
         let rows = try await connection.query(
             """
@@ -36,7 +36,8 @@ struct PollSession {
             poll.columns = try await TrackedColumns(settings, of: table, connection)
         }
         let now = row[0].string.flatMap { Int64($0) } ?? 0
-        let statement = poll.statement(before: now - Int64(settings.delayMs) * 1000)
+        let delay = min(Int64(settings.delayMs), now / 1000) * 1000
+        let statement = poll.statement(before: now - delay)
         try await connection.query("DECLARE rows NO SCROLL CURSOR FOR \(statement)")
         return true
     }

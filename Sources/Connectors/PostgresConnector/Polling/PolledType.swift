@@ -35,13 +35,18 @@ struct PolledType {
         case "float4":
             self.init(.float32) { Float(Self.string($0)).map { .float32($0) } ?? .null }
         case "float8", "money": self = .double
-        case "numeric": self = .numeric(modifier, settings.numberMapping)
+        case "numeric": self = .numeric(modifier, settings)
         case "bool": self.init(.boolean) { .boolean($0.first == UInt8(ascii: "t")) }
         case "bit": self = .bits(modifier)
         case "char", "bpchar", "varchar", "text", "name", "xml", "json", "jsonb", "uuid":
             self = .text
         case "bytea": self.init(.bytes) { .bytes(ColumnText.bytes($0)) }
-        case "date": self.init(.date) { .date(days: ColumnType.days($0)) }
+        case "date":
+            self.init(.date) { [calendar = settings.calendar.value] text in
+                let days = ColumnType.days(text)
+                let day = Self.isInfinite(text) ? Int64(days) : calendar.day(namedLike: Int64(days))
+                return Int32(exactly: day).map { .date(days: $0) } ?? .null
+            }
         case "time":
             self.init(.time) { Self.ofDay(zone.instant(localMicroseconds: ColumnType.ofDay($0))) }
         case "timetz":
@@ -50,10 +55,10 @@ struct PolledType {
                 return Self.ofDay(reader.time() - reader.zone())
             }
         case "timestamp":
-            self = .time(settings.granularity, zone) {
+            self = .time(settings, zone) {
                 zone.instant(localMicroseconds: ColumnType.instant($0))
             }
-        case "timestamptz": self = .time(settings.granularity, zone) { ColumnType.instant($0) }
+        case "timestamptz": self = .time(settings, zone) { ColumnType.instant($0) }
         default: return nil
         }
     }
@@ -111,35 +116,42 @@ struct PolledType {
         }
     }
 
-    private static func numeric(_ modifier: Int32, _ form: PollingSettings.Numbers) -> PolledType {
+    private static func numeric(_ modifier: Int32, _ settings: PollingSettings) -> PolledType {
+        let form = settings.numberMapping
         // If precision and scale are not declared, the driver reports 0 for both.
         let precision = modifier < 0 ? 0 : (modifier - 4) >> 16 & 0xffff
-        let scale = modifier < 0 ? 0 : (modifier - 4) & 0x7ff
-        let isSmall = precision <= 18
+        // The scale is a signed number of 11 bits. A negative one rounds to tens or more.
+        let declared = modifier < 0 ? 0 : (((modifier - 4) & 0x7ff) ^ 0x400) - 0x400
+        let scale = max(0, declared)
+        let digits = precision + scale - declared
+        let isSmall = digits <= 18
         switch form {
         case .precisionOnly, .bestFit, .bestFitEagerDouble:
             if isSmall, scale == 0 {
                 let widths: [(Int32, SchemaType)] = [(9, .int64), (4, .int32), (2, .int16)]
-                return integer(widths.first { precision > $0.0 }?.1 ?? .int8)
+                return integer(widths.first { digits > $0.0 }?.1 ?? .int8)
             }
             if scale > 0, form == .bestFitEagerDouble || (form == .bestFit && isSmall) {
                 return double
             }
         case .none: break
         }
-        var type = PolledType(.decimal(scale: scale)) { text in
-            var text = text
-            if scale == 0, text.contains(UInt8(ascii: ".")) {
-                while text.last == UInt8(ascii: "0") { text.removeLast() }
-                if text.last == UInt8(ascii: ".") { text.removeLast() }
-            }
-            guard let number = ConnectDecimal(string(text)), number.scale == scale else {
-                return .null
-            }
-            return .decimal(number)
-        }
+        var type = decimal(scale: modifier < 0 ? settings.undeclaredScale : scale)
         type.schema.parameters.append(.init("connect.decimal.precision", String(precision)))
         return type
+    }
+
+    /// Pads numbers to a scale. Numbers with more significant fractional digits do not fit.
+    private static func decimal(scale: Int32) -> PolledType {
+        PolledType(.decimal(scale: scale)) { text in
+            let point = text.firstIndex(of: UInt8(ascii: ".")) ?? text.endIndex
+            var fraction = text[point...].dropFirst()
+            while fraction.last == UInt8(ascii: "0") { fraction.removeLast() }
+            guard fraction.count <= scale else { return .null }
+            let zeros = repeatElement(UInt8(ascii: "0"), count: Int(scale) - fraction.count)
+            let padded = text[..<point] + [UInt8(ascii: ".")] + fraction + zeros
+            return ConnectDecimal(string(padded)).map { .decimal($0) } ?? .null
+        }
     }
 
     // MARK: Times
@@ -149,20 +161,34 @@ struct PolledType {
         return .date(((time % day + day) % day) / 1000)
     }
 
-    /// - Parameter instant: parses a value to µs since 1970.
+    private static func isInfinite(_ text: ArraySlice<UInt8>) -> Bool {
+        text.last == UInt8(ascii: "y")
+    }
+
+    /// - Parameter parse: parses a value to µs since 1970, in the proleptic Gregorian calendar.
     private static func time(
-        _ form: PollingSettings.Times, _ zone: TimeZoneOffsets,
-        _ instant: @escaping @Sendable (ArraySlice<UInt8>) -> Int64
+        _ settings: PollingSettings, _ zone: TimeZoneOffsets,
+        _ parse: @escaping @Sendable (ArraySlice<UInt8>) -> Int64
     ) -> PolledType {
+        let calendar = settings.calendar.value
+        let instant: @Sendable (ArraySlice<UInt8>) -> Int64 = { text in
+            if isInfinite(text) { return ColumnType.instant(text) }
+            guard calendar == .legacy else { return parse(text) }
+            let day = Int64(ColumnType.days(text))
+            let shift = calendar.day(namedLike: day) - day
+            return parse(text) &+ shift &* TimeText.microsecondsPerDay
+        }
         func iso(_ zeros: String) -> PolledType {
             PolledType(.string) { text in
                 let local = zone.local(microseconds: instant(text)).time
                 return .string(TimeZoneOffsets.text(local, separator: "T", digits: 6) + zeros)
             }
         }
-        switch form {
+        switch settings.granularity.value {
         case .connect:
-            return PolledType(.timestamp) { .date(instant($0).roundedDown(to: 1000) / 1000) }
+            return PolledType(.timestamp) {
+                .date(isInfinite($0) ? instant($0) : instant($0).roundedDown(to: 1000) / 1000)
+            }
         case .microseconds: return PolledType(.int64) { .int64(instant($0)) }
         case .microsecondText: return PolledType(.string) { .string("\(instant($0))") }
         case .microsecondISO: return iso("")

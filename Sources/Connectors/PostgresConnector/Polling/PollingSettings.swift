@@ -1,3 +1,4 @@
+import ConnectCore
 import ConnectWorkerCore
 import KafkaConfig
 import KafkaSecurity
@@ -13,13 +14,13 @@ struct PollingSettings: ConnectorSettings {
         var hasNumbers: Bool { self == .incrementing || self == .timestampIncrementing }
         var hasTimes: Bool { self == .timestamp || self == .timestampIncrementing }
     }
-    enum Numbers: String, CaseIterable, Codable, Sendable {
+    enum Numbers: String, CaseIterable, Sendable {
         case none
         case precisionOnly = "precision_only"
         case bestFit = "best_fit"
         case bestFitEagerDouble = "best_fit_eager_double"
     }
-    enum Times: String, CaseIterable, Codable, Sendable {
+    enum Times: String, CaseIterable, Sendable {
         case connect = "connect_logical"
         case microseconds = "micros_long"
         case microsecondText = "micros_string"
@@ -28,7 +29,12 @@ struct PollingSettings: ConnectorSettings {
         case nanosecondText = "nanos_string"
         case nanosecondISO = "nanos_iso_datetime_string"
     }
-    enum Quotes: String, CaseIterable, Codable, Sendable { case always, never }
+    enum Isolation: String, CaseIterable, Sendable {
+        case `default`, serializable
+        case readUncommitted = "read_uncommitted"
+        case readCommitted = "read_committed"
+        case repeatableRead = "repeatable_read"
+    }
 
     var url: String
     var user: String?
@@ -42,8 +48,8 @@ struct PollingSettings: ConnectorSettings {
     var timestampInitial: Int?
     var timestampInitialMs: Int?
     var delayMs: Int
-    var granularity: Times
-    var prefix: String
+    var granularity: AnyCase<Times>
+    var topicPrefix: String?
     var tables: [String]
     var tablesExclude: [String]
     var types: [String]
@@ -56,20 +62,24 @@ struct PollingSettings: ConnectorSettings {
     var tablePollMs: Int
     var rows: Int
     var validates: Bool
-    var numbers: Numbers?
+    var numbers: AnyCase<Numbers>?
     var precisionOnly: Bool
-    var quotes: Quotes
+    var quotes: AnyCase<IdentifierQuoting>
     var isQuoting: Bool
     var zone: String
-    var patterns: String?
-    var patternsExclude: String?
-    var timestampMapping: String?
-    var incrementingMapping: String?
+    var calendar: AnyCase<DateCalendar>
+    var isolation: AnyCase<Isolation>
+    var qualifiesTables: Bool
+    var patterns: [String]?
+    var patternsExclude: [String]?
+    var timestampMapping: [String]?
+    var incrementingMapping: [String]?
 
     /// The tables that the connector assigned to this task.
     var ownTables: [TableName] = []
+    /// The scale of `numeric` columns that declare none, which depends on the connector class.
+    var undeclaredScale = ConfluentJDBCSource.undeclaredScale
     private var driverOptions = DriverOptions()
-    private var unsupportedKeyErrors: [(key: String, error: String)] = []
 
     enum CodingKeys: String, CodingKey {
         case url = "connection.url"
@@ -85,7 +95,7 @@ struct PollingSettings: ConnectorSettings {
         case timestampInitialMs = "timestamp.initial.ms"
         case delayMs = "timestamp.delay.interval.ms"
         case granularity = "timestamp.granularity"
-        case prefix = "topic.prefix"
+        case topicPrefix = "topic.prefix"
         case tables = "table.whitelist"
         case tablesExclude = "table.blacklist"
         case types = "table.types"
@@ -103,6 +113,9 @@ struct PollingSettings: ConnectorSettings {
         case quotes = "quote.sql.identifiers"
         case isQuoting = "sql.quote.identifiers"
         case zone = "db.timezone"
+        case calendar = "date.calendar.system"
+        case isolation = "transaction.isolation.mode"
+        case qualifiesTables = "table.names.qualify"
         case patterns = "table.include.list"
         case patternsExclude = "table.exclude.list"
         case timestampMapping = "timestamp.columns.mapping"
@@ -112,19 +125,20 @@ struct PollingSettings: ConnectorSettings {
     /// The task config key for the assigned tables.
     static let ownTablesKey = "tables"
 
-    /// Keys that are accepted but ignored (the worker handles failed queries), followed by the
-    /// connection keys.
-    static let prefixes =
-        [
-            "dialect.name", "max.buffer.size", "poll.linger.ms", "query.retry.attempts",
-            "table.monitoring.startup.polling.limit.ms", "table.names.qualify",
-            "transaction.isolation.mode", "date.calendar.system",
-        ] + JDBCConnectionKeys.names
+    static let otherKeys: [PluginKey] =
+        JDBCConnectionKeys.all + [
+            .irrelevant("max.buffer.size", "Rows are fetched as the producer accepts them."),
+            .irrelevant("poll.linger.ms", "Each batch is sent as soon as it is fetched."),
+            .irrelevant("query.retry.attempts", "The worker retries transient failures."),
+            .irrelevant(
+                "table.monitoring.startup.polling.limit.ms",
+                "Tasks start once the tables have been listed."),
+            .irrelevant("engine.shutdown.timeout", "A task stops without waiting for its query."),
+        ]
 
     mutating func take(_ config: [String: String]) {
         ownTables = TableName.list(config[Self.ownTablesKey] ?? "")
         driverOptions = DriverOptions(config, prefixes: [JDBCConnectionKeys.driverPrefix])
-        unsupportedKeyErrors = JDBCConnectionKeys.unsupported.errors(in: config)
     }
 
     static let documentation: [SettingText] = [
@@ -168,7 +182,7 @@ struct PollingSettings: ConnectorSettings {
                 + "earlier timestamps can commit."
         ),
         .init(
-            "timestamp.granularity", default: "connect_logical",
+            "timestamp.granularity", default: "connect_logical", allowed: AnyCase<Times>.allowed,
             "The representation of timestamp columns in records."),
         .init(
             "topic.prefix", importance: .high,
@@ -197,7 +211,7 @@ struct PollingSettings: ConnectorSettings {
             "validate.non.null", default: "true",
             "Whether to require that the incrementing and timestamp columns are NOT NULL."),
         .init(
-            "numeric.mapping",
+            "numeric.mapping", allowed: AnyCase<Numbers>.allowed,
             "Which NUMERIC columns are mapped to integer or floating-point types instead of "
                 + "decimals."
         ),
@@ -205,7 +219,7 @@ struct PollingSettings: ConnectorSettings {
             "numeric.precision.mapping", default: "false",
             "The deprecated equivalent of numeric.mapping=precision_only."),
         .init(
-            "quote.sql.identifiers", default: "always",
+            "quote.sql.identifiers", default: "always", allowed: AnyCase<IdentifierQuoting>.allowed,
             "Whether to quote table and column names in SQL statements."),
         .init(
             "sql.quote.identifiers", default: "true",
@@ -213,10 +227,24 @@ struct PollingSettings: ConnectorSettings {
         .init(
             "db.timezone", default: "UTC", "The time zone of timestamp columns without a time zone."
         ),
-        .init("table.include.list", "Not supported: use table.whitelist."),
-        .init("table.exclude.list", "Not supported: use table.blacklist."),
-        .init("timestamp.columns.mapping", "Not supported: use timestamp.column.name."),
-        .init("incrementing.column.mapping", "Not supported: use incrementing.column.name."),
+        .init(
+            "date.calendar.system", default: "PROLEPTIC_GREGORIAN",
+            allowed: AnyCase<DateCalendar>.allowed,
+            "With LEGACY, dates before 15 October 1582 are read in the Julian calendar."),
+        .init(
+            "transaction.isolation.mode", default: "DEFAULT", allowed: AnyCase<Isolation>.allowed,
+            "The isolation level of the transaction in which each poll runs."),
+        .init(
+            "table.names.qualify", default: "true",
+            "With false, queries omit the schema, so that search_path selects the table."),
+        .init("table.include.list", "Regular expressions for the schema.table names to read."),
+        .init("table.exclude.list", "Regular expressions for the schema.table names to exclude."),
+        .init(
+            "timestamp.columns.mapping",
+            "The timestamp columns of each table, as regex:[column|column] entries."),
+        .init(
+            "incrementing.column.mapping",
+            "The incrementing column of each table, as regex:column entries."),
     ]
 }
 
@@ -226,7 +254,10 @@ extension PollingSettings {
         [query, maskedQuery?.text].compactMap { $0 }.first { !$0.isEmpty }
     }
 
-    var numberMapping: Numbers { numbers ?? (precisionOnly ? .precisionOnly : .none) }
+    /// The prefix of all topic names, or the entire name for a custom query.
+    var prefix: String { topicPrefix ?? "" }
+
+    var numberMapping: Numbers { numbers?.value ?? (precisionOnly ? .precisionOnly : .none) }
 
     /// The initial timestamp in milliseconds since 1970; -1 for the current time.
     var firstTime: Int? { timestampInitial ?? timestampInitialMs }
@@ -236,11 +267,21 @@ extension PollingSettings {
 
     /// Returns an identifier for use in SQL, quoted if so configured.
     func quoted(_ name: String) -> String {
-        quotes == .always && isQuoting ? name.asName : name
+        quotes.value == .always && isQuoting ? name.asName : name
     }
 
     func quoted(_ table: TableName) -> String {
-        quoted(table.schema) + "." + quoted(table.name)
+        (table.schema.isEmpty ? "" : quoted(table.schema) + ".") + quoted(table.name)
+    }
+
+    /// The statement that starts a poll's transaction.
+    var begin: String {
+        guard isolation.value != .default else { return "BEGIN" }
+        return "BEGIN ISOLATION LEVEL " + isolation.value.rawValue.replacing("_", with: " ")
+    }
+
+    func timeZone() throws(JDBCError) -> TimeZoneOffsets {
+        try TimeZoneOffsets(zone, key: CodingKeys.zone.rawValue)
     }
 
     func address() throws(JDBCError) -> PostgresAddress {
@@ -250,7 +291,7 @@ extension PollingSettings {
     }
 
     static func check(_ settings: PollingSettings) -> [(key: String, error: String)] {
-        var errors = settings.unsupportedKeyErrors
+        var errors = checkTables(settings)
         func reject(_ key: CodingKeys, when isWrong: Bool, _ reason: String) {
             if isWrong { errors.append((key.rawValue, reason)) }
         }
@@ -264,8 +305,9 @@ extension PollingSettings {
             )
         } catch { errors.append(error.validationError) }
         let mode = settings.mode
+        let hasTimeColumns = !(settings.timeColumns + (settings.timestampMapping ?? [])).isEmpty
         reject(
-            .timestampColumns, when: mode.hasTimes && settings.timeColumns.isEmpty,
+            .timestampColumns, when: mode.hasTimes && !hasTimeColumns,
             "mode=\(mode.rawValue) requires a column that contains each row's modification time")
         let isQuery = settings.statement != nil
         reject(
@@ -277,39 +319,41 @@ extension PollingSettings {
             .query, when: settings.query?.isEmpty == false && settings.maskedQuery != nil,
             "Set query or query.masked, not both")
         reject(
-            .tables, when: isQuery && !(settings.tables.isEmpty && settings.tablesExclude.isEmpty),
-            "A custom query cannot be combined with table.whitelist or table.blacklist; remove them"
-        )
-        reject(
-            .tablesExclude, when: !settings.tables.isEmpty && !settings.tablesExclude.isEmpty,
-            "Set table.whitelist or table.blacklist, not both")
-        reject(
-            .zone, when: TimeZoneOffsets(settings.zone) == nil,
-            "Unknown time zone '\(settings.zone)'; use a name such as Europe/Berlin or an offset "
-                + "such as +01:00"
-        )
-        for type in settings.types where !TableSearch.supportsType(type) {
-            errors.append(
-                (
-                    CodingKeys.types.rawValue,
-                    "Unknown table type '\(type)'; expected any of \(TableSearch.typeNames)"
-                ))
-        }
-        rejectUnsupported(settings, &errors)
+            .topicPrefix, when: isQuery && settings.prefix.isEmpty,
+            "A custom query requires topic.prefix, which is then the name of the topic")
+        do { _ = try settings.timeZone() } catch { errors.append(error.validationError) }
         return errors
     }
 
-    private static func rejectUnsupported(
-        _ settings: PollingSettings, _ errors: inout [(key: String, error: String)]
-    ) {
-        let missing: [(CodingKeys, String?, CodingKeys)] = [
-            (.patterns, settings.patterns, .tables),
-            (.patternsExclude, settings.patternsExclude, .tablesExclude),
-            (.timestampMapping, settings.timestampMapping, .timestampColumns),
-            (.incrementingMapping, settings.incrementingMapping, .incrementingColumn),
+    private static func checkTables(_ settings: PollingSettings) -> [(key: String, error: String)] {
+        var errors: [(key: String, error: String)] = []
+        do { _ = try TableRules(settings) } catch { errors.append(error.validationError) }
+        let lists: [(key: CodingKeys, values: [String]?)] = [
+            (.tables, settings.tables), (.tablesExclude, settings.tablesExclude),
+            (.patterns, settings.patterns), (.patternsExclude, settings.patternsExclude),
+            (.timestampMapping, settings.timestampMapping),
+            (.incrementingMapping, settings.incrementingMapping),
         ]
-        for (key, value, other) in missing where value?.isEmpty == false {
-            errors.append((key.rawValue, "This key is not supported: use \(other.rawValue)"))
+        var used = lists.filter { $0.values?.isEmpty == false }.map(\.key)
+        if settings.statement != nil {
+            errors += used.map {
+                ($0.rawValue, "A custom query cannot be combined with \($0.rawValue); remove it")
+            }
         }
+        if !settings.timeColumns.isEmpty { used.append(.timestampColumns) }
+        if !settings.incrementingColumn.isEmpty { used.append(.incrementingColumn) }
+        let conflicts: [(CodingKeys, CodingKeys)] = [
+            (.tables, .tablesExclude), (.tables, .patterns), (.tablesExclude, .patterns),
+            (.timestampColumns, .timestampMapping), (.incrementingColumn, .incrementingMapping),
+        ]
+        for (first, second) in conflicts where used.contains(first) && used.contains(second) {
+            errors.append(
+                (second.rawValue, "Set \(first.rawValue) or \(second.rawValue), not both"))
+        }
+        for type in settings.types where !TableSearch.supportsType(type) {
+            let reason = "Unknown table type '\(type)'; expected any of \(TableSearch.typeNames)"
+            errors.append((CodingKeys.types.rawValue, reason))
+        }
+        return errors
     }
 }

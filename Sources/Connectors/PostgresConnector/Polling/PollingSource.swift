@@ -4,16 +4,29 @@ import Logging
 import MartletConnect
 import PostgresWire
 
-enum ConfluentJDBCSource: ClassName {
-    static let text = "io.confluent.connect.jdbc.JdbcSourceConnector"
+/// One of the original source connectors.
+protocol SourceVariant: ClassName {
+    /// The scale of the Decimal schema for `numeric` columns that declare none.
+    static var undeclaredScale: Int32 { get }
 }
-enum AivenJDBCSource: ClassName { static let text = "io.aiven.connect.jdbc.JdbcSourceConnector" }
+
+/// Confluent's JDBC source connector.
+enum ConfluentJDBCSource: SourceVariant {
+    static let text = "io.confluent.connect.jdbc.JdbcSourceConnector"
+    static let undeclaredScale: Int32 = 127
+}
+
+/// Aiven's fork of Confluent's JDBC source connector.
+enum AivenJDBCSource: SourceVariant {
+    static let text = "io.aiven.connect.jdbc.JdbcSourceConnector"
+    static let undeclaredScale: Int32 = 0
+}
 
 /// Polls tables for new rows. Uses the class names, configuration keys and record format of the
 /// JDBC source connectors.
-struct PollingSource<Name: ClassName>: SourceConnector {
+struct PollingSource<Variant: SourceVariant>: SourceConnector {
     typealias Settings = PollingSettings
-    static var className: String { Name.text }
+    static var className: String { Variant.text }
 
     private let settings: PollingSettings
     private let zone: TimeZoneOffsets
@@ -24,11 +37,10 @@ struct PollingSource<Name: ClassName>: SourceConnector {
     init(_ settings: PollingSettings, _ task: TaskContext) async throws {
         try requireValidConfig(Self.check(settings))
         try settings.address().warnOfIgnoredOptions(task.log)
-        guard let zone = TimeZoneOffsets(settings.zone) else {
-            throw RunFailure("db.timezone: unknown time zone '\(settings.zone)'")
-        }
+        var settings = settings
+        settings.undeclaredScale = Variant.undeclaredScale
         self.settings = settings
-        self.zone = zone
+        zone = try settings.timeZone()
         self.task = task
         var start = PollOffset(number: settings.incrementingInitial.map { Int64($0) })
         if settings.mode.hasTimes, let first = settings.firstTime {
@@ -51,6 +63,14 @@ struct PollingSource<Name: ClassName>: SourceConnector {
 
     static func check(_ settings: PollingSettings) -> [(key: String, error: String)] {
         PollingSettings.check(settings)
+    }
+
+    static func checkConnection(
+        _ settings: PollingSettings
+    ) async -> [(key: String, error: String)] {
+        do { return try await settings.address().connectionErrors() } catch {
+            return [error.validationError]
+        }
     }
 
     static func tasks(

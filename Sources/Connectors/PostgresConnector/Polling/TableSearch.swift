@@ -69,9 +69,13 @@ struct TableSearch {
         func isNamed(_ table: TableName, in list: [String]) -> Bool {
             [table.name, table.description, table.quoted].contains { list.containsBytes(of: $0) }
         }
+        let rules = try TableRules(settings)
         let tables = tables.filter {
             (settings.tables.isEmpty || isNamed($0, in: settings.tables))
-                && !isNamed($0, in: settings.tablesExclude)
+                && !isNamed($0, in: settings.tablesExclude) && rules.selects($0)
+        }
+        guard settings.qualifiesTables else {
+            return Set(tables.map { TableName(schema: "", name: $0.name) }).sorted()
         }
         for (name, same) in Dictionary(grouping: tables, by: { UTF8Key($0.name) })
         where same.count > 1 {
@@ -103,7 +107,9 @@ extension TableName {
             }
             names[names.count - 1].append(name)
         }
-        return names.filter { $0.count == 2 }.map { TableName(schema: $0[0], name: $0[1]) }
+        return names.compactMap { parts in
+            parts.last.map { TableName(schema: parts.count > 1 ? parts[0] : "", name: $0) }
+        }
     }
 }
 

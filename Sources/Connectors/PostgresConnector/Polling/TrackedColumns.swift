@@ -23,6 +23,9 @@ struct TrackedColumns: Sendable, Equatable {
     ) async throws {
         self.init(settings)
         guard settings.mode != .bulk else { return }
+        let rules = try TableRules(settings)
+        if settings.mode.hasNumbers { number = try rules.incrementingColumn(of: table) ?? number }
+        if settings.mode.hasTimes { times = try rules.timestampColumns(of: table) ?? times }
         let columns = try await TableColumns(table, connection).columns
         let names = columns.map(\.name)
         if number == "" { number = try await Self.automatic(table, connection) }

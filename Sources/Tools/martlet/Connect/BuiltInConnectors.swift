@@ -13,5 +13,6 @@ enum BuiltInConnectors {
             MQTTConnectors.source, ConnectorPlugin(sink: ElasticsearchSink.self),
             ConnectorPlugin(sink: S3Sink.self), ConnectorPlugin(source: S3Source.self),
             ConnectorPlugin(sink: HTTPSink.self), ConnectorPlugin(source: WebhookSource.self),
+            JDBCConnectors.debeziumSink,
         ]
 }

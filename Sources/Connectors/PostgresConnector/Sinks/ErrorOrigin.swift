@@ -1,11 +1,21 @@
 import PostgresWire
 
+extension PostgresError {
+    /// Whether a row's own values caused the error: they are out of range, have another type, or
+    /// violate a constraint. Only such errors may be tolerated.
+    var isCausedByRow: Bool {
+        guard let code else { return false }
+        // An exhausted sequence (2200H) rejects valid rows, too.
+        return (code.hasPrefix("22") || code.hasPrefix("23")) && code != "2200H"
+    }
+}
+
 /// The fields of an ErrorResponse that show where the error arose.
-struct ErrorOrigin {
+struct ErrorOrigin: Sendable {
     private var fields: [UInt8: String] = [:]
 
     /// - Parameter body: the body of an ErrorResponse.
-    init(_ body: [UInt8] = []) {
+    init(_ body: [UInt8]) {
         for field in body.split(separator: 0) {
             guard let kind = field.first else { continue }
             fields[kind] = String(decoding: field.dropFirst(), as: UTF8.self)
