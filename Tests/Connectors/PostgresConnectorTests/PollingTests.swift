@@ -171,7 +171,8 @@ import Testing
     }
 
     @Test func readsNumericWithNegativeScale() throws {
-        var poll = try poll(["numeric.mapping": "best_fit"], [column("n", 1700, (2 << 16 | 0x7fe) + 4)])
+        var poll = try poll(
+            ["numeric.mapping": "best_fit"], [column("n", 1700, (2 << 16 | 0x7fe) + 4)])
         let record = try #require(try poll.records([row(["9900"])], isEnd: true).first)
         #expect(record.record.value.value.struct?.values == [.int16(9900)])
     }
@@ -232,8 +233,10 @@ import Testing
     }
 
     @Test func eachTableMatchesExactlyOneMapping() throws {
-        let rules = try TableRules(settings(["timestamp.columns.mapping": "a.*:[at| born],.*y:[b]"]))
-        #expect(try rules.timestampColumns(of: TableName(schema: "a", name: "x")) == ["at", "born"])
+        let rules = try TableRules(
+            settings(["timestamp.columns.mapping": "a.*:[at| born],.*y:[b]"]))
+        #expect(
+            try rules.timestampColumns(of: TableName(schema: "a", name: "x")) == ["at", "born"])
         for table in [TableName(schema: "a", name: "y"), TableName(schema: "b", name: "z")] {
             #expect(throws: JDBCError.self) { try rules.timestampColumns(of: table) }
         }

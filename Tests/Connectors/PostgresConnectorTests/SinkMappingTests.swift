@@ -117,14 +117,18 @@ import Testing
                 "INSERT INTO t (id) VALUES ($1) ON CONFLICT (id) DO NOTHING"
             ),
             (
-                ["collection.name.format": "${topic}_${source.table}", "quote.identifiers": "true"],
+                [
+                    "collection.name.format": "${topic}_${source.table}",
+                    "quote.identifiers": "true",
+                ],
                 "c", "INSERT INTO a_B-c_Birds (id, Name) VALUES ($1, $2)"
             ),
         ] as [([String: String], String, String?)])
     func appliesChangeEvents(config: [String: String], operation: String, expected: String?) throws
     {
         let config = Self.keyed.merging(config) { $1 }
-        #expect(statement(try row(DebeziumJDBCSink.self, config, Self.event(operation))) == expected)
+        #expect(
+            statement(try row(DebeziumJDBCSink.self, config, Self.event(operation))) == expected)
     }
 
     @Test func appliesFlatRecordsTombstonesAndCloudEvents() throws {
@@ -138,7 +142,9 @@ import Testing
 
     /// A statement without a key would change every row.
     @Test func rejectsRecordsWithoutTheKeyFields() {
-        let config = Self.keyed.merging(["delete.enabled": "true", "primary.key.fields": "x"]) { $1 }
+        let config = Self.keyed.merging(["delete.enabled": "true", "primary.key.fields": "x"]) {
+            $1
+        }
         #expect(throws: DataError.self) { try row(DebeziumJDBCSink.self, config, .null) }
     }
 

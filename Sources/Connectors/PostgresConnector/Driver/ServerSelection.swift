@@ -40,8 +40,11 @@ extension PostgresConnection {
     /// Returns the error to report when no server could be used.
     private static func summary(of failures: [PostgresError]) -> PostgresError {
         // Replicas share their passwords, so no other server would accept a wrong one.
-        if let wrongPassword = failures.first(where: { $0.code == "28P01" }) { return wrongPassword }
-        if let first = failures.first, failures.count == 1 || !failures.contains(where: \.isRetriable)
+        if let wrongPassword = failures.first(where: { $0.code == "28P01" }) {
+            return wrongPassword
+        }
+        if let first = failures.first,
+            failures.count == 1 || !failures.contains(where: \.isRetriable)
         {
             return first
         }

@@ -54,7 +54,8 @@ struct TableRules: Sendable {
         return matches[0].columns
     }
 
-    private static func patterns(_ texts: [String]?, _ key: Key) throws(JDBCError) -> [JavaPattern] {
+    private static func patterns(_ texts: [String]?, _ key: Key) throws(JDBCError) -> [JavaPattern]
+    {
         do throws(DataError) {
             return try (texts ?? []).map { text throws(DataError) in try JavaPattern(text) }
         } catch { throw JDBCError(error.description, key: key.rawValue) }

@@ -175,7 +175,8 @@ struct ConfluentMapping: RowMapping {
         let times = times
         switch schema.logicalType {
         case .date?:
-            let dates = settings.dateZone.value == .utc ? TimeFormat(calendar: times.calendar) : times
+            let dates =
+                settings.dateZone.value == .utc ? TimeFormat(calendar: times.calendar) : times
             return ColumnEncoding("date", unit: .milliseconds) { dates.date($0) }
         case .time?: return ColumnEncoding("time", unit: .milliseconds) { times.time($0) }
         case .timestamp?:

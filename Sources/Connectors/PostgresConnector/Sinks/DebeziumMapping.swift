@@ -25,7 +25,9 @@ struct DebeziumMapping: RowMapping {
         self.names = names
         hasSourcePlaceholders = settings.hasSourcePlaceholders
         let postgis: String
-        do { postgis = try IdentifierRules(isQuoting: false).identifier(settings.postgisSchema) } catch {
+        do {
+            postgis = try IdentifierRules(isQuoting: false).identifier(settings.postgisSchema)
+        } catch {
             throw JDBCError(error.description, key: "dialect.postgres.postgis.schema")
         }
         types = DebeziumTypes(

@@ -36,7 +36,8 @@ struct DebeziumTypes: Sendable {
         let source = schema.sourceType
         switch schema.type {
         case .array: return array(schema)
-        case .map: return Self.withoutDefault(ColumnEncoding("hstore") { DebeziumValues.hstore($0) })
+        case .map:
+            return Self.withoutDefault(ColumnEncoding("hstore") { DebeziumValues.hstore($0) })
         case .boolean:
             // Digits are valid for both boolean and bit columns.
             encoding = ColumnEncoding(source == "bit" ? "bit" : "boolean", parameter: .boolean) {
@@ -87,7 +88,8 @@ struct DebeziumTypes: Sendable {
         let precision = [digits ?? schema.sourceLength].first { (1...6).contains($0) } ?? 6
         let kind = name.droppingBytePrefix("io.debezium.time.").map(String.init) ?? ""
         let unit: TimeUnit =
-            kind.hasPrefix("Micro") ? .microseconds : kind.hasPrefix("Nano") ? .nanoseconds : .milliseconds
+            kind.hasPrefix("Micro")
+            ? .microseconds : kind.hasPrefix("Nano") ? .nanoseconds : .milliseconds
         switch (kind, schema.logicalType) {
         case ("Date", _), (_, .date?): return ColumnEncoding("date") { DebeziumValues.date($0) }
         case ("Time", _), ("MicroTime", _), ("NanoTime", _), (_, .time?):
@@ -110,7 +112,9 @@ struct DebeziumTypes: Sendable {
     }
 
     private func data(_ name: String, _ schema: ConnectSchema) -> ColumnEncoding? {
-        if let type = Self.textTypes[name] { return ColumnEncoding(type) { ColumnEncoding.text($0) } }
+        if let type = Self.textTypes[name] {
+            return ColumnEncoding(type) { ColumnEncoding.text($0) }
+        }
         switch name {
         case LogicalType.decimal.rawValue:
             var encoding = ColumnEncoding(primitive: schema)
@@ -161,8 +165,10 @@ struct DebeziumTypes: Sendable {
             encoding = ColumnEncoding("\(postgisSchema.asName).\(type)") {
                 DebeziumValues.geometry($0)
             }
-        case "DoubleVector": encoding = ColumnEncoding("vector" + size) { DebeziumValues.vector($0) }
-        case "FloatVector": encoding = ColumnEncoding("halfvec" + size) { DebeziumValues.vector($0) }
+        case "DoubleVector":
+            encoding = ColumnEncoding("vector" + size) { DebeziumValues.vector($0) }
+        case "FloatVector":
+            encoding = ColumnEncoding("halfvec" + size) { DebeziumValues.vector($0) }
         case "SparseDoubleVector":
             encoding = ColumnEncoding("sparsevec" + size) { DebeziumValues.sparseVector($0) }
         default: return nil

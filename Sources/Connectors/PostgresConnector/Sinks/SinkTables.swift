@@ -86,7 +86,8 @@ struct SinkTables: Sendable {
     private func requireEvolution(of table: TableName, _ names: [String], existing: [String]) throws
     {
         let folded = UTF8Set(existing.map { $0.lowercased() })
-        if !options.addsCaseVariants, let name = names.first(where: { folded.contains($0.lowercased()) })
+        if !options.addsCaseVariants,
+            let name = names.first(where: { folded.contains($0.lowercased()) })
         {
             throw RunFailure(
                 "the field \(name) differs from a column of the table \(table) only in case; set "

@@ -53,7 +53,9 @@ struct TimeFormat: Sendable {
     private static func time(_ local: Int64, _ offset: Int64) -> [UInt8] {
         let distance = duration(abs(offset))
         let isWholeHours = offset % 3_600_000_000 == 0
-        return duration(local &- local.roundedDown(to: day)) + [UInt8(ascii: offset < 0 ? "-" : "+")]
+        return duration(local &- local.roundedDown(to: day)) + [
+            UInt8(ascii: offset < 0 ? "-" : "+")
+        ]
             + distance.prefix(isWholeHours ? 2 : distance.count)
     }
 
