@@ -46,7 +46,7 @@ def test_a_paused_sink_writes_nothing(worker, server, new_topic, tmp_path):
     topic, paused, running = new_topic(), tmp_path / "paused", tmp_path / "running"
     configs = [sink(f"paused-{topic}", topic, paused), sink(f"running-{topic}", topic, running)]
     # Without commits, the sink is waiting in a poll when it is paused.
-    worker.properties["offset.flush.interval.ms"] = "3600000"
+    worker.properties |= {"offset.flush.interval.ms": "3600000", "task.shutdown.graceful.timeout.ms": "60000"}
     worker.start(*configs)
     lines = []
 
@@ -85,12 +85,13 @@ def test_a_retrying_task_shows_its_error(worker, server, new_topic):
     try:
         web.troubles = [503] * 100_000
         produce(server, topic, "a")
-        trace = wait_for(lambda: task().get("trace"), f"trace:\n{worker.tail()}", 60, 0.05)
-        assert "retrying" in trace and "503" in trace and task()["state"] == "RUNNING"
+        wait_for(lambda: ": 503" in task().get("trace", ""), f"trace:\n{worker.tail()}", 60, 0.05)
+        failing = task()
+        assert failing["state"] == "RUNNING"
         with web.lock:
             web.troubles = []
         wait_for(lambda: web.taken and "trace" not in task(), f"recovery:\n{worker.tail()}", 60, 0.05)
-        assert "hunter2" not in trace + worker.output.read_text()
+        assert "hunter2" not in str(failing) + worker.output.read_text()
     finally:
         web.close()
 

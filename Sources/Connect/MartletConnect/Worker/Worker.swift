@@ -327,9 +327,7 @@ private final class TopicUsageReporter: Sendable {
 extension ConnectorPlugin {
     /// The task class name, by which a Java worker that takes over the connector loads the task.
     fileprivate var taskClassName: String {
-        let isLonger =
-            className.hasSuffix("Connector")
-            && !(className.hasPrefix("io.debezium.") && kind == .source)
+        let isLonger = className.hasSuffix("Connector") && !className.hasPrefix("io.debezium.")
         return (isLonger ? String(className.dropLast("Connector".count)) : className) + "Task"
     }
 }
