@@ -52,7 +52,14 @@ final class PostgresConnection: Sendable {
         _ server: HostPort, of address: PostgresAddress, isReplication: Bool
     ) async throws -> PostgresConnection {
         let connection = PostgresConnection(try await connect(server, address), address)
-        try await connection.authenticate(address, isReplication)
+        do { try await connection.authenticate(address, isReplication) } catch let error
+            as PostgresError where error.code == "28000" && address.encryption == .allow
+        {
+            // `sslmode=allow` tries TLS once `pg_hba.conf` has rejected a plaintext connection.
+            var encrypted = address
+            encrypted.encryption = .prefer
+            return try await open(server, of: encrypted, isReplication: isReplication)
+        }
         // Disable the read timeout, because the connection may be idle for any length of time.
         connection.socket.keepAlive(idleTimeout: nil)
         return connection
@@ -106,7 +113,8 @@ final class PostgresConnection: Sendable {
         if isReplication { parameters.append(("replication", "database")) }
         var login = PostgresHandshake(
             user: address.user, password: address.password, database: address.database,
-            parameters: parameters, nonce: nonces.next())
+            parameters: parameters, nonce: nonces.next(),
+            scramPassword: address.password.map { Secret(SASLPrep.prepared($0.text)) })
         send(login.startup)
         while true {
             for message in try await receive() {

@@ -15,6 +15,7 @@ public struct PostgresHandshake: Sendable {
 
     private let user: String
     private let password: Secret?
+    private let scramPassword: Secret?
     private let nonce: String
     /// The SCRAM exchange in progress; nil before it, and once the server has proved its identity.
     private var sasl: SaslClient?
@@ -24,12 +25,14 @@ public struct PostgresHandshake: Sendable {
     /// - Parameters:
     ///   - parameters: settings of the session.
     ///   - nonce: an unguessable string that has never been used before.
+    ///   - scramPassword: the password as SASLprep normalizes it, if that differs.
     public init(
         user: String, password: Secret?, database: String,
-        parameters: [(name: String, value: String)], nonce: String
+        parameters: [(name: String, value: String)], nonce: String, scramPassword: Secret? = nil
     ) {
         self.user = user
         self.password = password
+        self.scramPassword = scramPassword
         self.nonce = nonce
         startup = ClientMessage.startup(
             [("user", user), ("database", database), ("client_encoding", "UTF8")] + parameters)
@@ -103,9 +106,10 @@ public struct PostgresHandshake: Sendable {
                     + "supported"
             )
         }
+        let secret = try known()
         // PostgreSQL takes the user name from the startup message, but still requires one here.
         let client = SaslClient(
-            .scram(.sha256, username: user, password: try known(), nonce: nonce))
+            .scram(.sha256, username: user, password: scramPassword ?? secret, nonce: nonce))
         sasl = client
         do throws(SaslError) {
             return ClientMessage.saslInitial(mechanism, try client.begin())
