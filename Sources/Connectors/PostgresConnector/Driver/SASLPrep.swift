@@ -31,7 +31,7 @@ enum SASLPrep {
         }
     }
 
-    /// Returns false for right-to-left text that has other letters, or other characters at its ends.
+    /// Returns false for right-to-left text with other letters, or other characters at its ends.
     private static func hasOneDirection(_ scalars: [Unicode.Scalar]) -> Bool {
         func isLetter(_ scalar: Unicode.Scalar) -> Bool {
             scalar.properties.isAlphabetic && scalar.properties.generalCategory != .nonspacingMark
