@@ -1,5 +1,7 @@
+import Crypto
 public import KafkaSASL
 import KafkaSecurity
+import KafkaText
 
 /// The startup and authentication state machine. It takes the server's messages and returns the
 /// responses to send.
@@ -13,6 +15,7 @@ public struct PostgresHandshake: Sendable {
 
     private let user: String
     private let password: Secret?
+    private let scramPassword: Secret?
     private let nonce: String
     /// The SCRAM exchange in progress; nil before it, and once the server has proved its identity.
     private var sasl: SaslClient?
@@ -22,12 +25,14 @@ public struct PostgresHandshake: Sendable {
     /// - Parameters:
     ///   - parameters: settings of the session.
     ///   - nonce: an unguessable string that has never been used before.
+    ///   - scramPassword: the password as SASLprep normalizes it, if that differs.
     public init(
         user: String, password: Secret?, database: String,
-        parameters: [(name: String, value: String)], nonce: String
+        parameters: [(name: String, value: String)], nonce: String, scramPassword: Secret? = nil
     ) {
         self.user = user
         self.password = password
+        self.scramPassword = scramPassword
         self.nonce = nonce
         startup = ClientMessage.startup(
             [("user", user), ("database", database), ("client_encoding", "UTF8")] + parameters)
@@ -56,8 +61,8 @@ public struct PostgresHandshake: Sendable {
             return .send(ClientMessage.password(bytes))
         case 5:
             let salt = reader.rest()
-            let inner = MessageDigest.md5.hexDigits(of: Array((try known().text + user).utf8))
-            var bytes = Array("md5".utf8) + MessageDigest.md5.hexDigits(of: inner + salt)
+            let inner = md5Digits(of: Array((try known().text + user).utf8))
+            var bytes = Array("md5".utf8) + md5Digits(of: inner + salt)
             bytes.append(0)
             return .send(ClientMessage.password(bytes))
         case 10:
@@ -101,12 +106,17 @@ public struct PostgresHandshake: Sendable {
                     + "supported"
             )
         }
+        let secret = try known()
         // PostgreSQL takes the user name from the startup message, but still requires one here.
         let client = SaslClient(
-            .scram(.sha256, username: user, password: try known(), nonce: nonce))
+            .scram(.sha256, username: user, password: scramPassword ?? secret, nonce: nonce))
         sasl = client
         do throws(SaslError) {
             return ClientMessage.saslInitial(mechanism, try client.begin())
         } catch { throw .login("\(error)") }
     }
+}
+
+private func md5Digits(of bytes: [UInt8]) -> [UInt8] {
+    Array(Hex.encode(Array(Insecure.MD5.hash(data: bytes))).utf8)
 }
