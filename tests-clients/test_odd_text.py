@@ -16,9 +16,9 @@ REQUIRED = {
     "connection.url": "jdbc:postgresql://h/d", "http.api.url": "http://h", "activemq.url": "tcp://h:1",
     "mqtt.server.uri": "tcp://h:1", "format.class": "io.confluent.connect.s3.format.json.JsonFormat", "mode": "bulk",
     "flush.size": "1", "port": "1", "spec": "a:int8", "operation": "copy", "target.type": "unix"}
-# Validation contacts the external system only if the config has no errors. These keys have two, which are found along
-# with all others, so that no odd value makes the config valid.
-NEVER_VALID = {"ElasticsearchSinkConnector": {"connection.username": "me", "data.stream.type": "logs"}}
+# Validation contacts the external system only if the config has no errors. The worker's policy forbids this override,
+# so no odd value makes a config valid.
+NEVER_VALID = {"admin.override.client.id": "odd"}
 SCHEMES = ["jdbc:postgresql://", "http://", "tcp://", "amqp://", "failover:(tcp://"]
 
 
@@ -71,7 +71,7 @@ def odd_configs(worker):
         keys = worker.get(f"/connector-plugins/{name}/config")
         config = {"name": "odd", "topics": "t", "connection.user": "me"} | {
             prefix + key["name"]: REQUIRED.get(key["name"], "abc") for key in keys if key["required"]} | config
-        config |= NEVER_VALID.get(name.rpartition(".")[2], {})
+        config |= NEVER_VALID
         for key in keys:
             is_address = key["name"].endswith(("url", "uri"))
             places = ["".join(pair) for pair in itertools.product(SCHEMES, ODD_PLACES)] if is_address else []
@@ -81,7 +81,7 @@ def odd_configs(worker):
 
 @pytest.mark.slow
 def test_configs_of_connectors(server, tmp_path):
-    worker = ConnectWorker(tmp_path, server.bootstrap).start()
+    worker = ConnectWorker(tmp_path, server.bootstrap, connector_client_config_override_policy="None").start()
     try:
         for config, odd in odd_configs(worker):
             path = f"/connector-plugins/{config['connector.class']}/config/validate"
@@ -89,6 +89,6 @@ def test_configs_of_connectors(server, tmp_path):
                 status, answer, _ = worker.request("PUT", path, config | odd)
             except OSError as error:
                 pytest.fail(f"{odd} of {config}: {error}\n{worker.tail()}")
-            assert status in (200, 400), f"{odd} of {config}: {answer}"
+            assert status == 400 or (status == 200 and answer["error_count"]), f"{odd} of {config}: {answer}"
     finally:
         worker.kill()

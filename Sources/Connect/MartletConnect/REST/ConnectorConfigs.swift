@@ -135,9 +135,8 @@ extension ConnectAPI {
                 config, resolved: resolved, plugin.kind, own: plugin.keys,
                 catalog: environment.catalog, worker: environment.settings.properties,
                 together: { config in
-                    let forbidden = environment.settings.overridePolicy.violations(in: config)
-                    guard forbidden.isEmpty else { return forbidden }
-                    return plugin.check(config) + exactlyOnceErrors(plugin, config)
+                    environment.settings.overridePolicy.violations(in: config)
+                        + plugin.check(config) + exactlyOnceErrors(plugin, config)
                 })
             if connects, check.errors.isEmpty {
                 check.add(await ConnectionCheck.run { await plugin.checkConnection(resolved) })
