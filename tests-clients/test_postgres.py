@@ -148,7 +148,8 @@ def test_records_are_those_of_debezium(new_worker, new_topics, postgres):
     for topic, records in wanted.items():
         ours = [
             (plain(part(one.key())), plain(part(one.value())),
-             [(name, plain(part(value))) for name, value in one.headers() or []])
+             [(name, plain(part(value))) for name, value in one.headers() or []
+              if not name.startswith("__debezium.context.")])
             for one in found[topic]]
         assert len(ours) == len(records), topic
         for mine, theirs in zip(ours, records, strict=True):

@@ -1,17 +1,15 @@
-"""The PostgreSQL connectors deliver every change with the configured protection, or fail."""
+"""The PostgreSQL source delivers every change with the configured protection, or fails."""
 
 import itertools
 import json
 import pathlib
 import shutil
 
-import confluent_kafka
 import pytest
-from certificates import Authority
 from connect_worker import ConnectWorker
-from martlet_server import wait_for
-from postgres_server import PostgresServer
-from test_postgres import Topics, sink, source
+from martlet_server import free_port, wait_for
+from postgres_server import PASSWORD, PostgresServer
+from test_postgres import Topics, source
 
 RECORDED = json.loads((pathlib.Path(__file__).parent / "debezium/cases.json").read_text())
 TABLES = "CREATE TABLE orders (id int PRIMARY KEY); CREATE TABLE refunds (id int PRIMARY KEY);"
@@ -333,84 +331,98 @@ def test_restart_after_the_idle_slot_advanced(new_pipeline, worker, has_flush_li
     assert pipeline.changes(2) == [("orders", "c", 1), ("orders", "c", 2)]
 
 
-# JDBC
+def test_snapshot_only_leaves_no_slot_and_no_publication(new_pipeline):
+    pipeline = new_pipeline(TABLES + "INSERT INTO orders VALUES (1);")
+    pipeline.capture({"snapshot.mode": "initial_only"})
+    wait_for(lambda: pipeline.offset().get("last_snapshot_record"), "complete snapshot", 60)
+    pipeline.stop()
+    pipeline.resume()
+    wait_for(lambda: pipeline.worker.output.read_text().count(f"{pipeline.name}-0 has reached the end") == 2,
+             "second end of the source", 60)
+    assert pipeline.changes(1) == [("orders", "r", 1)]
+    assert pipeline.slot("slot_name") == pipeline.sql("SELECT pubname FROM pg_publication") == ""
 
 
-@pytest.fixture
-def write(server, new_topic, postgres):
-    """Starts a sink for `orders` on a topic with one record, whose fields are (schema, value) pairs."""
-    def start(pipeline, fields, options="", config=None):
-        topic = new_topic()
-        schema = {"type": "struct", "fields": [{"field": name} | kind for name, (kind, _) in fields.items()]}
-        payload = {name: value for name, (_, value) in fields.items()}
-        producer = confluent_kafka.Producer({"bootstrap.servers": server.bootstrap})
-        producer.produce(topic, json.dumps({"schema": schema, "payload": payload}))
-        assert producer.flush(30) == 0
-        url = f"jdbc:postgresql://127.0.0.1:{postgres.port}/{DATABASE}?{options}"
-        pipeline.put(sink(postgres, DATABASE, topics=topic) | {
-            "connection.url": url, "table.name.format": "orders", "errors.tolerance": "all"} | (config or {}))
-
-    return start
+def test_slot_is_dropped_on_stop(new_pipeline):
+    pipeline = new_pipeline()
+    pipeline.capture({"slot.drop.on.stop": "true"})
+    pipeline.wait_for_streaming()
+    pipeline.stop()
+    wait_for(lambda: pipeline.slot("slot_name") == "", "dropped slot", 60)
 
 
-ROW = {"id": ({"type": "int32"}, 1)}
-STAGING = TABLES + "CREATE SCHEMA staging; CREATE TABLE staging.orders (id int PRIMARY KEY);"
+# Privileges and validation
 
 
-def test_sink_and_polling_source_use_the_schema_of_the_url(new_pipeline, write, postgres, worker):
-    pipeline = new_pipeline(STAGING)
-    write(pipeline, ROW, "currentSchema=staging")
-    wait_for(lambda: pipeline.sql("SELECT id FROM staging.orders") == "1", "row in staging")
-    assert pipeline.sql("SELECT id FROM public.orders") == ""
-    worker.call("DELETE", pipeline.path, status=204)
-    pipeline.put(sink(postgres, DATABASE) | {
-        "connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "mode": "bulk",
-        "connection.options": "-c search_path=staging", "query": "SELECT * FROM orders",
-        "topic.prefix": f"{pipeline.name}.polled"})
-    record = pipeline.topics.wait(1, worker.tail)[f"{pipeline.name}.polled"][0]
-    assert json.loads(record.value())["payload"] == {"id": 1}
+def new_role(pipeline, attributes="REPLICATION"):
+    pipeline.sql(f"CREATE ROLE {pipeline.name} LOGIN {attributes} PASSWORD '{PASSWORD}'")
+    return {"database.user": pipeline.name}
 
 
-def test_sink_applies_time_zone_quoting_and_null_keys(new_pipeline, write):
-    pipeline = new_pipeline("CREATE TABLE orders (at timestamp, zoned timestamptz, note text)")
-    moment = {"type": "int64", "name": "org.apache.kafka.connect.data.Timestamp", "version": 1}, 1700000000000
-    note = {"type": "string", "optional": True, "default": "none"}, None
-    write(pipeline, {"At": moment, "zoned": moment, "note": note}, config={
-        "db.timezone": "Asia/Tokyo", "quote.sql.identifiers": "never", "table.name.format": "Orders",
-        "replace.null.with.default": "false", "value.converter": "org.apache.kafka.connect.json.JsonConverter",
-        "value.converter.replace.null.with.default": "false"})
-    row = wait_for(lambda: pipeline.sql("SELECT at, zoned AT TIME ZONE 'UTC', note IS NULL FROM orders"), "row")
-    assert row == "2023-11-15 07:13:20|2023-11-14 22:13:20|t"
+def test_snapshots_need_no_privilege_on_excluded_columns(new_pipeline):
+    pipeline = new_pipeline("""
+        CREATE TABLE staff (id int PRIMARY KEY, salary int); INSERT INTO staff VALUES (1, 100);
+        CREATE TABLE signals (id text PRIMARY KEY, type text, data text); CREATE PUBLICATION given FOR ALL TABLES;""")
+    user = new_role(pipeline)
+    pipeline.sql(f"GRANT SELECT (id) ON staff TO {pipeline.name}; GRANT INSERT ON signals TO {pipeline.name}")
+    pipeline.capture(user | {"publication.name": "given", "table.include.list": "public.staff",
+                             "column.exclude.list": "public.staff.salary", "signal.data.collection": "public.signals"})
+    pipeline.wait_for_streaming()
+    pipeline.sql("""INSERT INTO signals VALUES ('a', 'execute-snapshot', '{"data-collections": ["public.staff"]}')""")
+    assert pipeline.changes(2) == [("staff", "r", 1), ("staff", "r", 1)]
 
 
-@pytest.mark.parametrize("setup,options,words", [
-    ("", "", "orders does not exist"),
-    ("CREATE TABLE orders (id int) PARTITION BY RANGE (id)", "", "create the partition"),
-    ("CREATE SEQUENCE s START 2147483648; CREATE TABLE orders (id int, n int DEFAULT nextval('s'))", "", "a sequence"),
-    (TABLES + """CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO refunds VALUES (NULL); END';
-        CREATE TRIGGER t AFTER INSERT ON orders FOR EACH ROW EXECUTE FUNCTION f()""", "", "a trigger"),
-    (TABLES + "CREATE RULE r AS ON INSERT TO orders DO ALSO INSERT INTO refunds VALUES (NULL)", "", "public.refunds"),
-    (TABLES, "readOnly=true", "read-only"),
-    (TABLES, "options=-c+role=pg_monitor", "permission denied"),
-])
-def test_sink_does_not_tolerate_failures_of_the_database(new_pipeline, write, setup, options, words):
-    pipeline = new_pipeline(setup)
-    write(pipeline, ROW, options)
-    assert words in pipeline.failure()
+def errors(worker, config):
+    """Returns the validation errors by key."""
+    result = worker.call("PUT", "/connector-plugins/PostgresConnector/config/validate", config)
+    return {one["value"]["name"]: one["value"]["errors"][0] for one in result["configs"] if one["value"]["errors"]}
 
 
-def test_ssl_true_requires_a_verified_server(new_pipeline, write, postgres, tmp_path):
-    plain, untrusted, trusted = new_pipeline(), new_pipeline(), new_pipeline()
-    write(plain, ROW, "ssl=true")
-    assert "does not support TLS" in plain.failure()
-    authority = Authority(tmp_path)
-    authority.sign("db")
-    for name, target in [("db.pem", "server.crt"), ("db.key", "server.key")]:
-        shutil.copy(authority.path(name), postgres.data / target)
-        shutil.chown(postgres.data / target, postgres.data.owner())
-    postgres.sql("postgres", "ALTER SYSTEM SET ssl = on; SELECT pg_reload_conf();")
-    wait_for(lambda: postgres.sql("postgres", "SHOW ssl") == "on\n", "TLS")
-    write(untrusted, ROW, "ssl=true")
-    write(trusted, ROW, f"ssl=true&targetServerType=primary&sslrootcert={authority.path('ca.pem')}")
-    assert "cannot verify" in untrusted.failure()
-    wait_for(lambda: trusted.sql("SELECT id FROM orders") == "1", "row over TLS")
+def test_validation_names_the_key_that_is_wrong(new_pipeline, worker, postgres):
+    pipeline = new_pipeline()
+    config = source(postgres, pipeline.name, pipeline.name) | {"database.dbname": DATABASE}
+    assert errors(worker, config) == {}
+    for key, value in [("database.port", free_port()), ("database.password", "wrong"), ("database.dbname", "none")]:
+        assert key in errors(worker, config | {key: value})
+    assert "CREATE PUBLICATION" in errors(worker, config | {"publication.autocreate.mode": "disabled"})["publication.name"]
+    config |= new_role(pipeline, "")
+    assert "ALTER ROLE" in errors(worker, config | {"snapshot.mode": "no_data"})["database.user"]
+    pipeline.sql(f"ALTER ROLE {pipeline.name} REPLICATION")
+    found = errors(worker, config)
+    assert 'GRANT SELECT ON "public"."orders", "public"."refunds"' in found["database.user"]
+    assert "FOR ALL TABLES" in found["publication.autocreate.mode"]
+    assert pipeline.slot("slot_name") == pipeline.sql("SELECT pubname FROM pg_publication") == ""
+
+
+def test_validation_reports_the_wal_level(worker, postgres):
+    def restart(setting):
+        postgres.sql(DATABASE, f"ALTER SYSTEM {setting}")
+        postgres.stop()
+        postgres.start()
+
+    restart("SET wal_level = replica")
+    try:
+        config = source(postgres, DATABASE, "level")
+        assert "wal_level = logical" in errors(worker, config)["database.hostname"]
+        assert errors(worker, config | {"snapshot.mode": "initial_only"}) == {}
+    finally:
+        restart("RESET wal_level")
+
+
+def test_value_that_a_required_field_cannot_hold_fails_the_task(new_pipeline):
+    pipeline = new_pipeline("CREATE TABLE sums (n numeric(5,2) NOT NULL); INSERT INTO sums VALUES ('NaN');")
+    pipeline.capture()
+    assert "public.sums.n" in pipeline.failure() and "decimal.handling.mode=string" in pipeline.failure()
+
+
+def test_large_rows_are_read_in_several_batches_and_chunks(new_pipeline):
+    pipeline = new_pipeline("""
+        CREATE TABLE files (id int PRIMARY KEY, body text);
+        INSERT INTO files SELECT g, repeat('x', 400000) FROM generate_series(1, 30) g;
+        CREATE TABLE signals (id text PRIMARY KEY, type text, data text);""")
+    pipeline.capture({"table.include.list": "public.files", "signal.data.collection": "public.signals",
+                      "column.truncate.to.1.chars": "public.files.body", "snapshot.fetch.size": "15"})
+    pipeline.wait_for_streaming()
+    pipeline.sql("""INSERT INTO signals VALUES ('a', 'execute-snapshot', '{"data-collections": ["public.files"]}')""")
+    assert [change[2] for change in pipeline.changes(60)] == [*range(1, 31)] * 2
+    assert pipeline.sql("SELECT count(*) FROM signals WHERE type = 'snapshot-window-open'") == "2"

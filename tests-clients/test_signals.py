@@ -4,6 +4,7 @@ import json
 import shutil
 import threading
 
+import confluent_kafka
 import pytest
 from martlet_server import wait_for
 from postgres_server import PostgresServer
@@ -146,6 +147,24 @@ def test_snapshots_pause_stop_and_have_conditions(worker, new_topics, postgres):
         "three rows")
     assert len(values(topics, "chosen.public.birds")) < 90_000
     assert worker.states("inventory") == ["RUNNING", "RUNNING"]
+
+
+def test_signal_topic_starts_a_snapshot_by_a_surrogate_key(worker, server, new_topic, new_topics, postgres):
+    postgres.sql("postgres", "CREATE DATABASE remote")
+    postgres.sql("remote", f"{SIGNALS} CREATE TABLE birds (id int); INSERT INTO birds VALUES (2), (1), (3)")
+    topic, topics = new_topic(), new_topics("remote")
+    producer = confluent_kafka.Producer({"bootstrap.servers": server.bootstrap})
+    for key, condition in [("other", "id < 3"), ("remote", "id > 1")]:
+        data = {"data-collections": ["public.birds"], "surrogate-key": "id",
+                "additional-conditions": [{"data-collection": "public.birds", "filter": condition}]}
+        producer.produce(topic, b"not JSON", key)
+        producer.produce(topic, json.dumps({"type": "execute-snapshot", "data": data}), key)
+    assert producer.flush(60) == 0
+    worker.start(capture(postgres, "remote", **{
+        "signal.enabled.channels": "source,kafka", "signal.kafka.topic": topic,
+        "signal.kafka.bootstrap.servers": server.bootstrap}))
+    topics.wait(2, worker.tail)
+    assert [one["after"]["id"] for one in values(topics, "remote.public.birds")] == [2, 3]
 
 
 def test_records_name_their_transaction(worker, new_topics, postgres):

@@ -26,6 +26,7 @@ final class LogReader {
     private var source: SourceFields
     private var relations: StreamedRelations
     private let stored: StoredOffset
+    private let signalTopic: SignalTopic?
     private let logger: Logger
     private var snapshot: IncrementalSnapshot?
     /// Builds the transaction metadata; nil unless `provide.transaction.metadata` is enabled.
@@ -69,6 +70,7 @@ final class LogReader {
         self.publication = publication
         records = changes.records
         stored = changes.stored
+        signalTopic = changes.signalTopic
         logger = changes.log
         messages = MessageRecords(settings.capture)
         source = SourceFields(records: changes.records, database: settings.database)
@@ -129,6 +131,11 @@ final class LogReader {
             try await emitHeartbeat(&found)
         }
         if nextStatus <= .now || isReplyRequested {
+            for signal in try await signalTopic?.poll() ?? [] {
+                try await take(signal, &found)
+                // Store the snapshot's tables now, because the signal is not in the WAL.
+                emittedEnd = nil
+            }
             recordProgress(&found)
             sendStatus(isReply: isReplyRequested)
         }
@@ -288,23 +295,33 @@ final class LogReader {
     private func takeSignal(
         _ row: RowText, isDeleted: Bool, _ found: inout [SourceRecord]
     ) async throws {
-        guard var snapshot, !isSent else { return }
+        guard snapshot != nil, !isSent else { return }
         guard row.count >= 3, let id = row[0].string else {
             logger.warning(
                 "ignoring a signal: the signal table must have the columns id, type and data")
             return
         }
-        let here = IncrementalSnapshot.Position(offset: position.offset) { [source, position] in
+        guard isDeleted else {
+            return try await take((id, row[1].string ?? "", row[2].string), &found)
+        }
+        let here = signalPosition
+        found += try await snapshot?.takeDeleted(id: id, at: here) ?? []
+    }
+
+    private func take(
+        _ signal: (id: String, type: String, data: String?), _ found: inout [SourceRecord]
+    ) async throws {
+        let (here, settings, control) = (signalPosition, settings, control)
+        found +=
+            try await snapshot?.take(id: signal.id, type: signal.type, data: signal.data, at: here) {
+                try await settings.coverage(control).captured
+            } ?? []
+    }
+
+    private var signalPosition: IncrementalSnapshot.Position {
+        .init(offset: position.offset) { [source, position] in
             source.value(at: position, of: $0, .incremental)
         }
-        if isDeleted {
-            found += try await snapshot.takeDeleted(id: id, at: here)
-        } else {
-            found += try await snapshot.take(
-                id: id, type: row[1].string ?? "", data: row[2].string, at: here
-            ) { try await self.settings.coverage(self.control).captured }
-        }
-        self.snapshot = snapshot
     }
 
     /// Advances the position past a change. Returns false if the snapshot or the previous run

@@ -16,6 +16,7 @@ struct PostgresSource: SourceConnector {
     private let settings: PostgresSourceSettings
     private let task: TaskContext
     private let records: ChangeRecords
+    private let signalTopic: SignalTopic?
     private let offset = StoredOffset()
     private let contention = SlotContention()
     private let lateTables = LateTables()
@@ -25,6 +26,7 @@ struct PostgresSource: SourceConnector {
         self.settings = settings
         self.task = task
         records = ChangeRecords(settings.capture)
+        signalTopic = try settings.capture.signalTopic.map { try SignalTopic($0, task.log) }
         // In mode `filtered`, update the publication now, so that newly included tables are
         // published before the task reports RUNNING.
         guard settings.publications == .filtered, settings.capture.snapshotMode.streams else {
@@ -49,6 +51,7 @@ struct PostgresSource: SourceConnector {
     }
 
     func stop() async {
+        await signalTopic?.close()
         guard settings.dropsSlot else { return }
         do { try await ReplicationSlot.drop(settings) } catch {
             task.log.error("cannot drop the slot \(settings.slot) (slot.drop.on.stop): \(error)")
@@ -61,7 +64,7 @@ struct PostgresSource: SourceConnector {
         return PostgresChanges(
             settings: settings, records: records, start: stored.flatMap { LogPosition($0) },
             stored: offset,
-            contention: contention, lateTables: lateTables, log: task.log)
+            contention: contention, lateTables: lateTables, signalTopic: signalTopic, log: task.log)
     }
 
     func stored(_ offsets: [(partition: ConnectMap, offset: ConnectMap)]) {
@@ -87,6 +90,7 @@ struct PostgresChanges: AsyncSequence {
     let stored: StoredOffset
     let contention: SlotContention
     let lateTables: LateTables
+    let signalTopic: SignalTopic?
     let log: Logger
 
     func makeAsyncIterator() -> Iterator { Iterator(changes: self) }

@@ -231,9 +231,6 @@ struct PostgresSourceSettings: ConnectorSettings {
         .unsupported(
             "internal.slot.seek.to.known.offset.on.start", accepts: ["false"],
             instead: "Use offset.mismatch.strategy"),
-        .unsupported(
-            "truncate.handling.mode", accepts: ["skip"], instead: "Set skipped.operations=none"),
-        .unsupported("toasted.value.placeholder", instead: "Use unavailable.value.placeholder"),
         .irrelevant("database.tcpKeepAlive", "TCP keepalive is always enabled."),
         .irrelevant("plugin.name", "The WAL is always decoded with pgoutput."),
         .irrelevant("schema.refresh.mode", "pgoutput announces each change of a table's columns."),

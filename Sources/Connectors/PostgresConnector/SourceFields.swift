@@ -15,7 +15,7 @@ extension CaptureDialect {
         snapshotModes: [
             "initial", "always", "never", "initial_only", "no_data", "when_needed",
             "configuration_based",
-        ])
+        ], readsSignalTopic: true)
 }
 
 /// Builds the `source` field of records.

@@ -25,7 +25,7 @@ func sourceSettings(_ more: [String: String] = [:]) throws -> PostgresSourceSett
         ("column.mask.hash.MD2.with.salt.x", "a"), ("column.mask.hash.v2.SHA-256", "a"),
         ("column.truncate.to.-1.chars", "a"), ("column.mask.with.4.chars", "(a"),
         ("replica.identity.autoset.values", "a:ALL"), ("column.propagate.source.type", "(a"),
-        ("unavailable.value.placeholder", "hex:f"), ("signal.enabled.channels", "source,kafka"),
+        ("unavailable.value.placeholder", "hex:f"), ("signal.enabled.channels", "source,file"),
         ("signal.data.collection", "signals"), ("slot.name", "My-Slot"),
         ("snapshot.select.statement.overrides", "public.a"), ("message.key.columns", "public.a"),
         ("skipped.operations", "delete"),

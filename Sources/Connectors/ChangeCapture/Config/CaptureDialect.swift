@@ -17,10 +17,13 @@ package struct CaptureDialect: Sendable {
     /// Whether `skipped.operations` applies to log events instead of records. The two differ for an
     /// update of the key, whose records are a delete and a create.
     package let skipsLogEvents: Bool
+    /// Whether the connector polls a `SignalTopic`. If not, that signal channel is rejected.
+    package let readsSignalTopic: Bool
 
     package init(
         name: String, namespace: Namespace, source: ConnectSchema, snapshotModes: [String],
-        defaults: [String: String] = [:], skipsLogEvents: Bool = false
+        defaults: [String: String] = [:], skipsLogEvents: Bool = false,
+        readsSignalTopic: Bool = false
     ) {
         self.name = name
         self.namespace = namespace
@@ -28,5 +31,6 @@ package struct CaptureDialect: Sendable {
         self.snapshotModes = snapshotModes
         self.defaults = defaults
         self.skipsLogEvents = skipsLogEvents
+        self.readsSignalTopic = readsSignalTopic
     }
 }

@@ -6,7 +6,7 @@ extension CaptureSettings {
     /// Returns the keys, for a connector's `otherKeys`. Connection keys are not among them.
     package static func keys(_ dialect: CaptureDialect) -> [PluginKey] {
         topicKeys(dialect) + filterKeys(dialect) + recordKeys(dialect) + snapshotKeys(dialect)
-            + signalKeys + unsupportedKeys + irrelevantKeys
+            + signalKeys + SignalTopic.keys + unsupportedKeys + irrelevantKeys
     }
 
     private static func topicKeys(_ dialect: CaptureDialect) -> [PluginKey] {
@@ -163,7 +163,7 @@ extension CaptureSettings {
             "The qualified name of the signal table, which has the columns id, type and data."),
         PluginKey(
             "signal.enabled.channels", .list, default: "source",
-            "The signal channels. Only source, the signal table, is supported."),
+            "The signal channels: source (the signal table) and kafka (the signal topic)."),
         PluginKey(
             "incremental.snapshot.chunk.size", .long, default: "1024", allowed: .atLeast(1),
             "The maximum number of rows in each chunk of an incremental snapshot."),
@@ -208,9 +208,6 @@ extension CaptureSettings {
         .unsupported(
             "internal.log.position.check.enable", accepts: ["true"],
             instead: "Set snapshot.mode=when_needed, or change the offset with the REST API"),
-        .unsupported(
-            "sanitize.field.names", accepts: ["false"],
-            instead: "Set field.name.adjustment.mode=avro"),
     ]
 
     private static let irrelevantKeys: [PluginKey] = [
@@ -231,7 +228,7 @@ extension CaptureSettings {
         ("Snapshots and streaming start at once.", ["snapshot.delay.ms", "streaming.delay.ms"]),
         ("Snapshots select only captured columns.", ["internal.snapshot.scan.all.columns.force"]),
         ("Each chunk reads the table's columns.", ["incremental.snapshot.allow.schema.changes"]),
-        ("Signals arrive through the log.", ["signal.poll.interval.ms"]),
+        ("Signals are read whenever the log is.", ["signal.poll.interval.ms"]),
         (
             "Connection failures are retried without limit, with errors.retry.delay.max.ms.",
             [
@@ -258,8 +255,7 @@ extension CaptureSettings {
         (
             "It configures a feature that only an unsupported setting enables.",
             [
-                "notification.sink.topic.name", "openlineage.integration.*", "signal.kafka.*",
-                "signal.consumer.*", "signal.file", "snapshot.mode.custom.name",
+                "notification.sink.topic.name", "openlineage.integration.*", "signal.file", "snapshot.mode.custom.name",
                 "snapshot.query.mode.custom.name",
             ]
         ),

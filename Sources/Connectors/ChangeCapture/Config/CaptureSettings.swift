@@ -33,6 +33,8 @@ package struct CaptureSettings: Sendable {
     package let snapshotLockTimeoutMs: Int64
     /// The table into which users insert signals; nil if none is configured.
     package let signalTable: TableName?
+    /// Nil unless signals are also read from a topic.
+    package let signalTopic: SignalTopic.Settings?
     /// The maximum number of rows in a chunk of an incremental snapshot.
     package let chunkRows: Int
     package let watermarks: Watermarks
@@ -63,7 +65,9 @@ package struct CaptureSettings: Sendable {
         let fetchRows = Int(Int32(clamping: values.number("snapshot.fetch.size")))
         snapshotFetchRows = fetchRows > 0 ? fetchRows : Int(Int32.max)
         snapshotLockTimeoutMs = values.number("snapshot.lock.timeout.ms")
-        signalTable = Self.signalTable(&values, dialect.namespace)
+        let channels = Self.signalChannels(&values, dialect)
+        signalTable = channels.isEmpty ? nil : Self.signalTable(&values, dialect.namespace)
+        signalTopic = channels.contains("kafka") ? SignalTopic.Settings(&values) : nil
         chunkRows = Int(values.number("incremental.snapshot.chunk.size"))
         watermarks = values.choice("incremental.snapshot.watermarking.strategy")
         skipped = Self.skippedOperations(&values)
@@ -83,23 +87,35 @@ package struct CaptureSettings: Sendable {
         }
     }
 
+    private static func signalChannels(_ values: inout KeyValues, _ dialect: CaptureDialect)
+        -> [String]
+    {
+        let key = "signal.enabled.channels"
+        let channels = values.list(key).map { $0.lowercased() }
+        let supported = dialect.readsSignalTopic ? ["source", "kafka"] : ["source"]
+        if let other = channels.first(where: { !supported.contains($0) }) {
+            values.reject(key, "expected \(supported.joined(separator: " or ")), got '\(other)'")
+        } else if channels.contains("kafka"),
+            !channels.contains("source") || values.nonEmptyText("signal.data.collection") == nil
+        {
+            values.reject(
+                key,
+                "kafka also requires source and signal.data.collection, because incremental "
+                    + "snapshots write their watermarks to the signal table")
+        }
+        return channels
+    }
+
     private static func signalTable(
         _ values: inout KeyValues, _ namespace: CaptureDialect.Namespace
     ) -> TableName? {
-        let channels = values.list("signal.enabled.channels")
-        if channels.contains(where: { $0.lowercased() != "source" }) {
-            values.reject(
-                "signal.enabled.channels",
-                "only the source channel (the table in signal.data.collection) is supported, got "
-                    + "'\(channels.joined(separator: ","))'")
-        }
         guard let text = values.nonEmptyText("signal.data.collection") else { return nil }
         let table = TableName(text)
         if table.schema.isEmpty {
             values.reject(
                 "signal.data.collection", "expected \(namespace.rawValue).table, got '\(text)'")
         }
-        return channels.isEmpty ? nil : table
+        return table
     }
 }
 

@@ -9,7 +9,7 @@ package protocol SnapshotSource {
     /// Returns the `source` field of a row.
     func source(of table: TableName, _ mark: SnapshotMark) -> ConnectValue
 
-    /// Returns the source offset of a row. Only that of the last row marks the snapshot as complete.
+    /// Returns the source offset of a row. Only the last row's marks the snapshot as complete.
     func offset(isLast: Bool) -> ConnectMap
 }
 

@@ -96,7 +96,8 @@ struct SourceValidation {
         guard settings.capture.snapshotMode.rows != .never, slots.isEmpty else { return [] }
         let denied = try await control.query(
             """
-            SELECT n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+            SELECT n.nspname, c.relname
+            FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
             WHERE c.relkind IN ('r', 'p') AND NOT (has_any_column_privilege(c.oid, 'SELECT')
                 AND has_schema_privilege(n.oid, 'USAGE'))
             """)

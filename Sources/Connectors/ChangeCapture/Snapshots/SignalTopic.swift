@@ -1,0 +1,94 @@
+import ConnectCore
+import KafkaConfig
+import KafkaText
+import Logging
+import MartletClient
+
+/// The signal channel `kafka`: partition 0 of a topic, whose records have `topic.prefix` as their
+/// key and `{"type": …, "data": {…}}` as their value.
+///
+/// As in Debezium, the position is committed to a consumer group, so a signal that was read just
+/// before a crash may be lost or repeated.
+package struct SignalTopic: Sendable {
+    /// The channel's settings.
+    package struct Settings: Sendable {
+        fileprivate let topic: String
+        fileprivate let key: String
+        fileprivate var consumer = ConsumerSettings(network: NetworkSettings(bootstrap: []))
+
+        /// Reads `keys`, and records an error for each that is missing or invalid.
+        init(_ values: inout KeyValues) {
+            key = values.text("topic.prefix") ?? ""
+            topic = values.nonEmptyText("signal.kafka.topic") ?? key + "-signal"
+            var properties = [
+                "group.id": values.text("signal.kafka.groupId") ?? "",
+                "auto.offset.reset": "earliest", "enable.auto.commit": "true",
+            ]
+            properties["bootstrap.servers"] = values.nonEmptyText(SignalTopic.serversKey)
+            properties.merge(values.config.under("signal.consumer.")) { $1 }
+            guard properties["bootstrap.servers"] != nil else {
+                values.reject(SignalTopic.serversKey, "the signal channel kafka requires this key")
+                return
+            }
+            do throws(ClientError) { try consumer.apply(properties) } catch {
+                values.reject(SignalTopic.serversKey, "invalid signal consumer settings: \(error)")
+            }
+        }
+    }
+
+    private static let serversKey = "signal.kafka.bootstrap.servers"
+
+    /// The config keys of the channel.
+    static let keys: [PluginKey] = [
+        PluginKey(
+            serversKey, .string, default: nil, "The brokers of the cluster with the signal topic."),
+        PluginKey(
+            "signal.kafka.topic", .string, default: nil,
+            "The signal topic; by default topic.prefix followed by -signal."),
+        PluginKey(
+            "signal.kafka.groupId", .string, default: "kafka-signal",
+            "The consumer group that stores the position in the signal topic."),
+        PluginKey(
+            "signal.consumer.*", .string, default: nil, "A property of the signal topic's consumer."),
+        .irrelevant("signal.kafka.poll.timeout.ms", "Polls of the signal topic do not block."),
+    ]
+
+    private let consumer: Consumer
+    private let key: [UInt8]
+    private let log: Logger
+
+    /// Starts consuming. The caller must call `close`.
+    package init(_ settings: Settings, _ log: Logger) throws {
+        consumer = try Consumer(settings.consumer, logger: log)
+        key = Array(settings.key.utf8)
+        self.log = log
+        try consumer.assign([.init(topic: settings.topic, partition: 0)])
+    }
+
+    /// Returns the signals for this connector that have arrived, without waiting.
+    package func poll() async throws -> [(id: String, type: String, data: String?)] {
+        let batch: ConsumerBatch?
+        do throws(ClientError) { batch = try await consumer.poll(timeout: .zero) } catch {
+            guard error.isRetriable else { throw error }
+            log.warning("cannot read the signal topic: \(error)")
+            return []
+        }
+        guard let batch else { return [] }
+        return batch.records.compactMap { record in
+            guard record.key == key, let bytes = record.value, !bytes.isEmpty else { return nil }
+            guard let signal = PlainJSON.value(bytes)?.map, let type = signal["type"]?.string else {
+                log.warning(
+                    "ignoring the signal at offset \(record.offset): expected JSON with a type")
+                return nil
+            }
+            let data = signal["data"].flatMap { $0.isNull ? nil : PlainJSON.bytes($0) }
+            return (
+                signal["id"]?.string ?? "\(record.offset)", type,
+                data.map { String(decoding: $0, as: UTF8.self) }
+            )
+        }
+    }
+
+    /// Commits the position and closes the consumer.
+    package func close() async { await consumer.close() }
+}
