@@ -132,7 +132,7 @@ let swiftTargets: [Target] = [
     core("Connectors/AMQPWire", []),
     shell(
         "Connectors/ChangeCapture",
-        ["ConnectCore", "Crypto", "KafkaConfig", "KafkaText", "Logging"]),
+        ["ConnectCore", "Crypto", "KafkaConfig", "KafkaText", "Logging", "MartletClient"]),
     shell(
         "Connectors/ConnectorNetwork", ["KafkaTLS", "KafkaText", "NIOCore", "NIOPosix", "NIOSSL"]),
     shell("Connectors/ElasticsearchConnector", ["KafkaRecords", "KafkaText", "MartletConnect"]),

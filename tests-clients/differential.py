@@ -100,7 +100,7 @@ class MartletSide:
         self.records: list[Record] = []
         self.client = {"bootstrap.servers": worker.properties["bootstrap.servers"]}
         self.consumer = confluent_kafka.Consumer(
-            self.client | {"group.id": name, "enable.auto.commit": False, "fetch.wait.max.ms": 20})
+            self.client | {"group.id": name, "enable.auto.commit": False, "fetch.wait.max.ms": 20, "log_level": 4})
         # The number of records read from each topic.
         self.counts: dict[str, int] = {}
         self.exists = False
@@ -139,7 +139,7 @@ class MartletSide:
         self.consumer.close()
         self.worker.request("DELETE", self.path)
         if self.counts:
-            admin = AdminClient(self.client)
+            admin = AdminClient(self.client | {"log_level": 4})
             for deletion in admin.delete_topics(list(self.counts)).values():
                 deletion.result(TIMEOUT)
 

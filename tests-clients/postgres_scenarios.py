@@ -381,6 +381,8 @@ class Generator:
         key = self.random.choice(keys)
         if self.chance(0.4) or column.type == "citext" or (key == "message.key.columns" and column.type not in COMMON):
             return set()
+        if ".hash." in key and any(".propagate." in option for option in self.config):
+            return set()
         self.config[key] = f"{pattern(table.schema, table.name)}:{pattern(column.name)},id" if "key" in key else name
         return {column.name}
 

@@ -31,8 +31,8 @@ final class LogReader {
     private var snapshot: IncrementalSnapshot?
     /// Builds the transaction metadata; nil unless `provide.transaction.metadata` is enabled.
     private var events: TransactionEvents?
-    /// Messages that arrived together with the response to START_REPLICATION.
-    private var early: [ServerMessage]
+    /// Messages that have been received and not yet processed.
+    private var pending: ArraySlice<ServerMessage>
 
     private var position: LogPosition
     private var isInTransaction = false
@@ -90,11 +90,12 @@ final class LogReader {
         let version = try await control.query("SHOW server_version_num").first?[0].string
         let messages = Int(version ?? "") ?? 0 >= 140_000 ? ", messages 'true'" : ""
         let (slot, publication) = (settings.slot, settings.publication)
-        early = try await log.stream(
+        let early = try await log.stream(
             """
             START_REPLICATION SLOT \(slot.asName) LOGICAL \(start) \
             (proto_version '1', publication_names \(publication.asName.asText)\(messages))
             """)
+        pending = early[...]
         if let table = settings.capture.signalTable {
             let reader = ChunkReader(settings, signals: table, logger)
             snapshot = IncrementalSnapshot(records, reader, after: stored.value, logger)
@@ -110,9 +111,10 @@ final class LogReader {
             try await publication.checkWhileStreaming()
             nextPublicationCheck = .now + .milliseconds(settings.publicationCheckMs)
         }
-        let messages = early.isEmpty ? try await log.receive() : early
-        early = []
-        for message in messages {
+        if pending.isEmpty { pending = try await log.receive()[...] }
+        var size = 0
+        while size < RowBatch.maxBytes, let message = pending.popFirst() {
+            size += message.body.count
             switch message.kind {
             case .copyData:
                 switch try ReplicationFrame(message.body) {
@@ -313,9 +315,10 @@ final class LogReader {
     ) async throws {
         let (here, settings, control) = (signalPosition, settings, control)
         found +=
-            try await snapshot?.take(id: signal.id, type: signal.type, data: signal.data, at: here) {
-                try await settings.coverage(control).captured
-            } ?? []
+            try await snapshot?.take(id: signal.id, type: signal.type, data: signal.data, at: here)
+        {
+            try await settings.coverage(control).captured
+        } ?? []
     }
 
     private var signalPosition: IncrementalSnapshot.Position {

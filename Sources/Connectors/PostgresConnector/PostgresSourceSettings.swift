@@ -123,11 +123,12 @@ struct PostgresSourceSettings: ConnectorSettings {
 
     // MARK: Keys
 
-    static let otherKeys = CaptureSettings.keys(.postgres) + postgresKeys + keysWithoutEffect
-
-    static let prefixes = driverPrefixes.flatMap { prefix in
-        DriverOptions.names.map { prefix + $0 }
-    }
+    static let otherKeys =
+        CaptureSettings.keys(.postgres) + postgresKeys + keysWithoutEffect
+        + DriverOptions.keys(
+            prefix: "database.",
+            except: ["user", "password", "sslmode", "sslrootcert", "sslcert", "sslkey"])
+        + DriverOptions.keys(prefix: "driver.")
 
     static let documentation: [SettingText] = [
         .init(
@@ -231,7 +232,6 @@ struct PostgresSourceSettings: ConnectorSettings {
         .unsupported(
             "internal.slot.seek.to.known.offset.on.start", accepts: ["false"],
             instead: "Use offset.mismatch.strategy"),
-        .irrelevant("database.tcpKeepAlive", "TCP keepalive is always enabled."),
         .irrelevant("plugin.name", "The WAL is always decoded with pgoutput."),
         .irrelevant("schema.refresh.mode", "pgoutput announces each change of a table's columns."),
         .irrelevant("status.update.interval.ms", "The slot is updated every second."),

@@ -117,7 +117,7 @@ func captureSettings(_ more: [String: String] = [:], skipsLogEvents: Bool = fals
     // MARK: Records
 
     @Test(arguments: [
-        ("none", false, "d-c"), ("u", false, "d-c"), ("d", false, "c"), ("c", false, "d-"),
+        ("none", false, "d-c"), ("u", false, ""), ("d", false, "c"), ("c", false, "d-"),
         ("u", true, ""), ("d", true, "d-c"),
     ])
     func keyChangeIsDeleteAndCreate(skipped: String, skipsLogEvents: Bool, expected: String) throws

@@ -155,6 +155,6 @@ import Testing
         #expect(Array(value.values[..<3]) == ["END", "7:9", .int64(3)])
         let counts = try #require(value["data_collections"]?.array)
         #expect(
-            counts.compactMap { $0.struct?.values } == [["s.a", .int64(2)], ["s.b", .int64(1)]])
+            counts.compactMap { $0.struct?.values } == [["s.b", .int64(1)], ["s.a", .int64(2)]])
     }
 }

@@ -14,8 +14,8 @@ package struct CaptureDialect: Sendable {
     package let snapshotModes: [String]
     /// The defaults that differ from those in `CaptureSettings.keys`, by key.
     package let defaults: [String: String]
-    /// Whether `skipped.operations` applies to log events instead of records. The two differ for an
-    /// update of the key, whose records are a delete and a create.
+    /// Whether `skipped.operations` applies only to log events, and not also to the delete and
+    /// create records of an update that changes the key.
     package let skipsLogEvents: Bool
     /// Whether the connector polls a `SignalTopic`. If not, that signal channel is rejected.
     package let readsSignalTopic: Bool

@@ -255,7 +255,8 @@ extension CaptureSettings {
         (
             "It configures a feature that only an unsupported setting enables.",
             [
-                "notification.sink.topic.name", "openlineage.integration.*", "signal.file", "snapshot.mode.custom.name",
+                "notification.sink.topic.name", "openlineage.integration.*", "signal.file",
+                "snapshot.mode.custom.name",
                 "snapshot.query.mode.custom.name",
             ]
         ),

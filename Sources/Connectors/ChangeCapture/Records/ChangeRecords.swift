@@ -60,9 +60,8 @@ package final class ChangeRecords: Sendable {
         _ format: TableFormat, old: TableFormat.Row?, new: TableFormat.Row, source: ConnectValue
     ) -> [ConnectRecord] {
         let skipsLogEvents = settings.dialect.skipsLogEvents
-        if skipsLogEvents, settings.skips(.update) { return [] }
+        if settings.skips(.update) { return [] }
         guard let old, old.key != new.key else {
-            if settings.skips(.update) { return [] }
             if settings.skipsUnchanged, old?.value == new.value { return [] }
             return [change(.update, format, before: old, after: new, source, contextHeaders)]
         }

@@ -56,7 +56,8 @@ package enum SourceBlock {
         values.append(.string(records.settings.dialect.name))
         values.append(.string(records.settings.names.prefix))
         values.append(.int64(time / 1000))
-        values.append(.string(snapshot.rawValue))
+        // As in Debezium, a streamed change relies on the field's default.
+        values.append(snapshot == .streamed ? .null : .string(snapshot.rawValue))
         values.append(.string(database))
         values.append(sequence.map { .string($0) } ?? .null)
         values.append(.int64(time))

@@ -12,10 +12,13 @@ package struct TableColumn: Sendable {
     /// The value of a required field without a default when the log has no value for it.
     package let zero: ConnectValue
     package let comment: String?
+    /// Whether the column is NOT NULL.
+    let isRequired: Bool
 
+    /// - Parameter isRequired: true for a NOT NULL column whose field is nevertheless optional.
     package init(
         index: Int, name: String, type: DeclaredType, schema: SchemaBuilder, zero: ConnectValue,
-        comment: String? = nil
+        comment: String? = nil, isRequired: Bool = false
     ) {
         self.index = index
         self.name = name
@@ -23,6 +26,7 @@ package struct TableColumn: Sendable {
         self.schema = schema
         self.zero = zero
         self.comment = comment
+        self.isRequired = isRequired || !schema.isOptional
     }
 
     /// The schema parameters for `column.propagate.source.type`.

@@ -157,7 +157,7 @@ package final class TableFormat: Sendable {
             do throws(DataError) { value = try read(fields[index].column.index) } catch {
                 try handle(error, in: fields[index], isKey: isKey)
             }
-            if value.isNull, !schema.isOptional {
+            if value.isNull, fields[index].column.isRequired {
                 value = schema.defaultValue.isNull ? fields[index].column.zero : schema.defaultValue
             }
             if let mask = fields[index].mask {
@@ -170,7 +170,7 @@ package final class TableFormat: Sendable {
 
     private func handle(_ error: DataError, in field: Field, isKey: Bool) throws(DataError) {
         let problem = "cannot convert a value of \(table).\(field.column.name): \(error)"
-        guard failures != .fail, field.schema.isOptional, !isKey else { throw DataError(problem) }
+        guard failures != .fail, !field.column.isRequired, !isKey else { throw DataError(problem) }
         if failures == .warn { log.warning("\(problem). The field is null") }
     }
 }

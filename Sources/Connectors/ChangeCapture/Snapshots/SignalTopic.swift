@@ -49,7 +49,8 @@ package struct SignalTopic: Sendable {
             "signal.kafka.groupId", .string, default: "kafka-signal",
             "The consumer group that stores the position in the signal topic."),
         PluginKey(
-            "signal.consumer.*", .string, default: nil, "A property of the signal topic's consumer."),
+            "signal.consumer.*", .string, default: nil, "A property of the signal topic's consumer."
+        ),
         .irrelevant("signal.kafka.poll.timeout.ms", "Polls of the signal topic do not block."),
     ]
 

@@ -29,14 +29,15 @@ package enum SemanticTypes {
     }
 
     /// Returns the type of a spatial value. Inputs are its well-known binary (WKB) encoding and its
-    /// spatial reference system. The field is optional even for a NOT NULL column.
+    /// spatial reference system. A `Geometry` field is optional even for a NOT NULL column.
     ///
     /// - Parameter name: `Geometry` or `Geography`.
     package static func geometry(_ name: String = "Geometry") -> FieldType<
         (wkb: [UInt8], srid: Int32?)
     > {
         let fields = ConnectSchema.struct(
-            name: "io.debezium.data.geometry." + name, version: 1, isOptional: true,
+            name: "io.debezium.data.geometry." + name, version: 1,
+            isOptional: name == "Geometry",
             ["wkb": .bytes, "srid": .optionalInt32])
         var schema = SchemaBuilder(fields)
         schema.doc = name

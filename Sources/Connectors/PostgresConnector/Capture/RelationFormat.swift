@@ -42,7 +42,8 @@ final class RelationFormat: Sendable {
             let declared = DeclaredType(
                 column.type, column.modifier, types, selected: columns == nil ? entry : nil)
             let described = TableColumn(
-                index: index, name: column.name, type: declared, schema: schema, zero: type.zero)
+                index: index, name: column.name, type: declared, schema: schema, zero: type.zero,
+                isRequired: entry?.isRequired ?? false)
             found.append((described, order))
         }
         // Sort the columns in the catalog's order: a partition can order them differently from the

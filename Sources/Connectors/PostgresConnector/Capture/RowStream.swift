@@ -5,6 +5,8 @@ import PostgresWire
 /// The connection is busy until `isFinished`.
 struct RowStream {
     private let connection: PostgresConnection
+    /// Messages that have been received and not yet returned.
+    private var pending: ArraySlice<ServerMessage> = []
     private var failure: PostgresError?
     /// Whether the server has sent all rows.
     private(set) var isFinished = false
@@ -22,15 +24,17 @@ struct RowStream {
         var rows: [RowText] = []
         var size = 0
         while !isFinished, size < bytes {
-            for message in try await connection.receive() {
-                switch message.kind {
-                case .dataRow:
-                    rows.append(try RowText(dataRow: message.body))
-                    size += message.body.count
-                case .errorResponse: failure = message.error
-                case .readyForQuery: isFinished = true
-                default: break
-                }
+            guard let message = pending.popFirst() else {
+                pending = try await connection.receive()[...]
+                continue
+            }
+            switch message.kind {
+            case .dataRow:
+                rows.append(try RowText(dataRow: message.body))
+                size += message.body.count
+            case .errorResponse: failure = message.error
+            case .readyForQuery: isFinished = true
+            default: break
             }
         }
         if isFinished, let failure { throw failure }

@@ -10,25 +10,21 @@ struct SourceValidation {
     private let settings: PostgresSourceSettings
     private let control: PostgresConnection
 
-    /// The time after which an unresponsive server is reported.
-    private static let timeout = Duration.seconds(30)
+    /// The longest wait for each response of the server.
+    private static let timeoutSeconds: Int64 = 20
 
     /// Connects to the server, and returns each key that prevents the source from running.
     static func errors(_ settings: PostgresSourceSettings) async -> Errors {
-        await withTaskGroup(of: Errors.self) { group in
-            group.addTask { await check(settings) }
-            group.addTask {
-                try? await Task.sleep(for: timeout)
-                return [("database.hostname", "The server did not respond within \(timeout)")]
-            }
-            defer { group.cancelAll() }
-            return await group.next() ?? []
-        }
-    }
-
-    private static func check(_ settings: PostgresSourceSettings) async -> Errors {
         do {
-            let address = try settings.address()
+            var address = try settings.address()
+            let keys = PostgresAddress.Keys(
+                server: "database.hostname", user: "database.user", password: "database.password",
+                database: "database.dbname")
+            if let failure = await address.connectionErrors(keys).first {
+                let port = "Check the port \(settings.port): \(failure.error)"
+                return failure.key == keys.server ? [failure, ("database.port", port)] : [failure]
+            }
+            address.socketTimeoutSeconds = timeoutSeconds
             let validation = SourceValidation(
                 settings: settings, control: try await PostgresConnection.open(address))
             var errors = try await validation.tableErrors()
@@ -38,6 +34,10 @@ struct SourceValidation {
         } catch {
             return [("database.hostname", "Cannot check the server: \(error)")]
         }
+    }
+
+    private var publication: Publication {
+        Publication(settings, control, Logger(label: "martlet.connect"))
     }
 
     private func replicationErrors(_ address: PostgresAddress) async throws -> Errors {
@@ -65,7 +65,6 @@ struct SourceValidation {
     /// Creates a missing publication in a transaction that is rolled back. Hosted databases grant
     /// that right through roles of their own, so the catalog does not show it.
     private func publicationErrors() async throws -> Errors {
-        let publication = Publication(settings, control, Logger(label: "martlet.connect"))
         guard try await !publication.exists() else { return [] }
         let statement: String
         do { statement = try await publication.creationStatement() } catch let failure as RunFailure
@@ -103,8 +102,7 @@ struct SourceValidation {
             """)
         let unreadable = Set(denied.map { TableName($0) })
         let filters = settings.capture.filters
-        let exists = try await Publication(settings, control, Logger(label: "martlet.connect"))
-            .exists()
+        let exists = try await publication.exists()
         let publishesAll = !exists && settings.publications != .noTables
         let captured = try await settings.coverage(control, assumingPublished: publishesAll)
             .captured

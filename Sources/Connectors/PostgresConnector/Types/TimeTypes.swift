@@ -80,6 +80,6 @@ extension ColumnType {
         if isInfinite(text) { return String(decoding: text, as: UTF8.self) }
         var reader = TimeText(text)
         let day = reader.epochDay()
-        return ISOTime.text(epochDay: day, ofDay: reader.time(), digits: digits)
+        return ISOTime.text(epochDay: day, ofDay: reader.time(), digits: digits > 0 ? digits : nil)
     }
 }
