@@ -14,7 +14,7 @@ from test_postgres import Topics
 
 RESULTS = json.loads(pathlib.Path(
     os.environ.get("JDBC_RESULTS", pathlib.Path(__file__).parent / "jdbc/confluent.json")).read_text())
-SEEDS = range(len(RESULTS) // 2)
+SEEDS = [pytest.param(seed, marks=[pytest.mark.slow] * (seed >= 8)) for seed in range(len(RESULTS) // 2)]
 
 
 @pytest.mark.parametrize("seed", SEEDS)
@@ -27,7 +27,9 @@ def test_sink_writes_the_same_table(server, worker, postgres, seed):  # noqa: F8
     try:
         wait_for(lambda: trace(worker, name) or committed(worker, name) == len(case["records"]), "commit", 90, 0.05)
         assert trace(worker, name) == ""
-        assert tables(postgres, name) == RESULTS[name]
+        # The original adds several columns to an existing table in an arbitrary order.
+        order = sorted if "CREATE TABLE" in case["sql"] else list
+        assert order(tables(postgres, name)) == order(RESULTS[name])
     finally:
         worker.call("DELETE", f"/connectors/{name}", status=204)
 

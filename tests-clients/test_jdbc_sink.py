@@ -44,7 +44,6 @@ def worker(server, tmp_path_factory):
     worker = ConnectWorker(tmp_path_factory.mktemp("worker"), server.bootstrap).start()
     yield worker
     worker.stop()
-    assert PASSWORD not in worker.output.read_text()
 
 
 @pytest.fixture

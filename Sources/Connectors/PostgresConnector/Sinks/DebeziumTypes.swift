@@ -20,6 +20,9 @@ struct DebeziumTypes: Sendable {
         "inet", "cidr", "macaddr", "macaddr8", "int4range", "int8range", "numrange", "tsrange",
         "tstzrange", "daterange", "jsonb",
     ]
+    private static let varcharTypes: Set = [
+        "varchar", "varchar2", "character varying", "nvarchar", "nvarchar2",
+    ]
     private static let serialTypes: Set = ["smallserial", "serial", "bigserial"]
     /// The largest length of `varchar`, and the largest precision of `numeric`.
     private static let maxLength = 10_485_760
@@ -45,8 +48,7 @@ struct DebeziumTypes: Sendable {
             }
         case .string where ["char", "character", "bpchar", "nchar"].contains(source):
             encoding.type = Self.sized("char", max(1, schema.sourceLength))
-        case .string
-        where ["varchar", "varchar2", "character varying", "nvarchar", "nvarchar2"].contains(source):
+        case .string where Self.varcharTypes.contains(source):
             encoding.type = Self.sized("varchar", schema.sourceLength)
         default:
             let kept = ["citext", "money", "oid", "xml"].contains(source)

@@ -147,7 +147,8 @@ struct JDBCSinkSettings: TableSinkSettings {
             "The int64 or string fields that hold a time since the epoch, to write as timestamps."),
         .init(
             "timestamp.precision.mode", default: "microseconds",
-            allowed: AnyCase<Precision>.allowed, "The unit of the fields in timestamp.fields.list."),
+            allowed: AnyCase<Precision>.allowed,
+            "The unit of the fields in timestamp.fields.list."),
         .init(
             "replace.null.with.default", default: "true",
             "Whether a null field is written as its schema's default value."),
