@@ -399,7 +399,7 @@ let testTargets: [Target] = [
     tests(
         "Connectors/PostgresConnector",
         [
-            "ChangeCapture", "ConnectCore", "KafkaText", "Logging", "MartletConnect",
+            "ChangeCapture", "ConnectCore", "KafkaText", "KafkaWire", "Logging", "MartletConnect",
             "PostgresConnector", "PostgresWire", "TestSupport",
         ], data: ["Golden"]),
     tests("Connectors/PostgresWire", ["KafkaSASL", "KafkaSecurity", "PostgresWire"]),

@@ -1,5 +1,6 @@
 import ConnectCore
 import KafkaText
+import KafkaWire
 import MartletConnect
 import Testing
 
@@ -183,6 +184,47 @@ import Testing
     func convertsLogicalValues(name: String, value: ConnectValue, text: String?) throws {
         let found = try encoding(value.type ?? .string, name).encode(value)
         #expect(found.map { String(decoding: $0, as: UTF8.self) } == text)
+    }
+
+    @Test(arguments: [0, 1])
+    func limitsThePaddingOfBits(excess: Int) throws {
+        var builder = SchemaBuilder(SchemaType.bytes)
+        builder.name = "io.debezium.data.Bits"
+        builder.parameters = [.init("length", String(DebeziumTypes.maxPaddedBits + excess))]
+        let types = DebeziumTypes(zone: try TimeZoneOffsets("UTC", key: ""), postgisSchema: "")
+        let text = types.encoding(try builder.build()).encode(.bytes([1]))
+        #expect(text?.count == (excess == 0 ? DebeziumTypes.maxPaddedBits : 1))
+    }
+
+    @Test func rejectsDecimalsLargerThanAnyNumeric() {
+        let bytes = [UInt8](repeating: 1, count: ColumnEncoding.maxDecimalBytes + 1)
+        #expect(ColumnEncoding.text(.decimal(ConnectDecimal(unscaled: bytes, scale: 0))) == nil)
+    }
+
+    /// Any text is either parsed or rejected with an error that names its key.
+    @Test func parsersAcceptOrRejectRandomText() throws {
+        let pieces = [
+            "\"", ".", ":", ",", "[", "]", "|", "/", "?", "&", "=", "%", "é", "\0", "a", "9", "-",
+            "${source.", "}", "+", "UTC",
+        ]
+        let keys = [
+            "connection.url", "table.name.format", "topics.to.tables.mapping", "db.timezone",
+            "timestamp.columns.mapping", "incrementing.column.mapping",
+        ]
+        var random = SplitMix64(seed: 1)
+        for round in 0..<210 {
+            let text = (0...round % 7).compactMap { _ in pieces.randomElement(using: &random) }
+            let key = keys[round % keys.count]
+            var config = [
+                "connection.url": "jdbc:postgresql://db/shop", "connection.user": "me",
+                "mode": "bulk",
+            ]
+            config[key] = (key == "connection.url" ? "jdbc:postgresql://" : "a") + text.joined()
+            let errors =
+                JDBCSink<AivenJDBCSink>.check(try JDBCSinkSettings(config: config))
+                + PollingSettings.check(try PollingSettings(config: config))
+            #expect(errors.allSatisfy { $0.key == key })
+        }
     }
 
     @Test func addsTheSRIDToGeometries() throws {

@@ -7,6 +7,10 @@ struct ColumnEncoding: Sendable {
     /// Returns the text of a value that is not null, or nil if the value has none.
     typealias Encoder = @Sendable (ConnectValue) -> [UInt8]?
 
+    /// The largest unscaled value of a decimal, in bytes. No `numeric` value is larger, and the
+    /// conversion to text takes quadratic time.
+    static let maxDecimalBytes = 61_230
+
     /// The type of a new column; nil if the schema has none.
     var type: String?
     /// The type that a JDBC driver declares for the parameter, where the server's conversion from
@@ -83,7 +87,8 @@ struct ColumnEncoding: Sendable {
         case .float32(let value): return text(value)
         case .float64(let value): return text(value)
         case .string(let value): return Array(value.utf8)
-        case .decimal(let value): return Array(value.description.utf8)
+        case .decimal(let value):
+            return value.unscaled.count <= maxDecimalBytes ? Array(value.description.utf8) : nil
         case .bytes(let value):
             var text = Array("\\x".utf8)
             Hex.encode(value, into: &text)

@@ -27,6 +27,8 @@ struct DebeziumTypes: Sendable {
     /// The largest length of `varchar`, and the largest precision of `numeric`.
     private static let maxLength = 10_485_760
     private static let maxPrecision = 1000
+    /// The largest length to which bit strings are padded. Longer types count as `bit varying`.
+    static let maxPaddedBits = 65_536
 
     /// Returns the column type and the text format for a field's schema.
     func encoding(_ schema: ConnectSchema) -> ColumnEncoding {
@@ -140,7 +142,7 @@ struct DebeziumTypes: Sendable {
             return Self.json(schema.sourceType == "jsonb" ? "jsonb" : "json")
         case "io.debezium.data.Bits":
             let length = schema.parameter("length").flatMap { Int($0) } ?? 0
-            let isBounded = (1...Self.maxLength).contains(length)
+            let isBounded = (1...Self.maxPaddedBits).contains(length)
             let isVarying = !isBounded || schema.sourceType == "varbit"
             let type = (isVarying ? "bit varying" : "bit") + (isBounded ? "(\(length))" : "")
             return Self.withoutDefault(
