@@ -65,11 +65,13 @@ class Postgres:
             "database.password": PASSWORD, "database.dbname": "postgres", "slot.name": name}
 
     def insert(self, count: int, size: int) -> None:
-        self.server.sql("postgres", f"INSERT INTO events (text) SELECT repeat('x', {size}) FROM generate_series(1, {count})")
+        self.server.sql(
+            "postgres", f"INSERT INTO events (text) SELECT repeat('x', {size}) FROM generate_series(1, {count})")
 
     def reset(self) -> None:
-        wait_for(lambda: not self.server.sql("postgres", "SELECT 1 FROM pg_replication_slots WHERE active"), "idle slots")
-        self.server.sql("postgres", "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots; TRUNCATE events")
+        slots = "FROM pg_replication_slots"
+        wait_for(lambda: not self.server.sql("postgres", f"SELECT 1 {slots} WHERE active"), "idle slots")
+        self.server.sql("postgres", f"SELECT pg_drop_replication_slot(slot_name) {slots}; TRUNCATE events")
 
     def close(self) -> None:
         self.server.stop()

@@ -71,7 +71,8 @@ VALUES: dict[str, tuple[list[str], bool]] = {
     "timestamptz": ([*(stamp + "+02" for stamp in STAMPS), "infinity", "-infinity"], True),
     "timestamptz(0)": ([stamp + "-07" for stamp in STAMPS], True),
     "timestamptz(2)": ([stamp + "+00" for stamp in STAMPS], True),
-    "interval": (["0", "1 year 2 mons 3 days 04:05:06.78", "-3 days", "-00:00:01.5", "100 hours", "1 mon -1 day"], False),
+    "interval": (["0", "1 year 2 mons 3 days 04:05:06.78", "-3 days", "-00:00:01.5", "100 hours", "1 mon -1 day"],
+                 False),
     "uuid": (["00000000-0000-0000-0000-000000000000", "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11"], True),
     "json": (JSONS, True),
     "jsonb": (JSONS, True),
@@ -198,6 +199,8 @@ class Generator:
         self.name = f"pg{seed}"
         self.config = {"topic.prefix": self.name + self.random.choice(["", "", "-shop", ".x_y"])}
         self.config |= {key: self.random.choice(values) for key, values in OPTIONS.items() if self.chance(0.2)}
+        if self.config.get("skipped.operations", "none") != "none":
+            self.config.pop("provide.transaction.metadata", None)
         self.tables: list[Table] = []
         self.last_id = 0
 
@@ -241,7 +244,8 @@ class Generator:
             type_ = self.random.choice(list(LARGE))
         used = [column.name for column in table.columns]
         name = self.random.choice(COLUMN_NAMES)
-        column = Column(name if name not in used else f"{name}{self.next_id()}", type_, may_be_required and self.chance(0.3))
+        name = name if name not in used else f"{name}{self.next_id()}"
+        column = Column(name, type_, may_be_required and self.chance(0.3))
         table.columns.append(column)
         definition = f"{quoted(column.name)} {type_}{' NOT NULL' * column.is_required}"
         if may_be_required and type_ in COMPUTED and self.chance(0.25):
@@ -260,12 +264,13 @@ class Generator:
         name = self.random.choice([one for one in TABLE_NAMES if one not in [table.name for table in self.tables]])
         key = self.random.choice(["primary"] * 5 + ["composite", "unique", "none"])
         is_partitioned = key in ("primary", "composite") and self.chance(0.15)
-        table = Table(self.random.choice(["public", "public", "Sales-EU"]), name, self.random.choice(list(KEYS)), [], key,
-                      is_partitioned)
+        schema = self.random.choice(["public", "public", "Sales-EU"])
+        table = Table(schema, name, self.random.choice(list(KEYS)), [], key, is_partitioned)
         self.tables.append(table)
         parts = [self.column(table) for _ in range(self.random.randint(1, 8))]
         parts.insert(self.random.choice([0, 0, len(parts)]), f"id {table.key_type} NOT NULL")
-        parts += {"primary": ["PRIMARY KEY (id)"], "composite": ["region text DEFAULT 'eu'", "PRIMARY KEY (region, id)"],
+        parts += {"primary": ["PRIMARY KEY (id)"],
+                  "composite": ["region text DEFAULT 'eu'", "PRIMARY KEY (region, id)"],
                   "unique": [f"CONSTRAINT {quoted(name + ' id')} UNIQUE (id)"], "none": []}[key]
         sql = f"CREATE TABLE {table} ({', '.join(parts)}){' PARTITION BY HASH (id)' * is_partitioned};\n"
         sql += "".join(f"ALTER TABLE {table} ALTER {quoted(column.name)} SET STORAGE EXTERNAL;\n"
@@ -369,7 +374,8 @@ class Generator:
             key = f"snapshot.select.statement.overrides.{table.schema}.{table.name}"
             self.config |= {"snapshot.select.statement.overrides": f"{table.schema}.{table.name}",
                             key: f"SELECT * FROM {table} ORDER BY id DESC LIMIT 2"}
-        if table.key != "unique" and self.chance(0.1) and re.fullmatch("[a-z_1]+", table.name) and table.schema == "public":
+        is_plain = table.schema == "public" and re.fullmatch("[a-z_1]+", table.name)
+        if table.key != "unique" and self.chance(0.1) and is_plain:
             self.config["replica.identity.autoset.values"] = f"{name}:FULL"
         return self.select_column(table)
 

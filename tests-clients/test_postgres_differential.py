@@ -89,12 +89,14 @@ NUMBERS = "('NaN'), ('Infinity'), ('-Infinity')"
 CHOSEN = [
     Scenario(
         "avro_names",
-        'CREATE TABLE "order items" (id int PRIMARY KEY, "1st-name" text); INSERT INTO "order items" VALUES (1, \'a\');',
+        'CREATE TABLE "order items" (id int PRIMARY KEY, "1st-name" text); '
+        'INSERT INTO "order items" VALUES (1, \'a\');',
         {"topic.prefix": "my-shop", "schema.name.adjustment.mode": "avro", "field.name.adjustment.mode": "avro",
          "column.propagate.source.type": ".*"}, ['UPDATE "order items" SET id = 2;']),
     Scenario(
         "large_arrays", """
-        CREATE TABLE lists (id int PRIMARY KEY, n int, ids int[], longs bigint[], days date[], uuids uuid[], map hstore);
+        CREATE TABLE lists (id int PRIMARY KEY, n int, ids int[], longs bigint[], days date[], """
+        """uuids uuid[], map hstore);
         INSERT INTO lists SELECT 1, 0, array_agg(hashint4(g)), array_agg(hashint4extended(g, 0)),
             array_agg('2000-01-01'::date + hashint4(g) % 40000), array_agg(md5(g::text)::uuid),
             hstore('k', string_agg(md5(g::text), '')) FROM generate_series(1, 800) g;""",

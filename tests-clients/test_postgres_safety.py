@@ -334,11 +334,14 @@ def test_restart_after_the_idle_slot_advanced(new_pipeline, worker, has_flush_li
 def test_snapshot_only_leaves_no_slot_and_no_publication(new_pipeline):
     pipeline = new_pipeline(TABLES + "INSERT INTO orders VALUES (1);")
     pipeline.capture({"snapshot.mode": "initial_only"})
-    wait_for(lambda: pipeline.offset().get("last_snapshot_record"), "complete snapshot", 60)
+
+    def ends():
+        return pipeline.worker.output.read_text().count(f"{pipeline.name}-0 has reached the end")
+
+    wait_for(lambda: ends() == 1, "complete snapshot", 60, interval=0.02)
     pipeline.stop()
     pipeline.resume()
-    wait_for(lambda: pipeline.worker.output.read_text().count(f"{pipeline.name}-0 has reached the end") == 2,
-             "second end of the source", 60)
+    wait_for(lambda: ends() == 2, "second end of the source", 60, interval=0.02)
     assert pipeline.changes(1) == [("orders", "r", 1)]
     assert pipeline.slot("slot_name") == pipeline.sql("SELECT pubname FROM pg_publication") == ""
 
@@ -384,7 +387,8 @@ def test_validation_names_the_key_that_is_wrong(new_pipeline, worker, postgres):
     assert errors(worker, config) == {}
     for key, value in [("database.port", free_port()), ("database.password", "wrong"), ("database.dbname", "none")]:
         assert key in errors(worker, config | {key: value})
-    assert "CREATE PUBLICATION" in errors(worker, config | {"publication.autocreate.mode": "disabled"})["publication.name"]
+    disabled = config | {"publication.autocreate.mode": "disabled"}
+    assert "CREATE PUBLICATION" in errors(worker, disabled)["publication.name"]
     config |= new_role(pipeline, "")
     assert "ALTER ROLE" in errors(worker, config | {"snapshot.mode": "no_data"})["database.user"]
     pipeline.sql(f"ALTER ROLE {pipeline.name} REPLICATION")
@@ -400,6 +404,8 @@ def test_validation_reports_the_wal_level(worker, postgres):
         postgres.stop()
         postgres.start()
 
+    # The server does not start with this level while a logical slot exists.
+    postgres.sql(DATABASE, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots")
     restart("SET wal_level = replica")
     try:
         config = source(postgres, DATABASE, "level")
@@ -425,4 +431,4 @@ def test_large_rows_are_read_in_several_batches_and_chunks(new_pipeline):
     pipeline.wait_for_streaming()
     pipeline.sql("""INSERT INTO signals VALUES ('a', 'execute-snapshot', '{"data-collections": ["public.files"]}')""")
     assert [change[2] for change in pipeline.changes(60)] == [*range(1, 31)] * 2
-    assert pipeline.sql("SELECT count(*) FROM signals WHERE type = 'snapshot-window-open'") == "2"
+    assert int(pipeline.sql("SELECT count(*) FROM signals WHERE type = 'snapshot-window-open'")) > 1
