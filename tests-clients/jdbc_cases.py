@@ -85,7 +85,8 @@ def sink_fields(rng, config):
                 schema["default"] = abs(schema["default"]) % 20_000
         fields.append((schema, value, columns))
     if rng.random() < 0.3:
-        config |= {"timestamp.fields.list": "at", "timestamp.precision.mode": rng.choice(["microseconds", "NANOSECONDS"])}
+        config |= {"timestamp.fields.list": "at",
+                   "timestamp.precision.mode": rng.choice(["microseconds", "NANOSECONDS"])}
         kind, convert = rng.choice([("int64", int), ("string", str)])
         fields.insert(0, ({"type": kind, "field": "at"}, lambda: convert(rng.randrange(2 * 10**15)), []))
     return fields
@@ -225,7 +226,8 @@ def source_case(seed, postgres):
     if "incrementing" in mode:
         config |= {"incrementing.column.mapping": ".*:id"} if mapped else {"incrementing.column.name": "id"}
     if "timestamp" in mode:
-        config |= {"timestamp.columns.mapping": ".*:[changed|at]"} if mapped else {"timestamp.column.name": "changed,at"}
+        config |= ({"timestamp.columns.mapping": ".*:[changed|at]"} if mapped
+                   else {"timestamp.column.name": "changed,at"})
     columns = [(*one, rng.random() < 0.4) for one in rng.sample(source_types(rng, config, earliest), 8)]
     return {"config": config, "sql": source_table(rng, name, columns), "count": ROWS}
 

@@ -10,7 +10,8 @@ TYPES = [
     ("boolean", "boolean", "t", "f"), ("smallint", "smallint", "-32768", "1"), ("int", "integer", "2147483647", "0"),
     ("bigint", "bigint", "-9223372036854775808", "7"), ("oid", "bigint", "4294967295", "1"),
     ("real", "real", "0.1", "-3e38"), ("float8", "double precision", "0.30000000000000004", "1e-300"),
-    ("numeric(50,4)", "numeric(50,4)", "-" + "9" * 46 + ".0001", "0"), ("numeric", "double precision", "-12.125", "100"),
+    ("numeric(50,4)", "numeric(50,4)", "-" + "9" * 46 + ".0001", "0"),
+    ("numeric", "double precision", "-12.125", "100"),
     ("money", "numeric(38,2)", "1234.56", "0.01"), ("text", "text", "it''s \\ \"żółć\"", ""),
     ("varchar(9)", "text", "nine", " "), ("char(3)", "text", "a", "abc"), ("bytea", "bytea", "\\x00ff", "\\x"),
     ("bit", "boolean", "1", "0"), ("bit(10)", "bit(10)", "0000000101", "1000000000"),
@@ -79,8 +80,9 @@ def test_all_column_types_survive_a_round_trip(new_sink, worker, postgres, kind)
     wait_for_copy("id")
     assert sink.sql(f"SELECT {casts} FROM goods_copy ORDER BY id") == sink.sql(f"SELECT {casts} FROM goods ORDER BY id")
     if kind != "existing":
-        assert sink.sql("SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = "
-                        "'goods_copy'::regclass AND attnum > 1 ORDER BY attnum").splitlines() == [one[1] for one in TYPES]
+        created = sink.sql("SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = "
+                           "'goods_copy'::regclass AND attnum > 1 ORDER BY attnum")
+        assert created.splitlines() == [one[1] for one in TYPES]
     sink.sql(insert(3, 0) + insert(4, 1) + """
         INSERT INTO goods (id) VALUES (5); UPDATE goods SET c2 = 5 WHERE id = 1; UPDATE goods SET id = 6 WHERE id = 2;
         DELETE FROM goods WHERE id = 1;""")

@@ -236,7 +236,8 @@ def test_deferred_constraints_send_only_their_records_to_the_dead_letter_queue(n
     sink = new_sink("CREATE TABLE orders (id int PRIMARY KEY, parent int REFERENCES orders INITIALLY DEFERRED)")
     # The first two rows are only valid together.
     sink.start([row(id=1, parent=2), row(id=2, parent=1), row(id=1, parent=1)], TOLERANT | {
-        "errors.deadletterqueue.topic.name": f"{sink.name}.dead", "errors.deadletterqueue.topic.replication.factor": "1"})
+        "errors.deadletterqueue.topic.name": f"{sink.name}.dead",
+        "errors.deadletterqueue.topic.replication.factor": "1"})
     assert sink.rows("id, parent") == ["1|2", "2|1"]
     sink.produce(*[row(id=number, parent=999 if number % 40 == 0 else 1) for number in range(3, 100)])
     assert sink.rows() == [str(number) for number in range(1, 100) if number % 40]
@@ -304,7 +305,8 @@ def test_the_sink_follows_the_primary_among_several_hosts(new_sink, postgres, cl
         assert sink.errors(sink.config("targetServerType=preferSecondary")) == {}
         assert "targetServerType" in sink.errors(sink.config("targetServerType=secondary"))["connection.url"]
         other.sql("postgres", f"ALTER ROLE {sink.name} RESET ALL")
-        sink.sql(f"{read_only} SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = '{sink.name}'")
+        sink.sql(f"{read_only} SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity "
+                 f"WHERE usename = '{sink.name}'")
         sink.produce(row(id=2))
         assert sink.rows() == ["1"] and other.sql("postgres", "SELECT id FROM orders") == "2\n"
     finally:
