@@ -152,6 +152,15 @@ let swiftTargets: [Target] = [
         "Connectors/MQTTConnector",
         ["ConnectorNetwork", "KafkaTLS", "MartletClient", "MartletConnect", "NIOSSL"]),
     shell(
+        "Connectors/MySQLConnector",
+        [
+            "ChangeCapture", "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork", "CryptoExtras",
+            "KafkaConfig", "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "MartletClient",
+            "MartletConnect", "MySQLSchema", "MySQLWire", "NIOSSL",
+        ]),
+    core("Connectors/MySQLSchema", ["KafkaText"]),
+    core("Connectors/MySQLWire", ["CCompression", "Crypto", "KafkaRecords", "KafkaText"]),
+    shell(
         "Connectors/PostgresConnector",
         [
             "ChangeCapture", "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork", "KafkaConfig",
@@ -201,8 +210,8 @@ let swiftTargets: [Target] = [
             "AMQPWire", "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore",
             "ClusterController", "ConnectCore", "ConsoleCore", "Coordinators", "KafkaConfig",
             "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire",
-            "LogStorage", "MetadataQuorum", "RESTCore", "Replication", "SchemaLanguages",
-            "StreamsCore",
+            "LogStorage", "MetadataQuorum", "MySQLSchema", "MySQLWire", "RESTCore", "Replication",
+            "SchemaLanguages", "StreamsCore",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(
@@ -246,8 +255,9 @@ let swiftTargets: [Target] = [
             "AdminTools", "BrokerCore", "CProcessCalls", "ClientCore", "ContainerImages", "Doctor",
             "ElasticsearchConnector", "FileTools", "HTTPConnector", "HTTPServer", "JMSConnector",
             "KafkaConfig", "KafkaTLS", "KafkaText", "Logging", "MQTTConnector", "MartletConnect",
-            "MartletGateway", "MartletServer", "PosixFiles", "PostgresConnector", "ProcessSignals",
-            "RESTCore", "RecordTools", "S3Connector", "Supervision", "ToolSupport",
+            "MartletGateway", "MartletServer", "MySQLConnector", "PosixFiles", "PostgresConnector",
+            "ProcessSignals", "RESTCore", "RecordTools", "S3Connector", "Supervision",
+            "ToolSupport",
         ]),
     executable("Tools/protocolgen", []),
     executable("Tools/simulate", ["ClusterSimulator", "KafkaWire"]),
@@ -396,6 +406,12 @@ let testTargets: [Target] = [
     tests("Connectors/HTTPConnector", ["HTTPConnector", "KafkaText", "MartletConnect"]),
     tests("Connectors/JMSConnector", ["AMQPWire", "JMSConnector", "MartletConnect"]),
     tests("Connectors/MQTTConnector", ["MQTTConnector", "MartletConnect"]),
+    tests(
+        "Connectors/MySQLConnector",
+        ["ConnectCore", "MartletConnect", "MySQLConnector", "MySQLSchema", "MySQLWire"],
+        data: ["Golden"]),
+    tests("Connectors/MySQLSchema", ["KafkaText", "MySQLSchema"]),
+    tests("Connectors/MySQLWire", ["KafkaText", "MySQLWire"]),
     tests(
         "Connectors/PostgresConnector",
         [

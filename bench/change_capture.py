@@ -23,6 +23,7 @@ from confluent_kafka import Consumer, TopicPartition
 from connect_worker import JSON, ConnectWorker
 from debezium_engine import DebeziumEngine
 from martlet_server import Server, cpu_seconds, wait_for
+from mysql_server import MySQLServer
 from postgres_server import PASSWORD, PostgresServer
 
 RATE = 5000
@@ -78,7 +79,36 @@ class Postgres:
         shutil.rmtree(self.server.folder)
 
 
-DATABASES: dict[str, Callable[[], Database]] = {"postgres": Postgres}
+class MySQL:
+    """The installation in MYSQL_HOME. Both sides keep the schema history in a file."""
+
+    namespace = "shop"
+
+    def __init__(self) -> None:
+        self.server = MySQLServer("mysql", "--innodb-buffer-pool-size=512M", "--cte-max-recursion-depth=100000000")
+        self.server.sql("""CREATE DATABASE shop; CREATE TABLE shop.events (
+            id BIGINT AUTO_INCREMENT PRIMARY KEY, at TIMESTAMP(6) DEFAULT NOW(6), text MEDIUMTEXT)""")
+
+    def config(self, name: str) -> dict[str, Any]:
+        return dict(self.server.config(
+            name, database_ssl_mode="disabled", database_allowPublicKeyRetrieval="true", include_schema_changes="false",
+            schema_history_internal="io.debezium.storage.file.history.FileSchemaHistory",
+            schema_history_internal_file_filename=str(self.server.folder / f"{name}.history")))
+
+    def insert(self, count: int, size: int) -> None:
+        self.server.sql(f"""INSERT INTO shop.events (text)
+            WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < {count})
+            SELECT REPEAT('x', {size}) FROM s""")
+
+    def reset(self) -> None:
+        self.server.disconnect_readers()
+        self.server.sql("TRUNCATE shop.events; RESET BINARY LOGS AND GTIDS")
+
+    def close(self) -> None:
+        self.server.close()
+
+
+DATABASES: dict[str, Callable[[], Database]] = {"postgres": Postgres, "mysql": MySQL}
 
 
 class Reader:

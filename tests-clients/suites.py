@@ -13,6 +13,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 # Each suite's marker, and the fixture that puts a test into the suite.
 FIXTURES = {
     "postgres": "postgres",
+    "mariadb": "mariadb",
     "activemq": "activemq",
     "rabbitmq": "rabbitmq",
     "mosquitto": "mosquitto",

@@ -1,0 +1,119 @@
+import ChangeCapture
+import ConnectCore
+import ConnectWorkerCore
+import Logging
+import MartletConnect
+import MySQLWire
+
+/// The records of the snapshot that `snapshot.mode` calls for, followed by the streamed changes.
+struct MySQLChanges: AsyncSequence {
+    let context: CaptureContext
+    let stored: ConnectMap?
+
+    func makeAsyncIterator() -> Iterator { Iterator(context, stored) }
+
+    /// Passes through the phases of one run.
+    struct Iterator: AsyncIteratorProtocol {
+        private enum Phase {
+            case new
+            case snapshot(SnapshotPhase)
+            case binlog(BinlogReader)
+            case done
+        }
+        private let context: CaptureContext
+        private let stored: ConnectMap?
+        private var phase = Phase.new
+
+        private var mode: SnapshotMode { context.config.capture.snapshotMode }
+
+        init(_ context: CaptureContext, _ stored: ConnectMap?) {
+            (self.context, self.stored) = (context, stored)
+        }
+
+        mutating func next() async throws -> [SourceRecord]? {
+            do { return try await step() } catch let error as MySQLError where error.isRetriable {
+                throw RetriableError(error.description)
+            }
+        }
+
+        private mutating func step() async throws -> [SourceRecord]? {
+            switch phase {
+            case .done: return nil
+            case .binlog(let reader): return try await reader.next()
+            case .new:
+                phase = try await start()
+                return []
+            case .snapshot(let snapshot):
+                if let records = try await snapshot.next() { return records }
+                context.log.info("the snapshot is complete")
+                phase = try await follow(snapshot.schemas, from: snapshot.offset, progress: nil)
+                return [context.record(.offsetOnly, at: snapshot.offset.map())]
+            }
+        }
+
+        private func start() async throws -> Phase {
+            let connection = try await MySQLConnection.open(context.config.address)
+            let server = try await ServerStatus(connection)
+            try RunFailure.throwIfAny(try await server.problems(context.config, connection))
+            let offset = stored.flatMap { BinlogOffset($0) }
+            guard offset != nil || stored == nil else { throw RunFailure(BinlogOffset.expectation) }
+            guard var offset, !offset.isInSnapshot, mode.rows != .everyStart else {
+                return try await startWithoutOffset(server, connection)
+            }
+            if context.config.ignoresGTIDs { offset.gtids = nil }
+            let schemas = SchemaTracker(context, server)
+            do {
+                try await server.requireTransactions(of: offset, context.config, connection)
+                if try await !schemas.recover(at: offset), mode.name != "never" {
+                    try await rebuildHistory(schemas, at: offset, connection)
+                }
+                return try await follow(schemas, from: offset, progress: stored)
+            } catch let missing as MissingPosition where mode.repairsGaps {
+                context.log.warning(
+                    """
+                    taking a new snapshot because \(missing.reason). Rows that were deleted in the \
+                    meantime get no delete event
+                    """)
+                return .snapshot(try await SnapshotPhase(context, server, connection))
+            }
+        }
+
+        private func startWithoutOffset(
+            _ server: ServerStatus, _ connection: MySQLConnection
+        ) async throws -> Phase {
+            guard !mode.name.hasSuffix("recovery") else {
+                throw RunFailure(
+                    "snapshot.mode=\(mode.name) needs the stored offset of a completed snapshot; "
+                        + "set snapshot.mode=initial")
+            }
+            guard mode.name == "never" else {
+                return .snapshot(try await SnapshotPhase(context, server, connection))
+            }
+            let file = try await connection.query("SHOW BINARY LOGS").first?[0] ?? ""
+            try await context.history.create()
+            return try await follow(
+                SchemaTracker(context, server), from: BinlogOffset(file: file, position: 4),
+                progress: nil)
+        }
+
+        private func rebuildHistory(
+            _ schemas: SchemaTracker, at offset: BinlogOffset, _ connection: MySQLConnection
+        ) async throws {
+            guard context.config.recoversSchemas else {
+                throw RunFailure(
+                    "the connector has a stored offset, but its schema history \(context.history) "
+                        + "is missing or empty; restore it, or set snapshot.mode=recovery")
+            }
+            try await SchemaSnapshot.recover(schemas, at: offset, connection)
+        }
+
+        private func follow(
+            _ schemas: SchemaTracker, from offset: BinlogOffset, progress: ConnectMap?
+        ) async throws -> Phase {
+            guard mode.streams else { return .done }
+            let stream = try await BinlogStream(context.config, schemas.server, from: offset)
+            context.log.info("streaming changes from \(offset)")
+            return .binlog(BinlogReader(stream, schemas, from: offset, progress: progress))
+        }
+    }
+}
