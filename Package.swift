@@ -135,7 +135,7 @@ let swiftTargets: [Target] = [
     core("Connectors/AMQPWire", []),
     shell(
         "Connectors/ChangeCapture",
-        ["ConnectCore", "Crypto", "KafkaConfig", "KafkaText", "Logging"]),
+        ["ConnectCore", "Crypto", "KafkaConfig", "KafkaText", "Logging", "MartletClient"]),
     shell(
         "Connectors/ConnectorNetwork", ["KafkaTLS", "KafkaText", "NIOCore", "NIOPosix", "NIOSSL"]),
     shell("Connectors/ElasticsearchConnector", ["KafkaRecords", "KafkaText", "MartletConnect"]),
@@ -154,6 +154,15 @@ let swiftTargets: [Target] = [
     shell(
         "Connectors/MQTTConnector",
         ["ConnectorNetwork", "KafkaTLS", "Logging", "MartletClient", "MartletConnect", "NIOSSL"]),
+    shell(
+        "Connectors/MySQLConnector",
+        [
+            "ChangeCapture", "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork", "CryptoExtras",
+            "KafkaConfig", "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "MartletClient",
+            "MartletConnect", "MySQLSchema", "MySQLWire", "NIOSSL",
+        ]),
+    core("Connectors/MySQLSchema", ["KafkaText"]),
+    core("Connectors/MySQLWire", ["CCompression", "Crypto", "KafkaRecords", "KafkaText"]),
     shell(
         "Connectors/PostgresConnector",
         [
@@ -207,8 +216,8 @@ let swiftTargets: [Target] = [
             "AMQPWire", "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore",
             "ClusterController", "ConnectCore", "ConsoleCore", "Coordinators", "KafkaConfig",
             "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire",
-            "LogStorage", "MetadataQuorum", "ObjectStoreCore", "RESTCore", "Replication",
-            "SchemaLanguages", "StreamsCore",
+            "LogStorage", "MetadataQuorum", "MySQLSchema", "MySQLWire", "ObjectStoreCore",
+            "RESTCore", "Replication", "SchemaLanguages", "StreamsCore",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(
@@ -252,8 +261,9 @@ let swiftTargets: [Target] = [
             "AdminTools", "BrokerCore", "CProcessCalls", "ClientCore", "ContainerImages", "Doctor",
             "ElasticsearchConnector", "FileTools", "HTTPConnector", "HTTPServer", "JMSConnector",
             "KafkaConfig", "KafkaTLS", "KafkaText", "Logging", "MQTTConnector", "MartletConnect",
-            "MartletGateway", "MartletServer", "PosixFiles", "PostgresConnector", "ProcessSignals",
-            "RESTCore", "RecordTools", "S3Connector", "Supervision", "ToolSupport",
+            "MartletGateway", "MartletServer", "MySQLConnector", "PosixFiles", "PostgresConnector",
+            "ProcessSignals", "RESTCore", "RecordTools", "S3Connector", "Supervision",
+            "ToolSupport",
         ]),
     executable("Tools/protocolgen", []),
     executable("Tools/simulate", ["ClusterSimulator", "KafkaWire"]),
@@ -407,9 +417,15 @@ let testTargets: [Target] = [
     tests("Connectors/JMSConnector", ["AMQPWire", "JMSConnector", "MartletConnect"]),
     tests("Connectors/MQTTConnector", ["Logging", "MQTTConnector", "MartletConnect"]),
     tests(
+        "Connectors/MySQLConnector",
+        ["ConnectCore", "MartletConnect", "MySQLConnector", "MySQLSchema", "MySQLWire"],
+        data: ["Golden"]),
+    tests("Connectors/MySQLSchema", ["KafkaText", "MySQLSchema"]),
+    tests("Connectors/MySQLWire", ["KafkaText", "MySQLWire"]),
+    tests(
         "Connectors/PostgresConnector",
         [
-            "ChangeCapture", "ConnectCore", "KafkaText", "Logging", "MartletConnect",
+            "ChangeCapture", "ConnectCore", "KafkaText", "KafkaWire", "Logging", "MartletConnect",
             "PostgresConnector", "PostgresWire", "TestSupport",
         ], data: ["Golden"]),
     tests("Connectors/PostgresWire", ["KafkaSASL", "KafkaSecurity", "PostgresWire"]),

@@ -20,10 +20,15 @@ struct DebeziumTypes: Sendable {
         "inet", "cidr", "macaddr", "macaddr8", "int4range", "int8range", "numrange", "tsrange",
         "tstzrange", "daterange", "jsonb",
     ]
+    private static let varcharTypes: Set = [
+        "varchar", "varchar2", "character varying", "nvarchar", "nvarchar2",
+    ]
     private static let serialTypes: Set = ["smallserial", "serial", "bigserial"]
     /// The largest length of `varchar`, and the largest precision of `numeric`.
     private static let maxLength = 10_485_760
     private static let maxPrecision = 1000
+    /// The largest length to which bit strings are padded. Longer types count as `bit varying`.
+    static let maxPaddedBits = 65_536
 
     /// Returns the column type and the text format for a field's schema.
     func encoding(_ schema: ConnectSchema) -> ColumnEncoding {
@@ -45,8 +50,7 @@ struct DebeziumTypes: Sendable {
             }
         case .string where ["char", "character", "bpchar", "nchar"].contains(source):
             encoding.type = Self.sized("char", max(1, schema.sourceLength))
-        case .string
-        where ["varchar", "varchar2", "character varying", "nvarchar", "nvarchar2"].contains(source):
+        case .string where Self.varcharTypes.contains(source):
             encoding.type = Self.sized("varchar", schema.sourceLength)
         default:
             let kept = ["citext", "money", "oid", "xml"].contains(source)
@@ -138,7 +142,7 @@ struct DebeziumTypes: Sendable {
             return Self.json(schema.sourceType == "jsonb" ? "jsonb" : "json")
         case "io.debezium.data.Bits":
             let length = schema.parameter("length").flatMap { Int($0) } ?? 0
-            let isBounded = (1...Self.maxLength).contains(length)
+            let isBounded = (1...Self.maxPaddedBits).contains(length)
             let isVarying = !isBounded || schema.sourceType == "varbit"
             let type = (isVarying ? "bit varying" : "bit") + (isBounded ? "(\(length))" : "")
             return Self.withoutDefault(
