@@ -5,7 +5,7 @@ import os
 import re
 
 import pytest
-from connect_worker import ConnectWorker
+from connect_worker import JSON, ConnectWorker
 from debezium_engine import DebeziumEngine
 from differential import CACHE, RECORDED, TIMEOUT, Comparison, MartletSide, Scenario, differences, normalized
 from martlet_server import wait_for
@@ -95,10 +95,12 @@ class MySQLComparison(Comparison):
     """Keeps Martlet's schema history in a topic. Debezium's engine has no broker, and uses a file."""
 
     def actual(self, scenario):
-        history = {
+        # A connector's converter settings apply only if it also names the converter.
+        own = {
+            "value.converter": JSON,
             "schema.history.internal.kafka.topic": f"history-{scenario.name}-{self.database.server.port}",
             "schema.history.internal.kafka.bootstrap.servers": self.worker.properties["bootstrap.servers"]}
-        return super().actual(type(scenario)(scenario.name, scenario.setup, scenario.config | history, scenario.steps))
+        return super().actual(type(scenario)(scenario.name, scenario.setup, scenario.config | own, scenario.steps))
 
 
 def comparing(flavor, server, directory):

@@ -119,7 +119,7 @@ package struct BinaryJSON {
     }
 
     /// Formats a double as Java does. If that needs an exponent, returns the exact decimal
-    /// expansion instead, in the notation of `BigDecimal`.
+    /// expansion instead.
     private static func number(_ value: Double) -> String {
         let short = javaText(value)
         guard short.contains("E") else { return short }
@@ -141,8 +141,6 @@ package struct BinaryJSON {
         let digits = String(padded.drop { $0 == "0" })
         let sign = value < 0 ? "-" : ""
         guard exponent < 0 else { return sign + digits }
-        let magnitude = digits.count - 1 + exponent
-        if magnitude < -6 { return "\(sign)\(digits.prefix(1)).\(digits.dropFirst())E\(magnitude)" }
         let plain = digits.zeroPadded(to: 1 - exponent)
         return "\(sign)\(plain.dropLast(-exponent)).\(plain.suffix(-exponent))"
     }
