@@ -3,6 +3,7 @@
 import dataclasses
 import json
 import random
+import re
 from collections.abc import Callable
 
 from differential import START, STOP, Scenario
@@ -270,6 +271,12 @@ def scenario(seed):
         # Debezium cannot read its own history after it has dropped the GTIDs from its offset.
         if any("gtid_mode" in statement for statement in setup):
             config.pop("gtid.ignore.on.recovery", None)
+    # Avoid two intended differences: Debezium lets type propagation cancel a hash, and does not know the character set
+    # of a database that had no tables at the snapshot.
+    if "column.propagate.source.type" in config:
+        config.pop("column.mask.hash.v2.SHA-256.with.salt.pepper", None)
+    if "`crm-eu`" not in "".join(setup) and re.search(r"CREATE TABLE `crm-eu`\.t\d+ \(", "".join(steps)):
+        setup.append("CREATE TABLE `crm-eu`.unused (n INT);")
     if "c" in config.get("skipped.operations", "").split(","):
         # The markers are inserts.
         config["skipped.operations"] = "d"
