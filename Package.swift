@@ -11,6 +11,7 @@ let swiftTargets: [Target] = [
     core("Wire/KafkaConfig", ["KafkaText"]),
     core("Wire/KafkaProtocol", ["KafkaWire"]),
     core("Wire/KafkaRecords", ["CCompression", "KafkaWire"]),
+    core("Wire/ShareStatus", ["KafkaText"]),
     core("Formats/Parquet", ["KafkaRecords", "KafkaText"]),
     core("Formats/SchemaLanguages", ["KafkaText", "KafkaWire"]),
     core("Network/CertificateFormats", ["KafkaText"]),
