@@ -85,7 +85,7 @@ import Testing
         let supported = SupportedFeatures.ranges(allowUnstable: false)
         #expect(supported["share.version"] == VersionRange(0, 2))
         #expect(supported["streams.version"] == VersionRange(0, 1))
-        #expect(Feature.share.kafkaLevel(at: .latestProduction) == 1)
+        #expect(Feature.share.defaultLevel(at: .latestProduction) == 1)
         let on = try BootstrapRecords.featureLevels(
             at: .latestProduction, features: ["share.version": 1])
         #expect(on.contains { $0.name == "share.version" && $0.level == 1 })

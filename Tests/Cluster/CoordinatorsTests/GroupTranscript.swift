@@ -11,6 +11,7 @@ struct TranscriptTopics: GroupMetadataSource {
     var version: Int64 = 0
     var groupVersion: Int16 { 1 }
     var streamsVersion: Int16 { 1 }
+    var shareVersion: Int16 { 1 }
     var topicNames: [String] { partitions.keys.sorted() }
 
     static func id(_ name: String) -> KafkaUUID {

@@ -4,8 +4,8 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// The log of a group or transaction coordinator: a local partition of `__consumer_offsets` or
-/// `__transaction_state`. Each call takes the partition's lock.
+/// The log of a coordinator: a local partition of `__consumer_offsets`, `__transaction_state` or
+/// `__share_group_state`. Each call takes the partition's lock.
 struct CellLog: CoordinatorLog {
     let cell: PartitionCell
     let durability: Durability

@@ -13,6 +13,7 @@ struct ImageGroupMetadata: GroupMetadataSource {
     var topicNames: [String] { image.topics.names }
     var groupVersion: Int16 { image.features.level(of: .group) }
     var streamsVersion: Int16 { image.features.level(of: .streams) }
+    var shareVersion: Int16 { image.features.level(of: .share) }
 
     func topicChanges(since version: Int64) -> ArraySlice<GroupTopicChange>? {
         changes.since(version)

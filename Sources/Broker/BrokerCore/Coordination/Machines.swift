@@ -19,21 +19,25 @@ extension GroupMachine: HostedMachine {
                     machine.topicsCreated(response, group: group)
                 }
             }
+        case .initializeShareState(let operations):
+            // After a failure, the group's next heartbeat starts again.
+            loop.initializeShareState(operations, in: cell, now: now) { _, _ in }
         }
     }
 
     func adopt(_ view: BrokerView) {
-        // Event loops receive new metadata at different times, so ignore metadata that is older
-        // than the version that this coordinator already uses.
-        let next = view.groupEnvironment
-        guard next !== environment, next.metadata.version >= environment.metadata.version else {
-            return
-        }
-        environment = next
+        if view.hasNewerGroupEnvironment(than: environment) { environment = view.groupEnvironment }
     }
 }
 
 extension BrokerView {
+    /// Returns whether a coordinator that uses `current` must adopt this view's environment. Event
+    /// loops receive new metadata at different times, so this view may be the older one.
+    func hasNewerGroupEnvironment(than current: GroupEnvironment) -> Bool {
+        groupEnvironment !== current
+            && groupEnvironment.metadata.version >= current.metadata.version
+    }
+
     /// Returns the partition that stores a group's offsets. The topic may not exist yet; it is
     /// created when a client looks up the group's coordinator.
     func offsetsPartition(of group: String) -> TopicPartition {

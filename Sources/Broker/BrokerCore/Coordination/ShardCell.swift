@@ -17,7 +17,7 @@ protocol HostedMachine: CoordinatorMachine {
         _ command: Command, of cell: ShardCell<Self>, on loop: BrokerLoop, now: ClockReading)
 }
 
-/// The group or transaction coordinator for one partition of its internal topic (a shard),
+/// The group, transaction or share coordinator for one partition of its internal topic (a shard),
 /// protected by a lock.
 ///
 /// Any event loop with a request for the shard takes the lock, runs the machine, appends to the
@@ -78,6 +78,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
     }
 
     /// Reads the machine's state; returns `nil` while the shard is inactive. `body` must be brief.
+    @discardableResult
     func read<R>(_ body: (Machine) -> R) -> R? {
         lock.enter()
         defer { lock.leave() }

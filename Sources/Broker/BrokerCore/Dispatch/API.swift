@@ -91,13 +91,18 @@ extension API {
             produce, fetch, listOffsets, metadata, findCoordinator, apiVersions, deleteRecords,
             offsetForLeaderEpoch, describeCluster, describeTopicPartitions, saslHandshake,
             saslAuthenticate,
-        ] + groups + transactions + telemetry + admin + controllers
+        ] + groups + shareGroups + transactions + telemetry + admin + controllers
 
     private static let groups = [
         offsetCommit, offsetFetch, offsetDelete, joinGroup, syncGroup, heartbeat, leaveGroup,
         listGroups, describeGroups, deleteGroups, consumerGroupHeartbeat, consumerGroupDescribe,
         streamsGroupHeartbeat, streamsGroupDescribe, streamsGroupTopologyDescriptionUpdate,
     ]
+    private static let shareGroups =
+        [
+            shareGroupHeartbeat, shareGroupDescribe, describeShareGroupOffsets,
+            alterShareGroupOffsets, deleteShareGroupOffsets,
+        ] + shareGroupState
     private static let transactions = [
         initProducerID, addPartitionsToTxn, addOffsetsToTxn, endTxn, txnOffsetCommit,
         writeTxnMarkers, describeProducers, describeTransactions, listTransactions,

@@ -16,25 +16,26 @@ extension API {
     ) { FindCoordinatorHandler(loop: $0).findCoordinator($1, $2) }
 }
 
-/// FindCoordinator (key 10): returns the leader of the partition to which a group or transactional
-/// id maps. The coordinator topics are created on the first lookup. While there are fewer brokers
-/// than configured replicas, the response is COORDINATOR_NOT_AVAILABLE, as in Kafka, and clients
-/// retry.
+/// FindCoordinator (key 10): returns the leader of the partition to which a group, transactional id
+/// or share-partition maps. The coordinator topics are created on the first lookup. While there are
+/// fewer brokers than configured replicas, the response is COORDINATOR_NOT_AVAILABLE, as in Kafka,
+/// and clients retry.
 private struct FindCoordinatorHandler {
     unowned let loop: any RequestServices
 
     func findCoordinator(_ request: FindCoordinatorRequest, _ context: RequestContext) {
-        guard let topic = InternalTopic(keyType: request.keyType) else {
+        guard let topic = InternalTopic(keyType: request.keyType),
+            topic != .shareGroups || context.apiVersion >= 6
+        else {
             return loop.respond(
                 errorResponse(
                     request, context, .invalidRequest,
                     "coordinator key type \(request.keyType) is not supported"), to: context)
         }
         let requested = keys(of: request, context)
-        let resource: ACLResource = topic == .groups ? .group : .transactionalID
-        let rejected = requested.filter { !loop.allows(.describe, resource, $0, context) }
+        let (rejected, error) = rejections(of: requested, in: topic, context)
         let search = CoordinatorSearch(
-            topic: topic, keys: requested, refused: UTF8Set(rejected), refusal: resource.refusal,
+            topic: topic, keys: requested, refused: UTF8Set(rejected), refusal: error,
             context: context)
         guard loop.view.image.topics[topic.name] == nil, rejected.count < requested.count else {
             return loop.respond(search.response(loop.view.cluster(for: context)), to: context)
@@ -56,24 +57,41 @@ private struct FindCoordinatorHandler {
         }
         loop.onController(context, work)
     }
+
+    /// Returns the keys that are denied or malformed, and their error.
+    private func rejections(
+        of keys: [String], in topic: InternalTopic, _ context: RequestContext
+    ) -> ([String], KafkaError) {
+        guard topic == .shareGroups else {
+            let resource: ACLResource = topic == .groups ? .group : .transactionalID
+            return (
+                keys.filter { !loop.allows(.describe, resource, $0, context) }, resource.refusal
+            )
+        }
+        return loop.allows(.clusterAction, .cluster, ACLResource.clusterName, context)
+            ? (keys.filter { SharePartitionKey($0) == nil }, .invalidRequest)
+            : (keys, .clusterAuthorizationFailed)
+    }
 }
 
 extension InternalTopic {
-    /// Maps a request's key type to the coordinator topic: 0 for groups, 1 for transactions.
+    /// Maps a request's key type to the coordinator topic: 0 for groups, 1 for transactions, 2
+    /// for share-partitions.
     init?(keyType: Int8) {
         switch keyType {
         case 0: self = .groups
         case 1: self = .transactions
+        case 2: self = .shareGroups
         default: return nil
         }
     }
 }
 
-/// A lookup of the coordinators of groups or transactional ids.
+/// A lookup of the coordinators of groups, transactional ids or share-partitions.
 private struct CoordinatorSearch: Sendable {
     let topic: InternalTopic
     let keys: [String]
-    /// The keys that the client may not describe, and the error returned for them.
+    /// The keys that are denied or malformed, and the error returned for them.
     let refused: UTF8Set
     let refusal: KafkaError
     let context: RequestContext
@@ -96,7 +114,8 @@ private func coordinator(
 ) -> FindCoordinatorResponse.Coordinator {
     let partitions = cluster.image.topics[topic.name]?.partitions ?? []
     if partitions.isEmpty { return none(key, .coordinatorNotAvailable, nil) }
-    let number = CoordinatorPartition.of(key, partitions: Int32(clamping: partitions.count))
+    let name = topic == .shareGroups ? SharePartitionKey(key)?.description ?? key : key
+    let number = CoordinatorPartition.of(name, partitions: Int32(clamping: partitions.count))
     let leader = partitions[Int(number)].leader
     guard let endpoint = cluster.endpoints.first(where: { $0.broker.id == leader })?.endpoint
     else { return none(key, .coordinatorNotAvailable, nil) }

@@ -74,8 +74,7 @@ private struct MetadataHandler {
         of names: [String], _ controller: Controller
     ) -> CreateTopicsRequest {
         var request = CreateTopicsRequest()
-        // Do not create `__share_group_state`: share groups are not implemented.
-        for name in names where name != TopicName.shareGroupState {
+        for name in names {
             request.topics.append(
                 InternalTopic(named: name).map { controller.creation(of: $0) }
                     ?? .init(name: name, numPartitions: -1, replicationFactor: -1))

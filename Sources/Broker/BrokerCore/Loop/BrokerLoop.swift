@@ -33,6 +33,7 @@ public final class BrokerLoop {
     var spareExchanges = SpareExchanges()
     var produceQueues = TransactionalProduceQueues()
     var markerOutbox = MarkerOutbox()
+    var sharePersister = SharePersister()
     let fetchers = ReplicaFetchers()
     let meter = LoopMeter()
     var traffic = TrafficCounter()

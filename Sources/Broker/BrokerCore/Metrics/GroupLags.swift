@@ -19,6 +19,7 @@ public struct GroupLag: Sendable {
     var groupID: String
     var state: String
     var memberCount: Int
+    var isShare = false
     var positions: [Position]
 }
 
@@ -39,17 +40,20 @@ public final class GroupLags {
 
     public init() {}
 
-    /// The partitions whose end offsets must be requested from another broker.
+    /// The partitions whose end offsets must be requested from another broker, or a share group
+    /// whose progress must be requested from the share coordinators.
     public struct Question: Sendable {
         public let broker: BrokerID
-        let partitions: [TopicPartition]
+        var partitions: [TopicPartition] = []
+        var shareGroup: String?
     }
 
     /// Samples the end offsets of the local logs that groups read. Returns the queries to send to
     /// other brokers.
     public func look(_ view: BrokerView, now: ClockReading) -> [Question] {
         var watched = Set<TopicPartition>()
-        for group in view.groupMetrics() { watched.formUnion(group.positions.map(\.partition)) }
+        let groups = view.groupMetrics()
+        for group in groups { watched.formUnion(group.positions.map(\.partition)) }
         timelines = timelines.filter { watched.contains($0.key) }
         readTimes = readTimes.filter { watched.contains($0.key) }
         var elsewhere: [BrokerID: [TopicPartition]] = [:]
@@ -62,6 +66,9 @@ public final class GroupLags {
         }
         return elsewhere.sorted { $0.key < $1.key }
             .map { Question(broker: $0.key, partitions: $0.value.sorted()) }
+            + groups.filter(\.isShare).map {
+                Question(broker: view.settings.nodeID, shareGroup: $0.groupID)
+            }
     }
 
     /// Records a log's end offset.
@@ -80,6 +87,7 @@ public final class GroupLags {
         view.groupMetrics().map { group in
             GroupLag(
                 groupID: group.groupID, state: group.state, memberCount: group.memberCount,
+                isShare: group.isShare,
                 positions: group.positions.map { position(of: $0, view, now) })
         }
     }
@@ -94,7 +102,8 @@ public final class GroupLags {
         if let local { note(partition, end: local, now: now) }
         guard let timeline = timelines[partition], let end = timeline.end, end > committed.offset
         else { return position }
-        position.lag = end - committed.offset
+        position.lag = max(0, end - committed.offset - committed.finished)
+        if position.lag == 0 { return position }
         let written =
             timeline.writeTime(of: committed.offset)
             ?? readTime(of: committed.offset, in: partition, view) ?? timeline.begin
@@ -168,27 +177,35 @@ extension BrokerLoop {
     /// The ListOffsets sentinel timestamp for the latest offset.
     private static var latestOffset: Int64 { -1 }
 
-    /// Requests the end offsets of partitions from their leader. `then` receives the offsets that
-    /// the leader returns.
+    /// Sends a query for the lag metrics. `then` receives the end offsets that it returns, if any.
     public func ask(
         _ question: GroupLags.Question, now: ClockReading,
         then: @escaping ([TopicPartition: Int64], ClockReading) -> Void
     ) {
-        guard let endpoint = view.endpoint(of: question.broker) else { return }
+        if let group = question.shareGroup { return sampleShareGroup(group, now: now) }
+        requestEndOffsets(of: question.partitions, from: question.broker, now: now, then: then)
+    }
+
+    /// Requests the end offsets of partitions from their leader. `then` receives the offsets that
+    /// the leader returns, or none if it is unreachable.
+    func requestEndOffsets(
+        of partitions: [TopicPartition], from broker: BrokerID, now: ClockReading,
+        then: @escaping ([TopicPartition: Int64], ClockReading) -> Void
+    ) {
+        guard let endpoint = view.endpoint(of: broker) else { return then([:], now) }
         let request = ListOffsetsRequest(
             replicaID: -1,
-            topics: question.partitions.byTopic.map { topic in
+            topics: partitions.byTopic.map { topic in
                 .init(
                     name: topic.topic,
                     partitions: topic.partitions.map {
                         .init(partitionIndex: $0, timestamp: Self.latestOffset)
                     })
             })
-        sendRequest(question.broker, at: endpoint, request, timeoutMs: view.requestTimeoutMs) {
+        sendRequest(broker, at: endpoint, request, timeoutMs: view.requestTimeoutMs) {
             outcome, now in
-            // An unreachable broker is queried again in a second.
             guard case .success(let response) = outcome.decoded(ListOffsetsResponse.self) else {
-                return
+                return then([:], now)
             }
             var ends: [TopicPartition: Int64] = [:]
             for topic in response.topics {

@@ -31,6 +31,9 @@ public struct LoopReport: Sendable {
     var delayedProduces = 0
     var delayedFetches = 0
     var delayedOthers = 0
+    /// The committed writes of share state, and their total latency in ns.
+    var shareWrites = 0
+    var shareWriteNs: Int64 = 0
     /// The fraction of the last few seconds in which the loop was idle, 0 to 1. Set by the shell.
     public var idleRatio = 1.0
 }
@@ -72,6 +75,7 @@ extension BrokerLoop {
         report.fetchFailures = fetchers.failures
         report.connections = connections.kinds
         delayed.count(into: &report)
+        (report.shareWrites, report.shareWriteNs) = (sharePersister.writes, sharePersister.writeNs)
         return report
     }
 }

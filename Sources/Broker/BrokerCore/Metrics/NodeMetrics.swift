@@ -54,7 +54,7 @@ public struct NodeMetrics: Sendable {
         return trafficFamilies(rows) + requestFamilies() + loopFamilies() + replicaFamilies(rows)
             + partitionFamilies(rows) + topicFamilies(rows) + directoryFamilies()
             + cleanerFamilies() + authenticationFamilies()
-            + controllerFamilies() + quorumFamilies() + groupFamilies()
+            + controllerFamilies() + quorumFamilies() + groupFamilies() + shareCoordinatorFamilies()
     }
 
     /// Returns a Prometheus label's name: `confluent` in Confluent's naming scheme, which uses

@@ -336,6 +336,11 @@ public final class NodeController {
         }
     }
 
+    /// The features in this node's registrations. Clients see only `supportedFeatures`.
+    var registeredFeatures: [(name: String, min: Int16, max: Int16)] {
+        supportedFeatures + [(SupportedFeatures.shareExtensions, 0, 1)]
+    }
+
     /// Returns the effects accumulated since the last call.
     public func takeEffects() -> Effects {
         defer { effects = Effects() }

@@ -52,6 +52,8 @@ final class NodeCoordinators {
             update(cell, &cells.transactions[number]) {
                 TransactionMachine(coordinatorEpoch: $0)
             }
+        case TopicName.shareGroupState:
+            update(cell, &cells.shares[number]) { _ in ShareMachine() }
         default: break
         }
     }
@@ -91,11 +93,13 @@ final class NodeCoordinators {
             if let shard = cells.transactions.removeValue(forKey: number) {
                 complete(shard.deactivate())
             }
+        case TopicName.shareGroupState:
+            if let shard = cells.shares.removeValue(forKey: number) { complete(shard.deactivate()) }
         default: break
         }
     }
 
-    /// Makes the groups delete their committed offsets for a deleted topic.
+    /// Makes the coordinators delete the committed offsets and share state of a deleted topic.
     func topicDeleted(_ name: String, _ id: KafkaUUID) {
         for (_, cell) in cells.groups.sorted(by: { $0.key < $1.key }) {
             effects.tasks.append(
@@ -104,6 +108,12 @@ final class NodeCoordinators {
                     _ = cell.run(on: loop, now: now) { machine, _ in
                         machine.topicDeleted(name, id)
                     }
+                })
+        }
+        for (_, cell) in cells.shares.sorted(by: { $0.key < $1.key }) {
+            effects.tasks.append(
+                CoordinatorTask { loop, now in
+                    _ = cell.run(on: loop, now: now) { machine, _ in machine.topicDeleted(id) }
                 })
         }
     }
@@ -117,5 +127,6 @@ final class NodeCoordinators {
 public struct CoordinatorCells: Sendable {
     var groups: [Int32: ShardCell<GroupMachine>] = [:]
     var transactions: [Int32: ShardCell<TransactionMachine>] = [:]
+    var shares: [Int32: ShardCell<ShareMachine>] = [:]
     public init() {}
 }

@@ -24,6 +24,8 @@ public enum PeerLane: Hashable, Sendable {
     case control
     /// Transaction markers, whose responses wait for replication.
     case markers
+    /// Requests to share coordinators, whose responses wait for replication.
+    case shareState
     /// Fetch of the metadata log, a long poll, and FetchSnapshot.
     case quorumFetch
     /// The active controller's checks of whether a disconnected broker's process is still alive.

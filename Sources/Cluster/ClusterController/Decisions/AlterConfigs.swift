@@ -264,6 +264,14 @@ extension Controller {
                 "The configuration value cannot be added because it exceeds the maximum value "
                     + "size of \(Self.maxConfigValueLength) bytes.")
         }
+        if resource.type == .group, record.value != nil, record.name.hasPrefix("martlet.share."),
+            let node = nodeWithoutShareExtensions
+        {
+            throw .init(
+                .invalidConfig,
+                "\(record.name) cannot be set because \(node) does not support it. Run this version "
+                    + "of Martlet on every broker and controller, or unregister that node.")
+        }
         guard resource.type == .broker else { return }
         if record.name == "min.insync.replicas", image.features.keepsEligibleLeaders {
             if !resource.name.isEmpty {
@@ -283,6 +291,19 @@ extension Controller {
                 "The cordoned.log.dirs configuration value cannot be set because it requires "
                     + "metadata.version >= 4.3-IV0")
         }
+    }
+
+    /// A node that would ignore or drop the `martlet.share.` keys, such as one of Apache Kafka.
+    private var nodeWithoutShareExtensions: String? {
+        let name = SupportedFeatures.shareExtensions
+        if let broker = image.sortedBrokers.first(where: { $0.features[name] == nil }) {
+            return "broker \(broker.id)"
+        }
+        guard image.metadataVersion.supportsControllerRegistration else { return nil }
+        let others = (image.sortedControllers.map(\.id) + settings.quorumNodeIDs).filter {
+            $0 != settings.nodeID && image.controllers[$0]?.features[name] == nil
+        }
+        return others.min().map { "controller \($0)" }
     }
 
     /// Appends a `ClearElrRecord` for each change of `min.insync.replicas`, which invalidates the

@@ -33,24 +33,9 @@ public enum Feature: String, CaseIterable, Sendable {
     /// The highest known level.
     public var latest: Int16 { Int16(bootstrapLevels.count) }
 
-    /// Whether this build implements the feature. Nodes register its levels regardless, so that
-    /// they can join an Apache Kafka cluster that has it enabled.
-    private var isImplemented: Bool {
-        switch self {
-        case .share: false
-        default: true
-        }
-    }
-
-    /// Returns the level that Apache Kafka gives a new cluster at `metadataVersion`.
-    public func kafkaLevel(at metadataVersion: MetadataVersion) -> Int16 {
-        Int16(bootstrapLevels.prefix { $0 <= metadataVersion.rawValue }.count)
-    }
-
-    /// Returns the default level for a new cluster at `metadataVersion`: Kafka's, or 0 if the
-    /// feature is not implemented.
+    /// Returns the default level for a new cluster at `metadataVersion`, as in Apache Kafka.
     public func defaultLevel(at metadataVersion: MetadataVersion) -> Int16 {
-        isImplemented ? kafkaLevel(at: metadataVersion) : 0
+        Int16(bootstrapLevels.prefix { $0 <= metadataVersion.rawValue }.count)
     }
 
     /// Returns the `metadata.version` that `level` requires, or `nil` if it has no requirement.
@@ -69,6 +54,10 @@ public enum Feature: String, CaseIterable, Sendable {
 
 /// The feature levels that a node supports.
 public enum SupportedFeatures {
+    /// The feature that Martlet nodes add to their registrations, with the levels 0 to 1, to show
+    /// that they apply the `martlet.share.` group configs. It is never finalized.
+    public static let shareExtensions = "martlet.share.extensions"
+
     /// Returns the ranges that this build registers, by feature name.
     ///
     /// - Parameter allowUnstable: Whether `unstable.feature.versions.enable` is set, which allows

@@ -6,6 +6,7 @@ enum Group {
     case classic(ClassicGroup)
     case consumer(ConsumerGroup)
     case streams(StreamsGroup)
+    case share(ShareGroup)
 
     /// The group, through the interface common to all types.
     var common: any CoordinatedGroup {
@@ -13,6 +14,7 @@ enum Group {
         case .classic(let group): group
         case .consumer(let group): group
         case .streams(let group): group
+        case .share(let group): group
         }
     }
 
@@ -22,6 +24,7 @@ enum Group {
         case .classic: break
         case .consumer(let group): group.needsMetadataRefresh = true
         case .streams(let group): group.needsMetadataRefresh = true
+        case .share(let group): group.needsMetadataRefresh = true
         }
     }
 }
@@ -29,7 +32,7 @@ enum Group {
 /// The interface that offset handling, listing and deletion use for groups of every type.
 protocol CoordinatedGroup: AnyObject {
     var groupID: String { get }
-    /// The group type as ListGroups reports it: `classic`, `consumer` or `streams`.
+    /// The group type as ListGroups reports it: `classic`, `consumer`, `streams` or `share`.
     var typeName: String { get }
     /// `consumer` for consumers, empty for groups that only hold offsets.
     var listedProtocolType: String { get }

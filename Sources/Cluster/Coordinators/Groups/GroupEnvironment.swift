@@ -22,6 +22,14 @@ public final class GroupEnvironment: Sendable {
         metadata.streamsVersion >= 1 && settings.rebalanceProtocols.contains("streams")
     }
 
+    /// Whether share groups (KIP-932) are enabled in the cluster.
+    public var hasShareGroups: Bool { metadata.shareVersion >= 1 }
+
+    /// The error message for requests of share groups while they are disabled.
+    public static let shareGroupsDisabled =
+        "Share groups are disabled because share.version is 0. Enable them with `martlet features "
+        + "--bootstrap-server HOST:PORT upgrade --feature share.version=1`."
+
     /// The initial environment, with Kafka's default settings and a cluster without topics.
     static let none = GroupEnvironment(settings: GroupSettings(), metadata: NoGroupMetadata())
 }
@@ -37,6 +45,8 @@ public protocol GroupMetadataSource: Sendable {
     var groupVersion: Int16 { get }
     /// The level of `streams.version`. Level 1 enables streams groups (KIP-1071).
     var streamsVersion: Int16 { get }
+    /// The level of `share.version`. Level 1 enables share groups, and level 2 dead letters.
+    var shareVersion: Int16 { get }
 
     /// Returns the topic changes after `version`, in order, or `nil` if there were too many to
     /// retain.
@@ -101,6 +111,7 @@ private struct NoGroupMetadata: GroupMetadataSource {
     var topicNames: [String] { [] }
     var groupVersion: Int16 { 0 }
     var streamsVersion: Int16 { 0 }
+    var shareVersion: Int16 { 0 }
     func topicChanges(since version: Int64) -> ArraySlice<GroupTopicChange>? { nil }
     func topicID(of name: String) -> KafkaUUID? { nil }
     func topicName(of id: KafkaUUID) -> String? { nil }

@@ -5,8 +5,8 @@ public import KafkaWire
 /// The groups and committed offsets of one partition of `__consumer_offsets`.
 ///
 /// Each API is an extension in its own file, under `Classic`, `Consumer` (KIP-848), `Streams`
-/// (KIP-1071), `Offsets` or `Listing`. `Heartbeat` has the parts that consumer and streams groups
-/// share. Responses match those of Kafka 4.4.
+/// (KIP-1071), `Share` (KIP-932), `Offsets` or `Listing`. `Heartbeat` has the parts that consumer,
+/// streams and share groups have in common. Responses match those of Kafka 4.4.
 public final class GroupMachine: CoordinatorMachine {
     public var outbox = CoordinatorOutbox<GroupRecord, GroupCommand>()
     /// The settings and cluster metadata. It must be set before any operation, but replay does not
@@ -19,7 +19,8 @@ public final class GroupMachine: CoordinatorMachine {
     var groups: UTF8Dictionary<Group> = [:]
     var offsets = OffsetStore()
     var timers = GroupTimers()
-    var shareGroups = ShareGroupIDs()
+    /// The number of epochs that share groups have started since the load.
+    public internal(set) var shareRebalances = 0
     var topicSubscriptions = TopicSubscriptions()
     var random: any RandomNumberGenerator & Sendable
 
@@ -44,8 +45,9 @@ public final class GroupMachine: CoordinatorMachine {
         case .streamsGroup, .streamsMember, .streamsTarget, .streamsTargetMember,
             .streamsAssignment, .streamsTopology:
             replay(record, of: StreamsGroupDetails.self)
-        case .shareGroup(let key, let value): shareGroups.replay(key, value)
-        case .sharePartitions(let key, let value): shareGroups.replay(key, value)
+        case .shareMember, .shareGroup, .shareTarget, .shareTargetMember, .shareAssignment,
+            .sharePartitions:
+            replay(record, of: ShareGroupDetails.self)
         }
     }
 
@@ -67,6 +69,7 @@ public final class GroupMachine: CoordinatorMachine {
             case .classic(let group): classicLoaded(group, now)
             case .consumer(let group): startTimers(of: group, now)
             case .streams(let group): startTimers(of: group, now)
+            case .share(let group): startTimers(of: group, now)
             case nil: break
             }
         }
@@ -77,7 +80,7 @@ public final class GroupMachine: CoordinatorMachine {
         for name in groups.keys.sortedByBytes() {
             switch groups[name] {
             case .classic(let group): classicUnload(group, error)
-            case .consumer, .streams, nil: break
+            case .consumer, .streams, .share, nil: break
             }
         }
     }
@@ -119,4 +122,7 @@ public final class GroupMachine: CoordinatorMachine {
 public enum GroupCommand: Sendable {
     /// Creates the topics of a streams application. The result is passed to `topicsCreated`.
     case createTopics([CreateTopicsRequest.CreatableTopic], group: String)
+    /// Initializes share-partitions of one group. The results are passed to
+    /// `shareStateInitialized`.
+    case initializeShareState([ShareStateOperation])
 }

@@ -4,8 +4,8 @@ public import KafkaWire
 /// A record of `__consumer_offsets`: a key and the value under it, `nil` for a tombstone.
 ///
 /// The types are those of Kafka 4.4: 0 and 1 committed offsets, 2 classic groups, 3 to 8 and 16
-/// consumer groups (KIP-848), 17 and 19 to 23 streams groups (KIP-1071). Of share groups (KIP-932),
-/// only 11 and 15 are read, to reserve their group ids; 10 and 12 to 14 are skipped.
+/// consumer groups (KIP-848), 10 to 15 share groups (KIP-932), 17 and 19 to 23 streams groups
+/// (KIP-1071).
 public enum GroupRecord: CoordinatorRecord, Equatable {
     case offsetCommit(OffsetCommitKey, OffsetCommitValue?)
     case groupMetadata(GroupMetadataKey, GroupMetadataValue?)
@@ -29,6 +29,13 @@ public enum GroupRecord: CoordinatorRecord, Equatable {
     case streamsAssignment(
         StreamsGroupCurrentMemberAssignmentKey, StreamsGroupCurrentMemberAssignmentValue?)
     case streamsTopology(StreamsGroupTopologyKey, StreamsGroupTopologyValue?)
+    case shareMember(ShareGroupMemberMetadataKey, ShareGroupMemberMetadataValue?)
+    case shareTarget(
+        ShareGroupTargetAssignmentMetadataKey, ShareGroupTargetAssignmentMetadataValue?)
+    case shareTargetMember(
+        ShareGroupTargetAssignmentMemberKey, ShareGroupTargetAssignmentMemberValue?)
+    case shareAssignment(
+        ShareGroupCurrentMemberAssignmentKey, ShareGroupCurrentMemberAssignmentValue?)
     case shareGroup(ShareGroupMetadataKey, ShareGroupMetadataValue?)
     case sharePartitions(
         ShareGroupStatePartitionMetadataKey, ShareGroupStatePartitionMetadataValue?)
@@ -50,6 +57,10 @@ public enum GroupRecord: CoordinatorRecord, Equatable {
         case .streamsTargetMember(let key, let value): (key, value)
         case .streamsAssignment(let key, let value): (key, value)
         case .streamsTopology(let key, let value): (key, value)
+        case .shareMember(let key, let value): (key, value)
+        case .shareTarget(let key, let value): (key, value)
+        case .shareTargetMember(let key, let value): (key, value)
+        case .shareAssignment(let key, let value): (key, value)
         case .shareGroup(let key, let value): (key, value)
         case .sharePartitions(let key, let value): (key, value)
         }
@@ -89,7 +100,11 @@ public enum GroupRecord: CoordinatorRecord, Equatable {
         case 6: return .targetMetadata(try read(&reader), try .read(value))
         case 7: return .targetMember(try read(&reader), try .read(value))
         case 8: return .currentAssignment(try read(&reader), try .read(value))
+        case 10: return .shareMember(try read(&reader), try .read(value))
         case 11: return .shareGroup(try read(&reader), try .read(value))
+        case 12: return .shareTarget(try read(&reader), try .read(value))
+        case 13: return .shareTargetMember(try read(&reader), try .read(value))
+        case 14: return .shareAssignment(try read(&reader), try .read(value))
         case 15: return .sharePartitions(try read(&reader), try .read(value))
         case 16: return .regularExpression(try read(&reader), try .read(value))
         case 17: return .streamsGroup(try read(&reader), try .read(value))

@@ -21,9 +21,13 @@ public struct GroupSettings: Equatable, Sendable {
     /// `offsets.retention.check.interval.ms`
     public var offsetsRetentionCheckIntervalMs: Int64 = 600_000
 
-    /// The `group.consumer.` and `group.streams.` keys that both group types have.
+    /// The `group.consumer.`, `group.streams.` and `group.share.` keys that all three types have.
     public var consumer = Membership()
     public var streams = Membership()
+    public var share = Membership(maxSize: 200)
+    /// `group.share.initialize.retry.interval.ms`
+    public var shareInitializeRetryMs: Int64 = 30_000
+    public var shareState = ShareState()
 
     /// `group.consumer.assignors`, the first being the default: names or Kafka's class names.
     public var consumerAssignors = ["uniform", "range"]
@@ -64,6 +68,18 @@ public struct GroupSettings: Equatable, Sendable {
         public var tags: [String] = []
     }
 
+    /// The `share.coordinator.` keys.
+    public struct ShareState: Equatable, Sendable {
+        /// `snapshot.update.records.per.snapshot`
+        public var updatesPerSnapshot = 500
+        /// `cold.partition.snapshot.interval.ms`
+        public var idleSnapshotIntervalMs: Int64 = 300_000
+        /// `state.topic.prune.interval.ms`
+        public var pruneIntervalMs: Int64 = 300_000
+        /// `write.timeout.ms`
+        public var writeTimeoutMs: Int64 = 5000
+    }
+
     /// Creates settings with Kafka's defaults.
     public init() {}
 
@@ -88,6 +104,18 @@ public struct GroupSettings: Equatable, Sendable {
         read(value("group.consumer.regex.refresh.interval.ms"), &regexRefreshIntervalMs)
         streams.load { value("group.streams.\($0)") }
         streamsTasks.load { value("group.streams.\($0)") }
+        share.load { value("group.share.\($0)") }
+        read(value("group.share.initialize.retry.interval.ms"), &shareInitializeRetryMs)
+        shareState.load { value("share.coordinator.\($0)") }
+    }
+}
+
+extension GroupSettings.ShareState {
+    fileprivate mutating func load(_ value: (String) -> ConfigValue?) {
+        read(value("snapshot.update.records.per.snapshot"), &updatesPerSnapshot)
+        read(value("cold.partition.snapshot.interval.ms"), &idleSnapshotIntervalMs)
+        read(value("state.topic.prune.interval.ms"), &pruneIntervalMs)
+        read(value("write.timeout.ms"), &writeTimeoutMs)
     }
 }
 

@@ -116,10 +116,8 @@ enum FeaturesTool: Tool {
             try add(MetadataVersion.featureName, version.rawValue)
             for feature in Feature.allCases {
                 let level = feature.defaultLevel(at: version)
-                // Set a feature to 0 only in a downgrade to a release in which Kafka disables it. A
-                // feature that the release enables but Martlet does not support is left unchanged.
-                let isLowered = verb != "upgrade" && feature.kafkaLevel(at: version) == 0
-                if level > 0 || isLowered { try add(feature.rawValue, level) }
+                // Set a feature to 0 only in a downgrade to a release that disables it.
+                if level > 0 || verb != "upgrade" { try add(feature.rawValue, level) }
             }
         }
         if let name = options.value("--metadata") {

@@ -10,6 +10,7 @@ struct StubMetadata: GroupMetadataSource {
     var version: Int64 = 0
     var groupVersion: Int16 = 1
     var streamsVersion: Int16 = 1
+    var shareVersion: Int16 { 1 }
     private var topics: [String: (id: KafkaUUID, partitions: Int32)] = [:]
     private var changes = GroupTopicChanges(since: 0)
     var configs: [String: ConfigSet] = [:]

@@ -21,7 +21,7 @@ extension API {
 /// ListGroups, DescribeGroups and DeleteGroups (keys 16, 15 and 42): the groups that this broker
 /// coordinates, over all of its shards.
 private struct GroupAdminHandler {
-    unowned let loop: any CoordinatorServices
+    unowned let loop: any ShareServices
 
     func listGroups(_ request: ListGroupsRequest, _ context: RequestContext) {
         let cells = loop.view.coordinators.groups.sorted { $0.key < $1.key }.map(\.value)
@@ -74,8 +74,36 @@ private struct GroupAdminHandler {
     func deleteGroups(_ request: DeleteGroupsRequest, _ context: RequestContext) {
         var seen: UTF8Set = []
         let groups = request.groupsNames.filter { seen.insert($0).inserted }
-        let parts = groups.map { group in
-            GatheredPart<GroupMachine>(cell: loop.groupShard(of: group, for: .delete, context)) {
+        collect(groups, now: context.now) { group, done in
+            prepareDeletion(of: group, context, then: done)
+        } then: { (shards: [Shard], now) in
+            delete(groups, in: shards, context.at(now))
+        }
+    }
+
+    private typealias Shard = Result<ShardCell<GroupMachine>, KafkaError>
+
+    /// Finds a group's shard. For a share group, first deletes its state in the share coordinators.
+    private func prepareDeletion(
+        of group: String, _ context: RequestContext, then: @escaping (Shard, ClockReading) -> Void
+    ) {
+        let shard = loop.groupShard(of: group, for: .delete, context)
+        guard case .success(let cell) = shard, cell.read({ $0.isShareGroup(group) }) == true else {
+            return then(shard, context.now)
+        }
+        loop.deleteShareState(of: group, topics: nil, in: cell, now: context.now) { result, now in
+            switch result {
+            case .failure(let error): then(.failure(error.code), now)
+            case .success(let outcomes):
+                let failed = outcomes.first { $0.code != 0 }
+                then(failed.map { .failure(KafkaError(code: $0.code)) } ?? shard, now)
+            }
+        }
+    }
+
+    private func delete(_ groups: [String], in shards: [Shard], _ context: RequestContext) {
+        let parts = zip(groups, shards).map { group, shard in
+            GatheredPart<GroupMachine>(cell: shard) {
                 DeleteGroupsResponse.result($0, of: group)
             } operation: { machine, caller, _ in
                 machine.deleteGroup(group, caller)
@@ -88,7 +116,7 @@ private struct GroupAdminHandler {
     }
 }
 
-/// A response to ConsumerGroupDescribe or StreamsGroupDescribe.
+/// A response to ConsumerGroupDescribe, StreamsGroupDescribe or ShareGroupDescribe.
 protocol GroupDescribeResponse: KafkaMessage {
     associatedtype DescribedGroup: GroupDescribeResult
     var groups: [DescribedGroup] { get set }
@@ -96,7 +124,7 @@ protocol GroupDescribeResponse: KafkaMessage {
     static func refusal(_ error: KafkaError, of groupID: String) -> Self
 }
 
-/// The description of one consumer group or streams group.
+/// The description of one consumer, streams or share group.
 protocol GroupDescribeResult: ResponseItem {
     var groupID: String { get }
     var authorizedOperations: Int32 { get set }
@@ -105,7 +133,7 @@ protocol GroupDescribeResult: ResponseItem {
 }
 
 extension CoordinatorServices {
-    /// Responds with the descriptions of consumer or streams groups. A group with a topic that the
+    /// Responds with the descriptions of groups of one type. A group with a topic that the
     /// client may not describe gets TOPIC_AUTHORIZATION_FAILED, with the message `topicDenial`.
     func describeGroups<Response: GroupDescribeResponse>(
         _ ids: [String], as _: Response.Type, _ context: RequestContext, isSupported: Bool,

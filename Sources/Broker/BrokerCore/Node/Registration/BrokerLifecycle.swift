@@ -125,7 +125,7 @@ extension NodeController {
             .init(
                 name: $0.name, host: $0.host, port: $0.port, securityProtocol: $0.securityProtocol)
         }
-        request.features = supportedFeatures.map {
+        request.features = registeredFeatures.map {
             .init(name: $0.name, minSupportedVersion: $0.min, maxSupportedVersion: $0.max)
         }
         request.rack = options.rack
@@ -316,7 +316,7 @@ extension NodeController {
                 name: listener.name, host: listener.host, port: listener.port,
                 securityProtocol: listener.securityProtocol)
         ]
-        request.features = supportedFeatures.map {
+        request.features = registeredFeatures.map {
             .init(name: $0.name, minSupportedVersion: $0.min, maxSupportedVersion: $0.max)
         }
         sendRequest(request) { [unowned self] result in

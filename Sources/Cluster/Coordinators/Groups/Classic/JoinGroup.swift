@@ -22,9 +22,7 @@ extension GroupMachine {
         case .consumer(let group): joinNewClassicGroup(join, now, former: group)
         case .streams(let group) where group.isEmpty:
             joinNewClassicGroup(join, now, former: group)
-        case .streams: refuse(join, .inconsistentGroupProtocol)
-        case nil where shareGroups.contains(request.groupID):
-            refuse(join, .inconsistentGroupProtocol)
+        case .streams, .share: refuse(join, .inconsistentGroupProtocol)
         case nil: joinNewClassicGroup(join, now)
         }
     }

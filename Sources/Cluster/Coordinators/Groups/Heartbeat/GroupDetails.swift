@@ -1,8 +1,8 @@
 import KafkaText
 import KafkaWire
 
-/// The part of a heartbeat-based group that is specific to its type: consumer (KIP-848) or streams
-/// (KIP-1071).
+/// The part of a heartbeat-based group that is specific to its type: consumer (KIP-848), streams
+/// (KIP-1071) or share (KIP-932).
 ///
 /// The types in this directory implement membership, epochs, the target assignment, reconciliation
 /// and timers for all group types. A group type supplies its additional state as an instance of
@@ -67,6 +67,9 @@ protocol GroupDetails {
 
     // MARK: Listing and offsets
 
+    /// Whether each partition has one owner, which commits its offset. If not, the group has no
+    /// committed offsets and is `Stable` whenever it has members. Defaults to `true`.
+    static var ownsPartitions: Bool { get }
     /// Whether the coordinator can compute an assignment for the group. If not, the group's state
     /// is `NotReady`. Defaults to `true`.
     var isReady: Bool { get }
@@ -104,6 +107,7 @@ protocol GroupDetails {
 extension GroupDetails {
     var hasTrailingRecords: Bool { false }
     var isReady: Bool { true }
+    static var ownsPartitions: Bool { true }
 
     static func didEmpty(_ transient: inout Transient) {}
 

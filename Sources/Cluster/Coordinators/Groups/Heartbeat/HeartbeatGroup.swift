@@ -22,6 +22,7 @@ final class HeartbeatGroup<Details: GroupDetails>: CoordinatedGroup {
     var isEmpty: Bool { state.members.isEmpty }
 
     func commitError(_ committer: OffsetCommitter) -> KafkaError {
+        guard Details.ownsPartitions else { return .groupIDNotFound }
         if committer.generationOrEpoch < 0, isEmpty { return .none }
         if committer.isTransactional, committer.generationOrEpoch == -1,
             committer.memberID.isEmpty, committer.instanceID == nil
@@ -50,12 +51,13 @@ final class HeartbeatGroup<Details: GroupDetails>: CoordinatedGroup {
     }
 
     func fetchError(memberID: String?, memberEpoch: Int32) -> KafkaError {
+        guard Details.ownsPartitions else { return .groupIDNotFound }
         if memberID == nil, memberEpoch < 0 { return .none }
         guard let member = memberID.flatMap({ state.members[$0] }) else { return .unknownMemberID }
         return memberEpoch == member.epoch ? .none : member.staleEpochError
     }
 
-    var offsetDeletionError: KafkaError { .none }
+    var offsetDeletionError: KafkaError { Details.ownsPartitions ? .none : .groupIDNotFound }
     var deletionError: KafkaError { isEmpty ? .none : .nonEmptyGroup }
     func isSubscribed(to topic: String) -> Bool { Details.isSubscribed(state, to: topic) }
     func retentionStart(ofCommitAt commitMs: Int64) -> Int64? { commitMs }

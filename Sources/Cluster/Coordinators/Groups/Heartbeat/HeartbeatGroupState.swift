@@ -53,6 +53,7 @@ struct HeartbeatGroupState<Details: GroupDetails> {
     /// ahead of the target assignment's; `Reconciling` while members converge on it; or `Stable`.
     var name: String {
         if members.isEmpty { return "Empty" }
+        if !Details.ownsPartitions { return "Stable" }
         if !details.isReady { return "NotReady" }
         if groupEpoch > assignmentEpoch { return "Assigning" }
         let isStable = members.values.allSatisfy { $0.isReconciled(to: assignmentEpoch) }

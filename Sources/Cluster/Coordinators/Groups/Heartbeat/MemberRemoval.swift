@@ -91,6 +91,7 @@ extension GroupMachine {
         switch groups[timer.group] {
         case .consumer(let group): expire(in: group)
         case .streams(let group): expire(in: group)
+        case .share(let group): expire(in: group)
         case .classic, nil: break
         }
     }

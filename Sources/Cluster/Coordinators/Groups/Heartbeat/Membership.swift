@@ -55,7 +55,6 @@ extension GroupMachine {
     ) throws(GroupError) -> GroupDraft<Request.Details> {
         let groupID = request.groupID
         guard let known = groups[groupID] else {
-            if shareGroups.contains(groupID) { throw Request.Details.wrongType(groupID) }
             if request.isJoining { return GroupDraft(HeartbeatGroupState(groupID)) }
             let type = Request.Details.typeName
             throw GroupError(

@@ -4,9 +4,13 @@ import KafkaWire
 /// DeleteGroups (key 42).
 extension GroupMachine {
     /// Deletes an empty group and its offsets. The response covers only that group.
+    ///
+    /// The state of a share group must have been deleted with `deleteShareState`.
     public func deleteGroup(_ name: String, _ caller: Caller) {
         let group = groups[name]?.common
-        let problem = group?.deletionError ?? .groupIDNotFound
+        // A share group that still has state has had a member since its state was deleted.
+        let hasState = shareGroup(name)?.state.details.topics.ids.isEmpty == false
+        let problem = hasState ? .nonEmptyGroup : group?.deletionError ?? .groupIDNotFound
         if problem == .none, let group {
             write(offsets.tombstones(of: name) + group.tombstones())
         }

@@ -29,7 +29,6 @@ struct OffsetCommitPlan {
         metadataLimit = Int(machine.settings.offsetMetadataMaxBytes)
         group = machine.groups[groupID]?.common
         rejection = group?.commitError(committer) ?? committer.errorWithoutGroup
-        if group == nil, machine.shareGroups.contains(groupID) { rejection = .groupIDNotFound }
         if PlantedBug.staleCommit.isPlanted { rejection = .none }
     }
 

@@ -14,10 +14,13 @@ extension GroupMachine {
     }
 
     /// Removes offsets whose retention is over, and groups that have neither members nor offsets.
+    /// Share groups never expire.
     func expireOffsets(_ now: Moment) {
+        // Catch up on topics that were deleted while this shard was not active.
+        removeShareTopics { environment.metadata.topicName(of: $0) == nil }
         var records: [GroupRecord] = []
         for name in groups.keys.sortedByBytes() {
-            guard let group = groups[name]?.common else { continue }
+            guard let group = groups[name]?.common, !isShareGroup(name) else { continue }
             let expired = expiredOffsets(of: group, now)
             records += expired.tombstones
             if expired.isAll, group.isEmpty { records += group.tombstones() }
@@ -61,8 +64,9 @@ extension GroupMachine {
         return now.wallMs.saturatingDifference(start) >= settings.offsetsRetentionMs
     }
 
-    /// Deletes the committed offsets of a deleted topic.
+    /// Deletes the committed offsets of a deleted topic, and removes it from share groups.
     public func topicDeleted(_ name: String, _ id: KafkaUUID) {
         write(offsets.tombstones(ofDeletedTopic: name, id))
+        removeShareTopics { $0 == id }
     }
 }
