@@ -72,26 +72,24 @@ import Testing
         #expect(
             try levels("4.3") == [
                 "metadata.version": 30, "kraft.version": 1, "transaction.version": 2,
-                "group.version": 1, "eligible.leader.replicas.version": 1, "share.version": 0,
+                "group.version": 1, "eligible.leader.replicas.version": 1, "share.version": 1,
                 "streams.version": 1,
             ])
-        #expect(try levels("4.4-IV2")["share.version"] == 0)
+        #expect(try levels("4.4-IV2")["share.version"] == 2)
         #expect(try levels("3.8")["kraft.version"] == 0)
     }
 
-    /// Nodes register support for features that they do not serve, so that they can join an Apache
-    /// Kafka cluster that has those features enabled.
-    @Test func unimplementedFeaturesAreSupportedButDisabled() throws {
+    @Test func shareVersionCanBeChosenAtFormatTime() throws {
         let supported = SupportedFeatures.ranges(allowUnstable: false)
         #expect(supported["share.version"] == VersionRange(0, 2))
         #expect(supported["streams.version"] == VersionRange(0, 1))
         #expect(Feature.share.defaultLevel(at: .latestProduction) == 1)
-        let on = try BootstrapRecords.featureLevels(
-            at: .latestProduction, features: ["share.version": 1])
-        #expect(on.contains { $0.name == "share.version" && $0.level == 1 })
+        let off = try BootstrapRecords.featureLevels(
+            at: .latestProduction, features: ["share.version": 0])
+        #expect(off.contains { $0.name == "share.version" && $0.level == 0 })
     }
 
-    @Test func unimplementedFeaturesCanBeDisabled() throws {
+    @Test func groupFeaturesCanBeDisabled() throws {
         var cluster = try TestCluster(features: ["share.version": 1, "streams.version": 1])
         try cluster.register(2)
         #expect(cluster.image.features.level(of: .share) == 1)

@@ -43,7 +43,7 @@ struct GoldenGroupsTests {
         }
     }
 
-    @Test(arguments: ["clean", "crashed"])
+    @Test(arguments: ["clean", "crashed", "share"])
     func recordsAreWrittenAsKafkaWritesThem(_ kind: String) throws {
         let golden = try GoldenGroups(kind)
         defer { golden.remove() }
@@ -62,11 +62,9 @@ struct GoldenGroupsTests {
                         } else {
                             try GroupRecord.decode(key: key.span.bytes, value: nil)
                         }
-                    // Most records of share groups are skipped.
-                    guard let decoded else { continue }
-                    #expect(try decoded.encodedKey() == Array(key), "\(record.offset)")
+                    #expect(try decoded?.encodedKey() == Array(key), "\(record.offset)")
                     #expect(
-                        try decoded.encodedValue() == record.value.map { Array($0) },
+                        try decoded?.encodedValue() == record.value.map { Array($0) },
                         "\(record.offset)")
                     compared += 1
                 }
@@ -128,11 +126,11 @@ struct GoldenGroups {
 
     func remove() { try? FileManager.default.removeItem(at: target) }
 
-    /// The logs of all partitions of `__consumer_offsets`, one segment each.
-    func logs() throws -> [[UInt8]] {
+    /// The logs of all partitions of a topic, one segment each.
+    func logs(of topic: String = "__consumer_offsets") throws -> [[UInt8]] {
         let folder = target.appendingPathComponent(kind)
         let names = try FileManager.default.contentsOfDirectory(atPath: folder.path)
-            .filter { $0.hasPrefix("__consumer_offsets-") }.sorted()
+            .filter { $0.hasPrefix("\(topic)-") }.sorted()
         try #require(!names.isEmpty)
         return try names.map { name in
             let file = folder.appendingPathComponent("\(name)/00000000000000000000.log")

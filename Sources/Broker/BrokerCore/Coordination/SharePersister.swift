@@ -12,8 +12,8 @@ import Replication
 struct SharePersister {
     private var queues: [Int32: [ShareStateCall]] = [:]
     private var inFlight: [Int32: Int] = [:]
-    /// Whether a request to create `__share_group_state` is in flight.
-    fileprivate var isCreatingTopic = false
+    /// The operations that wait for the request that creates `__share_group_state`.
+    fileprivate var awaitingTopic: [ShareStateCall] = []
     /// The writes that this loop has run on local coordinators, and their total latency in ns.
     fileprivate(set) var writes = 0
     fileprivate(set) var writeNs: Int64 = 0
@@ -88,8 +88,7 @@ private final class ShareStateCall: Resumable {
             if operation.kind == .summary {
                 done(.success(ShareState()), now)
             } else {
-                loop.createShareStateTopic()
-                finish(.failure(.init(code: .coordinatorNotAvailable)), on: loop, now)
+                loop.createShareStateTopic(for: self)
             }
             return nil
         }
@@ -207,12 +206,21 @@ extension BrokerLoop {
         call.alarm = delayed.resume(call, at: now.deadline(afterMs: timeoutMs))
     }
 
-    fileprivate func createShareStateTopic() {
-        guard !sharePersister.isCreatingTopic else { return }
-        sharePersister.isCreatingTopic = true
+    fileprivate func createShareStateTopic(for call: ShareStateCall) {
+        sharePersister.awaitingTopic.append(call)
+        guard sharePersister.awaitingTopic.count == 1 else { return }
         let request = CreateTopicsRequest(topics: [view.controller.creation(of: .shareGroups)])
-        consultController(.createTopics(request) { created, _ in created }) { [unowned self] _, _ in
-            sharePersister.isCreatingTopic = false
+        consultController(.createTopics(request) { created, _ in created }) { 
+            [unowned self] _, now in
+            let calls = sharePersister.awaitingTopic
+            sharePersister.awaitingTopic = []
+            for call in calls {
+                if view.shareCoordinator(of: call.operation.key) == nil {
+                    call.finish(.failure(.init(code: .coordinatorNotAvailable)), on: self, now)
+                } else {
+                    call.resume(on: self, now: now)
+                }
+            }
         }
     }
 

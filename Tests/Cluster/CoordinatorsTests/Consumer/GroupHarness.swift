@@ -20,10 +20,10 @@ struct StubMetadata: GroupMetadataSource {
     }
 
     /// Creates a topic, gives it more partitions, or deletes it (`nil`).
-    mutating func set(_ name: String, _ partitions: Int32?) {
+    mutating func set(_ name: String, _ partitions: Int32?, id: KafkaUUID? = nil) {
         version += 1
         changes.note(.init(topic: name, version: version, isCreation: topics[name] == nil))
-        topics[name] = partitions.map { (Self.id(name), $0) }
+        topics[name] = partitions.map { (id ?? Self.id(name), $0) }
     }
 
     var topicNames: [String] { topics.keys.sorted() }
@@ -53,6 +53,8 @@ final class GroupHarness {
     private var answers: [UInt64: any KafkaMessage] = [:]
     /// The topics created for streams groups.
     private(set) var created: [String] = []
+    /// The Initialize operations that share groups have requested.
+    var initializations: [ShareStateOperation] = []
 
     init(_ topics: [String: Int32] = [:]) {
         for (name, partitions) in topics { metadata.set(name, partitions) }
@@ -89,7 +91,7 @@ final class GroupHarness {
         return request
     }
 
-    private func step(_ operation: (GroupMachine) -> Void) {
+    func step(_ operation: (GroupMachine) -> Void) {
         let output = shard.run(&log, now: now) { machine in
             machine.environment = GroupEnvironment(settings: settings, metadata: metadata)
             operation(machine)
@@ -98,6 +100,9 @@ final class GroupHarness {
         for case .createTopics(let topics, _) in output.commands {
             for topic in topics { metadata.set(topic.name, topic.numPartitions) }
             created += topics.map(\.name)
+        }
+        for case .initializeShareState(let operations) in output.commands {
+            initializations += operations
         }
     }
 

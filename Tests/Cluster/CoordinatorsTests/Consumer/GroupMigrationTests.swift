@@ -48,6 +48,7 @@ import Testing
             case .classic?: "classic"
             case .consumer?: "consumer"
             case .streams?: "streams"
+            case .share?: "share"
             case nil: "none"
             }
         }
