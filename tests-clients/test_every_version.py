@@ -41,6 +41,9 @@ SETTINGS = {
     "transaction.state.log.replication.factor": 1,
     "transaction.state.log.min.isr": 1,
     "transaction.state.log.num.partitions": 1,
+    "share.coordinator.state.topic.replication.factor": 1,
+    "share.coordinator.state.topic.min.isr": 1,
+    "share.coordinator.state.topic.num.partitions": 1,
 }
 # COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, CONCURRENT_TRANSACTIONS.
 TRANSIENT = {14, 15, 16, 51}
@@ -83,6 +86,8 @@ VALUES = {
     "ListConfigResources": {"resourceTypes": []},
     "ConsumerGroupDescribe": {"groupIDs": ["consumers"]},
     "StreamsGroupDescribe": {"groupIDs": ["streams"]},
+    "ShareGroupDescribe": {"groupIDs": ["workers"]},
+    "DescribeShareGroupOffsets": {"groupID": "workers", "partitions": [0]},
     "UnregisterController": {"controllerID": 99},
     "AddRaftVoter": {"voterID": 99, "voterDirectoryID": b"d" * 16, "name": "CONTROLLER"},
     "RemoveRaftVoter": {"voterID": 99, "voterDirectoryID": b"d" * 16},
@@ -165,6 +170,7 @@ class Scenario:
         self.call("ConsumerGroupHeartbeat", 1, **self.new_consumer() | {"groupID": "consumers"})
         self.streams = self.new_streams_member() | {"groupID": "streams"}
         self.call("StreamsGroupHeartbeat", 0, **self.streams)
+        self.share_group("workers")
 
     def call(self, api: str, version: int, connection: Connection | None = None, **values) -> dict:
         """Sends a request that must succeed, and repeats it while a coordinator is not ready."""
@@ -208,6 +214,21 @@ class Scenario:
             "groupID": self.name(), "memberID": self.name(), "processID": "process",
             "topology": {"subtopologyID": "0", "sourceTopics": ["birds"]},
         }  # fmt: skip
+
+    def share_group(self, name: str) -> dict:
+        """Creates an empty share group, and the state of its partition."""
+        self.call("AlterShareGroupOffsets", 0, groupID=name)
+        # Kafka responds before the group has recorded the partition.
+        everything = [{"groupID": name, "topics": None}]
+        wait_for(
+            lambda: self.call("DescribeShareGroupOffsets", 0, groups=everything)["groups"][0]["topics"],
+            f"the state of {name}",
+        )
+        return {"groupID": name, "stateEpoch": 100, "stateBatches": []}
+
+    def share_session(self) -> dict:
+        values = self.share_group(self.name()) | {"memberID": self.name(), "maxRecords": 1}
+        return values | {"batchSize": 1, "acknowledgementBatches": [], "forgottenTopicsData": []}
 
     def producer(self, in_transaction: bool) -> dict:
         name = self.name()
@@ -276,6 +297,16 @@ class Scenario:
                 return self.new_streams_member()
             case "StreamsGroupTopologyDescriptionUpdate":
                 return self.streams | {"subtopologies": [], "globalStores": []}
+            case "ShareGroupHeartbeat":
+                return self.new_consumer()
+            case "ShareFetch":
+                return self.share_session()
+            case "ShareAcknowledge":
+                values = self.share_session()
+                self.call("ShareFetch", 1, **values)
+                return values | {"shareSessionEpoch": -1}
+            case _ if "ShareGroupState" in api or "ShareGroupOffsets" in api:
+                return self.share_group(self.name())
             case "InitProducerID":
                 return {"transactionalID": self.name()}
             case "AddPartitionsToTxn" | "AddOffsetsToTxn" | "DescribeTransactions":
@@ -328,8 +359,6 @@ def run_all(node) -> dict[str, dict[int, list[str]]]:
         connections = {user: authenticate(port, user) for user in ("nobody", "admin")}
         for key, (low, high) in sorted(wire.api_versions(port).items()):
             api = names[key]
-            if "Share" in api and node.cluster.apache:  # Martlet does not advertise these.
-                continue
             # Produce advertises versions 0 to 2 only for old librdkafka clients (KAFKA-18659).
             for version in range(max(low, 3) if api == "Produce" else low, high + 1):
                 values = scenario.values(api, version, listener)

@@ -234,9 +234,7 @@ def test_groups_that_apache_kafka_wrote(kind, new_server, tmp_path):
             [BINARY, *arguments, "--bootstrap-server", server.bootstrap], check=True,
             capture_output=True, text=True, timeout=60).stdout
 
-    # Share groups are not there yet.
     header, *lines = manifest["tool_output"]["groups"].strip("\n").split("\n")
-    lines = [line for line in lines if line.split()[1] != "Share"]
     assert len(lines) > 3
     assert run("groups", "--list") == "\n".join([header, *sorted(lines)]) + "\n"
     compared = 0

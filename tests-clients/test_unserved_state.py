@@ -1,23 +1,21 @@
-"""Directories of Apache Kafka with state that Martlet does not serve: tiered topics, share groups."""
+"""Directories of Apache Kafka with state that Martlet does not serve: tiered topics."""
 
 import hashlib
 import pathlib
 import shutil
 import subprocess
 
-import confluent_kafka
 import pytest
-from test_golden import GOLDEN
 
 # Written by Apache Kafka 4.4: offsets 0 to 15 of the topic `h` are only in remote storage.
 TIERED = pathlib.Path(__file__).parent / "golden/tiered-directory.tar.gz"
 
 
-def fingerprint(root, pattern="**/*"):
+def fingerprint(root):
     """Every path with its modification time and, for a file, its hash."""
     return {
         path: (path.stat().st_mtime_ns, path.is_file() and hashlib.sha256(path.read_bytes()).digest())
-        for path in root.glob(pattern)}
+        for path in root.glob("**/*")}
 
 
 @pytest.mark.parametrize("missing", [
@@ -39,27 +37,3 @@ def test_rejects_tiered_directory_without_changing_a_file(missing, new_server, t
     assert server.process.wait(60) == 1
     assert "h-0 may have segments in remote storage" in server.tail()
     assert fingerprint(root) == before
-
-
-@pytest.mark.skipif(not GOLDEN.exists(), reason=f"{GOLDEN} with files of a real Kafka is not there")
-def test_preserves_share_groups(new_server, tmp_path):
-    subprocess.run(["tar", "xSzf", GOLDEN / "share.tar.gz", "-C", tmp_path], check=True)
-    root = tmp_path / "share"
-
-    def segments():
-        return fingerprint(root, "__share_group_state-*/*.log") | fingerprint(
-            root, "__consumer_offsets-*/*.log")
-
-    before = segments()
-    assert len(before) >= 6
-    server = new_server(
-        log_dirs=root, log_retention_ms=1, log_retention_check_interval_ms=50,
-        log_cleaner_enable="false")
-    server.start()
-    consumer = confluent_kafka.Consumer({
-        "bootstrap.servers": server.bootstrap, "group.id": "workers", "enable.auto.commit": False})
-    with pytest.raises(confluent_kafka.KafkaException, match="GROUP_ID_NOT_FOUND"):
-        consumer.commit(offsets=[confluent_kafka.TopicPartition("jobs", 0, 1)], asynchronous=False)
-    consumer.close()
-    server.stop()
-    assert segments() == before

@@ -1,3 +1,4 @@
+import Coordinators
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
@@ -63,7 +64,7 @@ import Testing
         }
     }
 
-    private static let cases = clients + groups + transactions + admin + nodes
+    private static let cases = clients + groups + shareGroups + transactions + admin + nodes
     /// APIs that require no permission.
     private static let open: Set<APIKey> = [
         .apiVersions, .saslHandshake, .saslAuthenticate, .getTelemetrySubscriptions, .pushTelemetry,
@@ -214,6 +215,39 @@ extension AuthorizationMatrixTests {
         Case(
             [.group(.read)],
             StreamsGroupTopologyDescriptionUpdateRequest(groupID: "readers", memberID: "m")),
+    ]
+
+    fileprivate static let shareGroups: [Case] = [
+        Case(
+            [.group(.read), .topic(.describe)],
+            ShareGroupHeartbeatRequest(
+                groupID: "readers", memberID: "m", subscribedTopicNames: ["orders"])),
+        Case([.group(.describe)], ShareGroupDescribeRequest(groupIDs: ["readers"])),
+        Case(
+            [.group(.describe), .topic(.describe)],
+            DescribeShareGroupOffsetsRequest(groups: [
+                .init(groupID: "readers", topics: [.init(topicName: "orders", partitions: [0])])
+            ])),
+        Case(
+            [.group(.read), .topic(.read)],
+            AlterShareGroupOffsetsRequest(
+                groupID: "readers", topics: [.init(topicName: "orders", partitions: [.init()])])),
+        Case([.group(.delete)], DeleteShareGroupOffsetsRequest(groupID: "readers")),
+        Case([.group(.read)], ShareFetchRequest(groupID: "readers", memberID: "m")),
+        Case(
+            [.group(.read)],
+            ShareAcknowledgeRequest(groupID: "readers", memberID: "m", shareSessionEpoch: 1)),
+        Case(
+            [.cluster(.clusterAction)],
+            FindCoordinatorRequest(keyType: 2, coordinatorKeys: ["readers:\(KafkaUUID.zero):0"])),
+        Case([.cluster(.clusterAction)], InitializeShareGroupStateRequest(stateOperations)),
+        Case([.cluster(.clusterAction)], ReadShareGroupStateRequest(stateOperations)),
+        Case([.cluster(.clusterAction)], WriteShareGroupStateRequest(stateOperations)),
+        Case([.cluster(.clusterAction)], DeleteShareGroupStateRequest(stateOperations)),
+        Case([.cluster(.clusterAction)], ReadShareGroupStateSummaryRequest(stateOperations)),
+    ]
+    private static let stateOperations = [
+        ShareStateOperation(.read, .init(groupID: "readers", topicID: .zero, partition: 0))
     ]
 
     fileprivate static let transactions: [Case] = [

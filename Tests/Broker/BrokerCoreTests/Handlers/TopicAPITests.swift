@@ -63,7 +63,7 @@ import Testing
         #expect(created.partitions.count == 3 && created.isInternal)
         #expect(
             node.view.controller.topicConfigs(of: names[0]).list("cleanup.policy") == ["compact"])
-        #expect(node.view.image.topics[names[1]] == nil)
+        #expect(node.view.controller.topicConfigs(of: names[1]).number("retention.ms") == -1)
     }
 
     @Test func returnsAuthorizedOperationsOnRequest() throws {

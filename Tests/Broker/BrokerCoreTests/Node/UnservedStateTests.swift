@@ -123,12 +123,12 @@ import Testing
         try files.removeTree(log)
         try files.createDirectory(log)
         let records = try BootstrapRecords.records(
-            at: .latestProduction, features: ["share.version": 1, "group.version": 0])
+            at: .latestProduction, features: ["share.version": 2, "group.version": 0])
         let snapshot = try SnapshotContents(records: records)
             .encoded(epoch: LeaderEpoch(0), now: 0) { MetadataVersion.latest.version(of: $0) }
         try files.replaceFile("\(log)/00000000000000000000-0000000000.checkpoint", with: snapshot)
         let features = try TestNode(on: files, seed: 2).view.image.features
-        #expect(features.level(of: .share) == 1 && features.level(of: .group) == 0)
+        #expect(features.level(of: .share) == 2 && features.level(of: .group) == 0)
     }
 
     @Test func leavesUnknownFilesAndDirectoriesAlone() throws {

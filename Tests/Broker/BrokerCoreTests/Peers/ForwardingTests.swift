@@ -150,7 +150,7 @@ import Testing
             UpdateFeaturesRequest(
                 timeoutMs: 1000,
                 featureUpdates: [
-                    .init(feature: "share.version", maxVersionLevel: 1, upgradeType: 1)
+                    .init(feature: "share.version", maxVersionLevel: 2, upgradeType: 1)
                 ]), version: 2)
         try twice(
             DeleteTopicsRequest(topics: [.init(name: "t")], timeoutMs: 1000), version: 6)
