@@ -35,6 +35,8 @@ struct GoldenGroupsTests {
             }
         }
         let requested = try golden.groups()
+        // The client that wrote the manifest cannot list share groups.
+        #expect(found.removeValue(forKey: "g-share")?.type == "SHARE")
         #expect(found.keys.sorted() == requested.map(\.group).sorted())
         for group in requested {
             let one = try #require(found[group.group])

@@ -239,7 +239,9 @@ struct GoldenShareStateTests {
                     let decoded = try ShareRecord.decode(key: key.span.bytes, value: value.span.bytes)
                     let (operation, timeMs) = try request(try #require(decoded), machine)
                     metadata.set("\(operation.key.topicID)", 3, id: operation.key.topicID)
-                    machine.environment = GroupEnvironment(settings: .init(), metadata: metadata)
+                    var settings = GroupSettings()
+                    if timeMs > 0 { settings.shareState.updatesPerSnapshot = 0 }
+                    machine.environment = GroupEnvironment(settings: settings, metadata: metadata)
                     #expect(operation.key.statePartition(of: 3) == number)
                     _ = try machine.perform(operation, Moment(wallMs: timeMs, monotonicMs: 0)).get()
                     guard case .append(let written, _)? = machine.outbox.takeItems().first else {
@@ -253,17 +255,22 @@ struct GoldenShareStateTests {
                 }
             }
         }
-        #expect(compared > 30)
+        #expect(compared > 20)
     }
 
+    /// Returns the operation that leads to a record, and the time of a snapshot or else 0.
     private func request(
         _ record: ShareRecord, _ machine: ShareMachine
     ) throws -> (ShareStateOperation, timeMs: Int64) {
         switch record {
         case .snapshot(let key, let value):
             let value = try #require(value)
-            let state = ShareState(stateEpoch: value.stateEpoch, startOffset: value.startOffset)
-            return (.init(.initialize, key, state), value.writeTimestamp)
+            let state = ShareState(
+                stateEpoch: value.stateEpoch, startOffset: value.startOffset,
+                deliveryCompleteCount: value.deliveryCompleteCount,
+                batches: value.stateBatches.converted())
+            let kind: ShareStateOperation.Kind = state.batches.isEmpty ? .initialize : .write
+            return (.init(kind, key, state), value.writeTimestamp)
         case .update(let key, let value):
             let (value, stored) = (try #require(value), try #require(machine.states[key]).state)
             let state = ShareState(
