@@ -16,6 +16,7 @@ import Foundation
 ///     simulate --operators …            add operator actions: reassignments, lost disks, …
 ///     simulate --swift-clients …        add applications that use the production client
 ///     simulate --streams …              run only a stream-processing application
+///     simulate --shares …               run only a share group, on three brokers
 ///     simulate --marks --seeds 1...500  report coverage of rare paths; fail if one is never taken
 ///     simulate --planted unsynced-ack --seeds 1...100 --times 3
 ///                                       run until a planted bug is found 3 times (make planted)
@@ -265,6 +266,7 @@ private struct Arguments {
             case "--swift-clients": way.hasSwiftClients = true
             case "--alone": way.shape = .alone
             case "--streams": way.shape = .streams
+            case "--shares": way.shape = .shares
             case "--short": way.shape = .short
             case "--jobs": jobs = try count(word, atMost: 256)
             default: throw UsageError("unknown argument '\(word)'")

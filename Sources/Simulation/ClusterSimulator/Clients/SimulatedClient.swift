@@ -51,6 +51,11 @@ final class SimulatedClient {
         lookups = [:]
     }
 
+    /// Closes all connections, which fails their requests.
+    func disconnect() {
+        for (_, session) in sessions.sorted(by: { $0.key < $1.key }) { session.close() }
+    }
+
     /// Sends a request. `done` receives `nil` if no response will arrive; the request may still
     /// have taken effect.
     func call<Request: KafkaRequest>(

@@ -19,7 +19,11 @@ final class Scenarios: Scenario {
         var all: [any Scenario] = []
         if world.options.producers > 0 { all.append(LogScenario(world)) }
         if world.options.committingGroups > 0 { all.append(OffsetScenario(world)) }
-        if world.options.transactionalProducers > 0 { all.append(TransactionScenario(world)) }
+        if let plan = world.options.shares {
+            all.append(ShareScenario(world, plan))
+        } else if world.options.transactionalProducers > 0 {
+            all.append(TransactionScenario(world))
+        }
         if world.options.clients.isPresent { all.append(SwiftClientScenario(world)) }
         if let records = world.options.keyedWork {
             all.append(CompactionScenario(world, records: records))

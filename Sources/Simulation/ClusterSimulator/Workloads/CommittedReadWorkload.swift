@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaRecords
 import KafkaWire
 
 /// Reads a partition from the beginning as a `read_committed` consumer. It either reads once to the
@@ -10,6 +11,8 @@ final class CommittedReadWorkload {
     private let key: PartitionKey
     private var position: Int64 = 0
     private(set) var found: [RecordID] = []
+    /// Receives the records of each response instead of `found`, if they may have any value.
+    private var receive: (([Record]) -> Void)?
     /// Receives the records at the end; `nil` for a tailing reader.
     private let done: (([RecordID]) -> Void)?
     private var isStopped = false
@@ -21,6 +24,16 @@ final class CommittedReadWorkload {
         self.key = key
         self.done = done
         client = SimulatedClient(world, "committed-\(key)")
+    }
+
+    /// Reads all committed records of a partition once its writes have stopped.
+    static func records(
+        of key: PartitionKey, in world: SimulatedWorld, done: @escaping ([Record]) -> Void
+    ) {
+        var records: [Record] = []
+        let reader = CommittedReadWorkload(world, key) { _ in done(records) }
+        reader.receive = { records += $0 }
+        reader.poll()
     }
 
     func stop() { isStopped = true }
@@ -48,7 +61,8 @@ final class CommittedReadWorkload {
                 world.scheduler.now,
                 "\(key): node \(response.node) returned offsets \(position) to \(next), aborted "
                     + "\((data.abortedTransactions ?? []).map(\.firstOffset))")
-            for record in records {
+            receive?(records)
+            for record in records where receive == nil {
                 guard let id = RecordID(record.value) else {
                     world.violation(
                         "\(key): offset \(record.offset) has a value that was never produced")

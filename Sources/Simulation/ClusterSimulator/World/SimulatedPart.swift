@@ -67,6 +67,7 @@ extension SimulationOptions {
         case .alone: words += " --alone"
         case .short: words += " --short"
         case .streams: words += " --streams"
+        case .shares: words += " --shares"
         }
         if hasOperators { words += " --operators" }
         if hasSwiftClients { words += " --swift-clients" }
@@ -95,6 +96,7 @@ extension SimulationOptions {
             switch word {
             case "--short": shape = .short
             case "--streams": shape = .streams
+            case "--shares": shape = .shares
             case "--alone": shape = .alone
             case "--operators": hasOperators = true
             case "--swift-clients": hasSwiftClients = true

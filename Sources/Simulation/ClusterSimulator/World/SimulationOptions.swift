@@ -12,6 +12,8 @@ public enum SimulatedShape: Sendable {
     /// One node or three, with a stream-processing application whose instances are killed, and no
     /// other load.
     case streams
+    /// Three brokers with a share group and its producers, and no other load.
+    case shares
 
     /// The minimum numbers of client operations and faults in every `short` simulation.
     public static let minOperations = 500
@@ -83,6 +85,8 @@ public struct SimulationOptions: Sendable {
     /// Whether workloads with the production client are enabled, and their plan.
     public private(set) var hasSwiftClients = false
     var clients = ClientPlan()
+    /// The share group of a `shares` simulation.
+    var shares: SharePlan?
     /// Node settings by Kafka's keys.
     var configs: [String: String] = [:]
 
@@ -142,15 +146,15 @@ public struct SimulationOptions: Sendable {
                 .apart(controllers: 1, brokers: 3),
             ])
         case .streams: topology = pick([.single, .single, .combined(3)])
+        case .shares: topology = pick([.combined(3), .combined(3, voters: 1)])
         }
         if topology.nodes.count > 1 { drawCluster(&random) }
         if shape == .short { lighten() }
         configs["group.consumer.session.timeout.ms"] = "\(groupSessionMs)"
         configs["group.consumer.min.session.timeout.ms"] = "\(groupSessionMs)"
-        if shape == .streams {
-            addStreamsWorkload()
-            return
-        }
+        if shape == .streams { addStreamsWorkload() }
+        if shape == .shares { addShareWorkload() }
+        if shape == .streams || shape == .shares { return }
         if hasSwiftClients { addSwiftClientWorkloads() }
         cleaning = CleaningPlan(seed: seed, hasFollowers: topology.nodes.count > 1)
         guard hasOperators else { return }
@@ -260,7 +264,7 @@ public struct SimulationOptions: Sendable {
             + ", groups \(offsetGroups), transactional \(transactionalProducers)"
             + (compacts ? ", compacts" : "") + (isPaced ? ", paced" : "")
             + (deletesRecords ? ", deletes records" : "") + changes.summary + clients.summary
-            + (cleaning?.summary ?? "")
+            + (cleaning?.summary ?? "") + (shares?.summary ?? "")
     }
 
     private var faultSummary: String {

@@ -39,7 +39,8 @@ import Testing
     }
 
     /// Returns the start offset and lag of each partition: of `topic`, or of the whole group.
-    private func offsets(_ topic: String? = "jobs", on other: TestClient? = nil) throws -> [[Int64]] {
+    private func offsets(_ topic: String? = "jobs", on other: TestClient? = nil) throws -> [[Int64]]
+    {
         let request = DescribeShareGroupOffsetsRequest(groups: [
             .init(
                 groupID: key.groupID, topics: topic.map { [.init(topicName: $0, partitions: [0])] })
@@ -52,7 +53,8 @@ import Testing
 
     private func deleteOffsets() throws -> KafkaError {
         let response = try client.call(
-            DeleteShareGroupOffsetsRequest(groupID: key.groupID, topics: [.init(topicName: "jobs")]))
+            DeleteShareGroupOffsetsRequest(groupID: key.groupID, topics: [.init(topicName: "jobs")])
+        )
         return KafkaError(code: response.responses.first?.errorCode ?? response.errorCode)
     }
 
@@ -64,7 +66,8 @@ import Testing
     }
 
     private var write: ShareStateWrite {
-        let batch = ShareStateBatch(firstOffset: 5, lastOffset: 6, deliveryState: 2, deliveryCount: 1)
+        let batch = ShareStateBatch(
+            firstOffset: 5, lastOffset: 6, deliveryState: 2, deliveryCount: 1)
         return .init(stateEpoch: 2, startOffset: 3, deliveryCompleteCount: 2, batches: [batch])
     }
 
@@ -72,7 +75,8 @@ import Testing
 
     /// KAFKA-20034: the lag is known immediately after a reset.
     @Test func resetsDescribesAndDeletesOffsets() throws {
-        #expect(try offsets() == [[-1, -1]] && offsets("none") == [[-1, -1]] && offsets(nil) == [])
+        #expect(
+            try offsets() == [[-1, -1]] && offsets("none") == [[-1, -1]] && offsets(nil) == [])
         #expect(try deleteOffsets() == .groupIDNotFound)
         #expect(try reset(to: 11) == .offsetOutOfRange && reset(to: -2) == .offsetOutOfRange)
         #expect(try reset(to: 0, partition: 1) == .unknownTopicOrPartition)
@@ -109,7 +113,8 @@ import Testing
         let response = try client.call(WriteShareGroupStateRequest([.init(.write, key, write)]))
         #expect(response.outcomes.map(\.code) == [0])
         for _ in 0..<2 { node.advance(ms: 300_000) }
-        #expect(node.view.shareShard(of: key)?.partition.locked { $0.log.logStartOffset } == Offset(2))
+        #expect(
+            node.view.shareShard(of: key)?.partition.locked { $0.log.logStartOffset } == Offset(2))
         let next = try node.restartedAfterPowerCut().connect()
         #expect(try offsets(on: next) == [[3, 5]])
         let read = try next.call(ReadShareGroupStateRequest([.init(.read, key)]))
@@ -124,13 +129,15 @@ import Testing
         #expect(try client.receive(WriteShareGroupStateResponse.self, version: 1) == nil)
         node.advance(ms: 1)
         let response = try client.receive(WriteShareGroupStateResponse.self, version: 1)
-        #expect(response?.message.outcomes.map(\.code) == [KafkaError.coordinatorNotAvailable.rawValue])
+        #expect(
+            response?.message.outcomes.map(\.code) == [KafkaError.coordinatorNotAvailable.rawValue])
     }
 
     @Test func findsShareCoordinators() throws {
         func find(_ key: String, version: Int16 = 6) throws -> KafkaError {
             let request = FindCoordinatorRequest(keyType: 2, coordinatorKeys: [key])
-            return KafkaError(code: try client.call(request, version: version).coordinators[0].errorCode)
+            return KafkaError(
+                code: try client.call(request, version: version).coordinators[0].errorCode)
         }
         #expect(try find("a:b") == .invalidRequest && find("\(key)", version: 5) == .invalidRequest)
         #expect(node.view.image.topics[TopicName.shareGroupState] == nil)
@@ -193,7 +200,9 @@ import Testing
         try writeRemotely(9) { results.append($0) }
         #expect(try respond(.none) == [1, 1, 1, 1, 1])
         #expect(try respond(.fencedLeaderEpoch) == [4])
-        #expect(results == Array(repeating: .none, count: 5) + repeatElement(.fencedLeaderEpoch, count: 4))
+        #expect(
+            results == Array(repeating: .none, count: 5)
+                + repeatElement(.fencedLeaderEpoch, count: 4))
     }
 
     @Test func retriesForALimitedTime() throws {

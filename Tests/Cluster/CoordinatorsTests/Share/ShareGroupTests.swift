@@ -227,7 +227,8 @@ extension ShareGroupHeartbeatResponse {
     @Test func aNewMemberOnlyTakesPartitions() {
         let before = assign(9, [[:], [:]])
         let after = assign(9, before + [[:]])
-        #expect(zip(after, before).allSatisfy { Set($0[topic] ?? []).isSubset(of: $1[topic] ?? []) })
+        #expect(
+            zip(after, before).allSatisfy { Set($0[topic] ?? []).isSubset(of: $1[topic] ?? []) })
     }
 
     @Test func assignsDifferingSubscriptionsTopicByTopic() {

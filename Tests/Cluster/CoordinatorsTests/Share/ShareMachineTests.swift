@@ -69,8 +69,10 @@ private final class ShareHarness {
     var state: ShareState? { machine.states[key()]?.state }
 }
 
-private func range(_ first: Int64, _ last: Int64, _ state: Int8, _ count: Int16) -> ShareStateBatch {
-    ShareStateBatch(firstOffset: first, lastOffset: last, deliveryState: state, deliveryCount: count)
+private func range(_ first: Int64, _ last: Int64, _ state: Int8, _ count: Int16) -> ShareStateBatch
+{
+    ShareStateBatch(
+        firstOffset: first, lastOffset: last, deliveryState: state, deliveryCount: count)
 }
 
 @Suite struct ShareMachineTests {
@@ -236,7 +238,8 @@ struct GoldenShareStateTests {
                     log.span.bytes, at: batch.range.lowerBound, limit: 1 << 20)
                 {
                     let (key, value) = (try #require(record.key), try #require(record.value))
-                    let decoded = try ShareRecord.decode(key: key.span.bytes, value: value.span.bytes)
+                    let decoded = try ShareRecord.decode(
+                        key: key.span.bytes, value: value.span.bytes)
                     let (operation, timeMs) = try request(try #require(decoded), machine)
                     metadata.set("\(operation.key.topicID)", 3, id: operation.key.topicID)
                     var settings = GroupSettings()
