@@ -222,6 +222,13 @@ public struct SharePartition {
         return true
     }
 
+    /// Finishes available records whose batches compaction has removed since they were read.
+    public mutating func dropCompacted(_ offsets: Range<Int64>, now: ShareTime) {
+        skip(offsets, now)
+        writes.startOffsetMoved()
+        revision += 1
+    }
+
     private mutating func skip(_ offsets: Range<Int64>, _ now: ShareTime) {
         if !offsets.isEmpty { window.finish(offsets, in: .available, nowMs: now.monotonicMs) }
     }

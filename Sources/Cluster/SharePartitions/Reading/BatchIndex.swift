@@ -58,3 +58,26 @@ public struct BatchIndex {
             ? batches[index] : nil
     }
 }
+
+extension BatchIndex {
+    /// Returns the batches that contain selected records, each with the offsets of those records.
+    public func divide(_ selection: Selection) -> [(batch: IndexedBatch, offsets: [Range<Int64>])] {
+        var divided: [(batch: IndexedBatch, offsets: [Range<Int64>])] = []
+        for part in selection.parts {
+            var next = part.offsets.lowerBound
+            while next < part.offsets.upperBound {
+                if divided.last?.batch.offsets.contains(next) != true {
+                    guard let batch = batch(containing: next) else {
+                        preconditionFailure("the selected offset \(next) is in no batch")
+                    }
+                    divided.append((batch, []))
+                }
+                let last = divided.count - 1
+                let end = min(part.offsets.upperBound, divided[last].batch.offsets.upperBound)
+                divided[last].offsets.append(next..<end)
+                next = end
+            }
+        }
+        return divided
+    }
+}

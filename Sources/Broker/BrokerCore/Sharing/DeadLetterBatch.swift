@@ -1,0 +1,97 @@
+import KafkaRecords
+import KafkaWire
+import LogStorage
+import Replication
+import SharePartitions
+
+/// Builds the batch for a group's dead-letter topic. It reads the source records, so it runs on an
+/// I/O thread.
+struct DeadLetterBatch: Sendable {
+    let group: String
+    let source: PartitionCell
+    /// `errors.deadletterqueue.copy.record.enable`
+    let copies: Bool
+    /// The dead-letter topic's `max.message.bytes`.
+    let maxBytes: Int
+    /// The timestamp of the dead letters, in ms since 1970.
+    let timestamp: Int64
+
+    /// Returns a batch with the first of `letters` and as many further ones as fit.
+    ///
+    /// A key and value that cannot be decoded or are too large are omitted, with the reason in a
+    /// header. The other headers still identify the record in its source partition.
+    func build(_ letters: [DeadLetter]) throws(LogError) -> [UInt8] {
+        var records: [Record] = []
+        var size = RecordBatchHeader.byteCount
+        var decoded: DecodedBatch?
+        for letter in letters {
+            let record = try record(for: letter, &decoded)
+            // Each length and delta takes at most five bytes.
+            size += record.headers.reduce(32 + (record.key?.count ?? 0) + (record.value?.count ?? 0))
+            { $0 + 10 + $1.key.utf8.count + ($1.value?.count ?? 0) }
+            guard records.isEmpty || size <= maxBytes else { break }
+            records.append(record)
+        }
+        for compression in [CompressionType.none, .gzip] {
+            let batch = try encode(records, compression)
+            if batch.count <= maxBytes || !copies { return batch }
+        }
+        let reason = "The record exceeds max.message.bytes of the dead-letter topic."
+        return try encode([record(for: letters[0], omitting: reason)], .none)
+    }
+
+    private func encode(_ records: [Record], _ compression: CompressionType) throws(LogError)
+        -> [UInt8]
+    {
+        var builder = RecordBatchBuilder(.init(compression: compression))
+        for record in records {
+            builder.append(
+                timestamp: timestamp, key: record.key, value: record.value, headers: record.headers)
+        }
+        do throws(CompressionError) { return try builder.finish() } catch {
+            throw .corrupt("cannot encode the dead letters: \(error)")
+        }
+    }
+
+    private func record(for letter: DeadLetter, omitting reason: String? = nil) -> Record {
+        var headers = letter.headers(group: group, source: source.topicPartition)
+        if let reason {
+            headers.append(RecordHeader(key: DeadLetter.omissionHeader, value: Array(reason.utf8)))
+        }
+        return Record(key: nil, value: nil, headers: headers)
+    }
+
+    /// - Parameter decoded: the batch that was read last, which the next letter is often in.
+    private func record(for letter: DeadLetter, _ decoded: inout DecodedBatch?) throws(LogError)
+        -> Record
+    {
+        guard copies else { return record(for: letter) }
+        if decoded.map({ $0.header.lastOffset.rawValue < letter.offset }) ?? true,
+            let (bytes, limit) = try storedBatch(at: Offset(letter.offset))
+        {
+            do throws(BatchError) {
+                decoded = try DecodedBatch(bytes, at: 0, limit: limit)
+            } catch {
+                return record(for: letter, omitting: "The record cannot be decoded: \(error).")
+            }
+        }
+        guard let content = decoded?.keyAndValue(at: letter.offset) else {
+            return record(for: letter, omitting: "The record is no longer in its partition.")
+        }
+        var record = record(for: letter)
+        (record.key, record.value) = content
+        return record
+    }
+
+    /// Returns the batch at or after `offset` with the limit for decompressing it.
+    private func storedBatch(at offset: Offset) throws(LogError) -> ([UInt8], Int)? {
+        let (slice, limit) = try source.lookUp { replica throws(LogError) -> (FileSlice?, Int) in
+            let (log, end) = (replica.log, replica.highWatermark)
+            guard offset >= log.logStartOffset else { return (nil, 0) }
+            let read = try log.read(from: offset, maxBytes: 0, upTo: end, atLeastOneBatch: true)
+            return (read.slice, log.config.maxDecompressedBatchBytes)
+        }
+        guard let slice else { return nil }
+        do throws(FileError) { return (try slice.bytes(), limit) } catch { throw .io(error) }
+    }
+}

@@ -1,0 +1,235 @@
+import ClusterController
+import Coordinators
+import KafkaConfig
+import KafkaProtocol
+import KafkaRecords
+import KafkaText
+import KafkaWire
+import LogStorage
+import Replication
+import SharePartitions
+
+/// The reason why dead letters were not written, with the remedy.
+struct DeadLetterFailure: Error {
+    let reason: String
+    /// Whether the next attempt is expected to succeed without an operator's help.
+    var isRoutine = false
+}
+
+/// The attempts of one share-partition to write its dead letters. One is in flight at a time, and a
+/// failed one is repeated for as long as the records are in the Archiving state.
+struct DeadLetterProgress {
+    /// The pause after a failed attempt, in ms.
+    static let retryBackoffMs: Int64 = 1000
+
+    private var isInFlight = false
+    /// The monotonic time in ms of the next attempt after a failure.
+    private(set) var retryMs: Int64?
+    /// The reason why the last attempt failed.
+    private(set) var failure: String?
+    private(set) var attempts = 0
+    private(set) var failures = 0
+
+    /// Starts an attempt if one is due. Returns whether it did.
+    mutating func start(nowMs: Int64) -> Bool {
+        guard !isInFlight, retryMs ?? nowMs <= nowMs else { return false }
+        (isInFlight, retryMs) = (true, nil)
+        attempts += 1
+        return true
+    }
+
+    /// Ends the attempt in flight. Returns the reason for a failure that differs from the last.
+    mutating func finish(_ result: Result<[DeadLetter], DeadLetterFailure>, nowMs: Int64) -> String?
+    {
+        isInFlight = false
+        guard case .failure(let error) = result else {
+            failure = nil
+            return nil
+        }
+        retryMs = nowMs + (error.isRoutine ? Self.retryBackoffMs / 10 : Self.retryBackoffMs)
+        guard !error.isRoutine else { return nil }
+        failures += 1
+        defer { failure = error.reason }
+        return failure == error.reason ? nil : error.reason
+    }
+
+    /// Forgets the last failure, because no dead letter is left.
+    mutating func clearFailure() { (failure, retryMs) = (nil, nil) }
+}
+
+/// One attempt to write dead letters to their topic with `acks=all` (KIP-1191). The broker writes
+/// with its own rights, so the topic must have the configured prefix and must allow dead letters.
+final class DeadLetterWrite {
+    /// The maximum number of dead letters in one attempt.
+    static let maxRecords = 500
+    /// The time allowed for replication, in ms.
+    static let timeoutMs: Int64 = 15_000
+    private static let enablingKey = "errors.deadletterqueue.group.enable"
+
+    private var letters: [DeadLetter]
+    private let cell: ShareCell
+    private let topic: String
+    private let copies: Bool
+
+    init(_ letters: [DeadLetter], of cell: ShareCell, to topic: String, copies: Bool) {
+        self.letters = letters
+        self.cell = cell
+        self.topic = topic
+        self.copies = copies
+    }
+
+    /// Runs the attempt, and passes its result to the share-partition.
+    func start(on loop: BrokerLoop, now: ClockReading) {
+        let controller = loop.view.controller
+        let prefix = controller.brokerConfigs.value("errors.deadletterqueue.topic.name.prefix")?.text
+        guard !topic.hasBytePrefix("__"), topic.hasBytePrefix(prefix ?? "") else {
+            let remedy = "its name must start with '\(prefix ?? "")' and not with '__'"
+            return fail("is not allowed: \(remedy)", on: loop, now)
+        }
+        guard let image = loop.view.image.topics[topic], !image.partitions.isEmpty else {
+            return createTopic(on: loop, now)
+        }
+        let configs = controller.topicConfigs(of: topic)
+        guard configs.flag(Self.enablingKey) else {
+            return fail("does not accept dead letters: set \(Self.enablingKey)=true", on: loop, now)
+        }
+        let builder = DeadLetterBatch(
+            group: cell.key.groupID, source: cell.partition, copies: copies,
+            maxBytes: Int(configs.number("max.message.bytes")), timestamp: now.wallMs)
+        let index = cell.key.partition % Int32(image.partitions.count)
+        loop.inBackground { [letters, topic, id = image.id] in
+            do throws(LogError) {
+                let data = ProduceRequest.PartitionProduceData(
+                    index: index, records: .bytes(try builder.build(letters)))
+                return BackgroundResult(
+                    message: ProduceRequest(
+                        acks: -1, timeoutMs: Int32(Self.timeoutMs),
+                        topicData: [.init(name: topic, topicID: id, partitionData: [data])]))
+            } catch {
+                let failure = ShareError(error.kafkaError, "\(error)")
+                return BackgroundResult(message: ShareError.message(for: failure))
+            }
+        } then: { [unowned loop] message, now in
+            guard let request = message as? ProduceRequest else {
+                return self.finish(ShareError(message: message), on: loop, now)
+            }
+            self.produce(request, to: index, on: loop, now)
+        }
+    }
+
+    private func createTopic(on loop: BrokerLoop, _ now: ClockReading) {
+        let configs = loop.view.controller.brokerConfigs
+        guard configs.flag("errors.deadletterqueue.auto.create.topics.enable") else {
+            return fail("does not exist: create it with \(Self.enablingKey)=true", on: loop, now)
+        }
+        let request = CreateTopicsRequest(topics: [
+            .init(
+                name: topic, numPartitions: -1, replicationFactor: -1,
+                configs: [.init(name: Self.enablingKey, value: "true")])
+        ])
+        loop.consultController(.createTopics(request) { created, _ in created }) {
+            [self, unowned loop] message, now in
+            let result = (message as? CreateTopicsResponse)?.topics.first
+            let error = KafkaError(code: result?.errorCode ?? -1)
+            guard error == .none || error == .topicAlreadyExists else {
+                return fail("cannot be created: \(result?.errorMessage ?? error.name)", on: loop, now)
+            }
+            let failure = DeadLetterFailure(reason: "the topic is being created", isRoutine: true)
+            cell.deadLettersWritten(.failure(failure), on: loop, now: now)
+        }
+    }
+
+    private func produce(
+        _ request: ProduceRequest, to index: Int32, on loop: BrokerLoop, _ now: ClockReading
+    ) {
+        // Bytes have no padding.
+        guard case .bytes(let batch)? = request.topicData[0].partitionData[0].records,
+            let header = try? RecordBatchHeader(unsafe batch.span.bytes)
+        else { preconditionFailure("the dead letters were not encoded as a batch") }
+        letters.removeLast(letters.count - Int(header.recordCount))
+        let leader = BrokerID(loop.view.image.topics[topic]?[index]?.leader ?? -1)
+        if leader == loop.view.settings.nodeID, let local = loop.view.topic(named: topic)?[index] {
+            return append(batch, to: local, on: loop, now)
+        }
+        guard leader != loop.view.settings.nodeID, let endpoint = loop.view.endpoint(of: leader)
+        else { return finish(ShareError(.leaderNotAvailable), on: loop, now) }
+        loop.sendRequest(
+            leader, at: endpoint, lane: .deadLetters, request, timeoutMs: 2 * Self.timeoutMs
+        ) { [self, unowned loop] outcome, now in
+            switch outcome.decoded(ProduceResponse.self) {
+            case .failure(let failure):
+                finish(ShareError(.networkException, "\(failure)"), on: loop, now)
+            case .success(let response):
+                let result = response.responses.first?.partitionResponses.first
+                let code = KafkaError(code: result?.errorCode ?? -1)
+                finish(code == .none ? nil : ShareError(code, result?.errorMessage), on: loop, now)
+            }
+        }
+    }
+
+    private func append(
+        _ batch: [UInt8], to target: PartitionCell, on loop: BrokerLoop, _ now: ClockReading
+    ) {
+        let appended: Result<(LeaderEpoch, Offset), ShareError> = target.locked { replica in
+            guard let epoch = replica.leaderEpoch else {
+                return .failure(ShareError(replica.unavailableError))
+            }
+            guard !replica.lacksReplicas else { return .failure(ShareError(.notEnoughReplicas)) }
+            var batch = batch
+            let size = batch.count
+            var span = batch.mutableSpan
+            // Bytes have no padding.
+            var bytes = unsafe span.mutableBytes
+            do throws(AppendError) {
+                let info = try replica.log.append(
+                    &bytes, origin: .client, leaderEpoch: epoch, now: now.wallMs)
+                loop.traffic.countProduced(info, bytes: size, in: target)
+                let wakes = replica.appended(durability: loop.view.settings.durability)
+                if !wakes.isEmpty { loop.emit(.wake(wakes)) }
+                return .success((epoch, info.lastOffset + 1))
+            } catch {
+                switch error {
+                case .kafka(let code, _), .invalidRecords(let code, _):
+                    return .failure(ShareError(code, "\(error)"))
+                case .io(let cause):
+                    loop.emit(.directoryFailed(path: target.logDirectory, cause))
+                    return .failure(ShareError(.kafkaStorageError, cause.message))
+                }
+            }
+        }
+        switch appended {
+        case .failure(let error): finish(error, on: loop, now)
+        case .success(let (epoch, end)):
+            awaitCommit(end, of: target, epoch, until: now.deadline(afterMs: Self.timeoutMs), loop, now)
+        }
+    }
+
+    private func awaitCommit(
+        _ end: Offset, of target: PartitionCell, _ epoch: LeaderEpoch, until deadline: Int64,
+        _ loop: BrokerLoop, _ now: ClockReading
+    ) {
+        let error: KafkaError? = target.locked { replica in
+            guard replica.leaderEpoch == epoch else { return replica.unavailableError }
+            guard replica.highWatermark < end else { return KafkaError.none }
+            guard now.monotonicNs < deadline else { return .requestTimedOut }
+            let ticket = loop.delayed.whenWoken(orAt: deadline) { [self] loop, now in
+                awaitCommit(end, of: target, epoch, until: deadline, loop, now)
+            }
+            replica.awaitHighWatermark(end, ticket: ticket)
+            loop.requestFlush(replica, target)
+            return nil
+        }
+        if let error { finish(error == .none ? nil : ShareError(error), on: loop, now) }
+    }
+
+    private func finish(_ error: ShareError?, on loop: BrokerLoop, _ now: ClockReading) {
+        guard let error else { return cell.deadLettersWritten(.success(letters), on: loop, now: now) }
+        let cause = "\(error.code.name): \(error.message ?? error.code.message)"
+        fail("cannot be written to: \(cause)", on: loop, now)
+    }
+
+    private func fail(_ problem: String, on loop: BrokerLoop, _ now: ClockReading) {
+        let failure = DeadLetterFailure(reason: "the dead-letter topic '\(topic)' \(problem)")
+        cell.deadLettersWritten(.failure(failure), on: loop, now: now)
+    }
+}

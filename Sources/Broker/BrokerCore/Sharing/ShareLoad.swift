@@ -1,0 +1,153 @@
+import Coordinators
+import KafkaProtocol
+import KafkaWire
+import LogStorage
+import Replication
+import SharePartitions
+
+/// The stored state of a share-partition, with a start offset.
+struct LoadedShareState {
+    let stateEpoch: Int32
+    let startOffset: Int64
+    var ranges: [StoredRange] = []
+}
+
+/// Loads a share-partition from the share coordinator.
+///
+/// If the state has no start offset, the load applies `share.auto.offset.reset` and stores the
+/// result before any record is delivered. Otherwise a later load could choose a later offset and
+/// skip the records in between, as Apache Kafka does.
+struct ShareLoad {
+    /// The pause in ms while a new leader's high watermark may still be stale.
+    private static let retryBackoffMs: Int64 = 50
+
+    let cell: ShareCell
+    unowned let loop: BrokerLoop
+
+    /// Reads the state, and passes the result to the cell.
+    func start(now: ClockReading) {
+        loop.readShareState(cell.key, leaderEpoch: cell.leaderEpoch.rawValue, now: now) {
+            result, now in
+            switch result {
+            case .failure(let error): fail(error, now)
+            case .success(let state) where state.startOffset >= 0:
+                cell.loaded(Self.parse(state), on: loop, now: now)
+            case .success(let state):
+                loop.whenReadable(
+                    [cell.partition], .required, maxWaitMs: ReadableWait.maxWaitMs, now: now
+                ) { $0.soon { chooseStart(stateEpoch: state.stateEpoch, $1) } }
+            }
+        }
+    }
+
+    private static func parse(_ state: ShareState) -> Result<LoadedShareState, ShareError> {
+        var loaded = LoadedShareState(
+            stateEpoch: state.stateEpoch, startOffset: min(state.startOffset, .max - 1))
+        for batch in state.batches {
+            guard let kind = StoredRange.State(rawValue: batch.deliveryState),
+                batch.firstOffset >= 0, batch.firstOffset <= batch.lastOffset,
+                batch.lastOffset < .max - 1
+            else {
+                let message =
+                    "The stored range \(batch.firstOffset) to \(batch.lastOffset) with state "
+                    + "\(batch.deliveryState) is invalid. Reset the group's offsets."
+                return .failure(ShareError(.unknownServerError, message))
+            }
+            let offsets = batch.firstOffset..<batch.lastOffset + 1
+            loaded.ranges.append(StoredRange(offsets, kind, deliveryCount: batch.deliveryCount))
+        }
+        return .success(loaded)
+    }
+
+    private func chooseStart(stateEpoch: Int32, _ now: ClockReading) {
+        guard cell.isLoading(on: loop, now: now) else { return }
+        let partition = cell.partition
+        let (start, end, isEndUnknown) = partition.locked {
+            ($0.log.logStartOffset, $0.highWatermark, $0.isEndUnknown)
+        }
+        switch loop.shares.settings(of: cell.key.groupID, in: loop.view).offsetReset {
+        case .earliest: store(start.rawValue, stateEpoch: stateEpoch, now)
+        case _ where isEndUnknown:
+            loop.after(Self.retryBackoffMs, now: now) { chooseStart(stateEpoch: stateEpoch, $1) }
+        case .latest: store(end.rawValue, stateEpoch: stateEpoch, now)
+        case .byDuration(let ageMs):
+            let timestamp = max(0, now.wallMs.saturatingDifference(ageMs))
+            loop.inBackground {
+                BackgroundResult(message: Self.offset(at: timestamp, in: partition, below: end))
+            } then: { message, now in
+                let found = (message as? ListOffsetsResponse)?.topics.first?.partitions.first
+                guard let found, found.errorCode == 0 else {
+                    let error = ShareError(KafkaError(code: found?.errorCode ?? -1))
+                    return cell.loaded(.failure(error), on: loop, now: now)
+                }
+                store(found.offset, stateEpoch: stateEpoch, now)
+            }
+        }
+    }
+
+    /// Returns the first offset at or after `timestamp`, or `end` if there is none. Blocks.
+    private static func offset(
+        at timestamp: Int64, in partition: PartitionCell, below end: Offset
+    ) -> ListOffsetsResponse {
+        var result = ListOffsetsResponse.ListOffsetsPartitionResponse()
+        do {
+            let found = try partition.lookUp { replica throws(LogError) in
+                try replica.log.offset(forTimestamp: timestamp, upTo: end)
+            }
+            result.offset = min(found?.offset ?? end, end).rawValue
+        } catch {
+            result.errorCode = error.kafkaError.rawValue
+        }
+        return ListOffsetsResponse(topics: [.init(partitions: [result])])
+    }
+
+    private func store(_ startOffset: Int64, stateEpoch: Int32, _ now: ClockReading) {
+        let write = ShareStateWrite(
+            stateEpoch: stateEpoch, leaderEpoch: cell.leaderEpoch.rawValue,
+            startOffset: startOffset, deliveryCompleteCount: 0, batches: [])
+        loop.writeShareState(cell.key, write, now: now) { error, now in
+            if let error { return fail(error, now) }
+            let state = LoadedShareState(stateEpoch: stateEpoch, startOffset: startOffset)
+            cell.loaded(.success(state), on: loop, now: now)
+        }
+    }
+
+    /// Fails the waiting fetches with an error that clients retry. The Java consumer treats the
+    /// coordinator's own error codes as fatal.
+    private func fail(_ error: ShareStateError, _ now: ClockReading) {
+        let message = "Cannot load the share-partition: \(error.message ?? error.code.message)"
+        let failure = ShareError(fencedBy: error) ?? ShareError(.notLeaderOrFollower, message)
+        cell.loaded(.failure(failure), on: loop, now: now)
+    }
+}
+
+extension ShareError {
+    /// Creates the client's error for a coordinator error after which the share-partition in memory
+    /// is invalid. Returns `nil` for other errors.
+    init?(fencedBy error: ShareStateError) {
+        switch error.code {
+        case .fencedLeaderEpoch, .fencedStateEpoch: self.init(.notLeaderOrFollower, error.message)
+        case .unknownTopicOrPartition, .groupIDNotFound, .invalidRequest:
+            self.init(
+                .unknownTopicOrPartition,
+                "The share group has no state for this partition. Join the group with a "
+                    + "subscription to the topic, and fetch only assigned partitions.")
+        default: return nil
+        }
+    }
+}
+
+extension ShareStateWrite {
+    /// Creates the coordinator's form of a share-partition's write.
+    init(_ write: StateWrite, stateEpoch: Int32, _ leaderEpoch: LeaderEpoch) {
+        self.init(
+            stateEpoch: stateEpoch, leaderEpoch: leaderEpoch.rawValue,
+            startOffset: write.startOffset,
+            deliveryCompleteCount: Int32(clamping: write.finishedCount),
+            batches: write.ranges.map {
+                ShareStateBatch(
+                    firstOffset: $0.offsets.lowerBound, lastOffset: $0.offsets.upperBound - 1,
+                    deliveryState: $0.state.rawValue, deliveryCount: $0.deliveryCount)
+            })
+    }
+}
