@@ -53,11 +53,15 @@ let swiftTargets: [Target] = [
         "Cluster/Replication",
         ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
     core(
+        "Cluster/SharePartitions",
+        ["KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "ShareStatus"]),
+    core(
         "Broker/BrokerCore",
         [
             "BrokerMetrics", "ClusterController", "Coordinators", "DequeModule", "HeapModule",
             "KafkaConfig", "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
             "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "Replication",
+            "SharePartitions", "ShareStatus",
         ]),
     core("Broker/BrokerMetrics", ["Histogram", "KafkaWire"]),
     shell(
@@ -327,11 +331,14 @@ let testTargets: [Target] = [
         "Cluster/Replication",
         ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "Replication"]),
     tests(
+        "Cluster/SharePartitions",
+        ["KafkaProtocol", "KafkaRecords", "KafkaWire", "SharePartitions", "ShareStatus"]),
+    tests(
         "Broker/BrokerCore",
         [
             "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "Coordinators",
             "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
-            "KafkaWire", "LogStorage", "MetadataQuorum", "Replication",
+            "KafkaWire", "LogStorage", "MetadataQuorum", "Replication", "ShareStatus",
         ], data: ["Cluster/Golden"]),
     tests("Broker/BrokerMetrics", ["BrokerMetrics", "KafkaWire"]),
     tests(

@@ -46,7 +46,8 @@ public struct SharePartition {
         let nowMs = now.monotonicMs
         for range in stored where !PlantedShareBug.shareIgnoredRanges.isPlanted {
             if PlantedShareBug.shareSkippedHole.isPlanted {
-                let hole = min(window.endOffset, range.offsets.lowerBound)..<range.offsets.lowerBound
+                let hole =
+                    min(window.endOffset, range.offsets.lowerBound)..<range.offsets.lowerBound
                 window.finish(hole, in: .all, nowMs: nowMs)
             }
             window.formCohort(range.offsets)
@@ -312,7 +313,9 @@ public struct SharePartition {
         var (count, lockedAtMs) = (Int64(0), nowMs)
         for item in acknowledgements.items {
             window.update(item.offsets, in: .only(.acquired)) { run in
-                guard item.kind != .renew else { return run.timeMs = nowMs + settings.lockDurationMs }
+                guard item.kind != .renew else {
+                    return run.timeMs = nowMs + settings.lockDurationMs
+                }
                 let state = settings.storedState(after: item.kind, deliveryCount: run.deliveryCount)
                 writes.add(
                     StoredRange(run.offsets, state, deliveryCount: run.deliveryCount),

@@ -70,9 +70,7 @@ public struct ShareSettings: Equatable, Sendable {
     public init() {}
 
     /// Reads a group's configs. Values outside the broker's bounds are clamped.
-    ///
-    /// - Parameter hasDeadLetters: whether `share.version` is at least 2.
-    public init(group: some ConfigValues, broker: some ConfigValues, hasDeadLetters: Bool) {
+    public init(group: some ConfigValues, broker: some ConfigValues) {
         func bounded(_ key: String) -> Int64 {
             let value = group.numberIfSet("share.\(key)") ?? broker.number("group.share.\(key)")
             return min(
@@ -87,7 +85,7 @@ public struct ShareSettings: Equatable, Sendable {
         readsCommitted = text("share.isolation.level").lowercased() == "read_committed"
         allowsRenewal = group.value("share.renew.acknowledge.enable") != .boolean(false)
         let topic = text("errors.deadletterqueue.topic.name")
-        deadLetterTopic = hasDeadLetters && !topic.isEmpty ? topic : nil
+        deadLetterTopic = topic.isEmpty ? nil : topic
         copiesDeadLetters =
             group.value("errors.deadletterqueue.copy.record.enable") == .boolean(true)
         backoffMs = group.numberIfSet("martlet.share.retry.backoff.ms") ?? backoffMs

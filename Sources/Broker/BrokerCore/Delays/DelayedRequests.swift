@@ -92,6 +92,18 @@ struct DelayedRequests {
         resume(DelayedAction(body), at: now.deadline(afterMs: milliseconds))
     }
 
+    /// Runs `body` once, when the returned ticket is woken or at `deadline` (monotonic, ns).
+    mutating func whenWoken(
+        orAt deadline: Int64? = nil, _ body: @escaping (BrokerLoop, ClockReading) -> Void
+    ) -> WaitTicket {
+        let ticket = newTicket()
+        resume(DelayedAction(body), whenWoken: ticket, orAt: deadline)
+        return ticket
+    }
+
+    /// Returns whether an operation waits under `ticket`.
+    func hasOperation(_ ticket: WaitTicket) -> Bool { resumptions[ticket.request] != nil }
+
     /// Removes and returns the operation that waits under `ticket`.
     @discardableResult mutating func removeOperation(_ ticket: WaitTicket) -> (any Resumable)? {
         resumptions.isEmpty ? nil : resumptions.removeValue(forKey: ticket.request)

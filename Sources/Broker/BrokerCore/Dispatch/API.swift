@@ -90,7 +90,7 @@ extension API {
         [
             produce, fetch, listOffsets, metadata, findCoordinator, apiVersions, deleteRecords,
             offsetForLeaderEpoch, describeCluster, describeTopicPartitions, saslHandshake,
-            saslAuthenticate,
+            saslAuthenticate, shareFetch, shareAcknowledge,
         ] + groups + shareGroups + transactions + telemetry + admin + controllers
 
     private static let groups = [

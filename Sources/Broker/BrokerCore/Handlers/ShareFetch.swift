@@ -23,7 +23,8 @@ private struct ShareFetchHandler {
 
     func fetch(_ request: ShareFetchRequest, _ context: RequestContext) {
         let named = request.topics.flatMap { topic in
-            topic.partitions.map { partition -> (id: TopicIDPartition, batches: ShareCaller.Batches) in
+            topic.partitions.map {
+                partition -> (id: TopicIDPartition, batches: ShareCaller.Batches) in
                 (
                     TopicIDPartition(topic.topicID, partition.partitionIndex),
                     partition.acknowledgementBatches.map {
@@ -45,7 +46,9 @@ private struct ShareFetchHandler {
             let fetch = PendingShareFetch(request, caller, step)
             caller.acknowledge(acknowledged, as: step.member, allowsRenewal: request.isRenewAck) {
                 outcomes, now in
-                if request.shareSessionEpoch == -1 { caller.closeSession(of: step.member, now: now) }
+                if request.shareSessionEpoch == -1 {
+                    caller.closeSession(of: step.member, now: now)
+                }
                 fetch.start(after: outcomes, now: now)
             }
         } catch {
@@ -63,7 +66,8 @@ private struct ShareFetchHandler {
     /// The maximum delay of SHARE_SESSION_LIMIT_REACHED, in ms.
     private static let maxRejectionDelayMs: Int64 = 30_000
 
-    private func validate(_ request: ShareFetchRequest, hasAcknowledgements: Bool) throws(ShareError)
+    private func validate(_ request: ShareFetchRequest, hasAcknowledgements: Bool)
+        throws(ShareError)
     {
         let limits = [request.maxBytes, request.minBytes, request.maxRecords, request.maxWaitMs]
         guard !request.isRenewAck || limits.allSatisfy({ $0 == 0 }) else {
@@ -99,7 +103,8 @@ private struct ShareFetchHandler {
         }
         let index = loop.index
         let step = try registry.withSessions { sessions throws(ShareError) in
-            try sessions.open(key, partitions: entries, loop: index, connection: connection.rawValue)
+            try sessions.open(
+                key, partitions: entries, loop: index, connection: connection.rawValue)
         }
         loop.shares.opened(key, on: connection) { other in
             registry.withSessions { $0.isOpen(other, loop: index, connection: connection.rawValue) }
@@ -109,7 +114,8 @@ private struct ShareFetchHandler {
 
     func acknowledge(_ request: ShareAcknowledgeRequest, _ context: RequestContext) {
         let named = request.topics.flatMap { topic in
-            topic.partitions.map { partition -> (id: TopicIDPartition, batches: ShareCaller.Batches) in
+            topic.partitions.map {
+                partition -> (id: TopicIDPartition, batches: ShareCaller.Batches) in
                 (
                     TopicIDPartition(topic.topicID, partition.partitionIndex),
                     partition.acknowledgementBatches.map {
@@ -133,7 +139,8 @@ private struct ShareFetchHandler {
             }
         } catch {
             loop.respond(
-                ShareAcknowledgeResponse(errorCode: error.code.rawValue, errorMessage: error.message),
+                ShareAcknowledgeResponse(
+                    errorCode: error.code.rawValue, errorMessage: error.message),
                 to: context)
         }
     }

@@ -27,6 +27,7 @@ public final class BrokerLoop {
     var connections: Connections
     var delayed: DelayedRequests
     var fetchSessions: FetchSessions
+    var shares = LoopShares()
     var quotas = LoopQuotas()
     var telemetry = ClientTelemetry()
     var joinedWrites = JoinedWrites()
@@ -95,6 +96,7 @@ public final class BrokerLoop {
         }
         produceQueues.unblock(id)
         for ticket in delayed.tickets(of: id) { cancel(ticket) }
+        closeShareSessions(of: id)
     }
 
     /// Retries delayed requests that may have become ready.
@@ -340,7 +342,9 @@ public final class BrokerLoop {
         case .fetch(let fetch):
             fetch.cancel(ticket)
             fetchSessions.endPoll(fetch, ticket)
-        case .external, .part: break
+        case .external, .part:
+            // An operation that waits under the request's ticket must deregister itself.
+            if delayed.hasOperation(ticket) { emit(.wake([ticket])) }
         }
     }
 }

@@ -40,6 +40,8 @@ public final class BrokerView: Sendable {
     let clientQuotas: ClientQuotas?
     /// The coordinator shards of this node.
     let coordinators: CoordinatorCells
+    /// The node's share sessions and share-partitions; `nil` if it serves none.
+    let shares: ShareRegistry?
     /// The cluster metadata and settings used by group coordinators.
     let groupEnvironment: GroupEnvironment
     /// The transaction coordinator's configs and the `transaction.version` feature level.
@@ -58,6 +60,7 @@ public final class BrokerView: Sendable {
         authorizer: Authorizer? = nil,
         audit: (@Sendable (AuditEvent) -> Void)? = nil,
         coordinators: CoordinatorCells = CoordinatorCells(),
+        shares: ShareRegistry? = nil,
         topicChanges: GroupTopicChanges = GroupTopicChanges(since: .max),
         coordination: CoordinationSettings? = nil
     ) {
@@ -77,6 +80,7 @@ public final class BrokerView: Sendable {
         self.audit = audit
         self.clientQuotas = controller.image.quotas.isEmpty ? nil : clientQuotas
         self.coordinators = coordinators
+        self.shares = shares
         let coordination = coordination ?? CoordinationSettings(controller)
         transactionSettings = coordination.transactions
         groupEnvironment = GroupEnvironment(

@@ -23,6 +23,7 @@ public struct LoopReport: Sendable {
     var connections: [ClientKind: Int] = [:]
     var fetchSessions = 0
     var evictedFetchSessions = 0
+    var shareCounters = LoopShares.Counters()
     /// The lag, in records, of the replica that is furthest behind its leader.
     var replicaLag: Int64 = 0
     /// The leaders from which replication fails, with the reason.
@@ -71,6 +72,7 @@ extension BrokerLoop {
         meter.turn(now: now)
         var report = LoopReport(index: index, metrics: meter.metrics, traffic: traffic.total)
         fetchSessions.count(into: &report)
+        report.shareCounters = shares.counters
         report.replicaLag = fetchers.maxLag
         report.fetchFailures = fetchers.failures
         report.connections = connections.kinds

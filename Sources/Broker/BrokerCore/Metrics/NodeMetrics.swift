@@ -53,7 +53,7 @@ public struct NodeMetrics: Sendable {
         let rows = PartitionRows(view)
         return trafficFamilies(rows) + requestFamilies() + loopFamilies() + replicaFamilies(rows)
             + partitionFamilies(rows) + topicFamilies(rows) + directoryFamilies()
-            + cleanerFamilies() + authenticationFamilies()
+            + cleanerFamilies() + authenticationFamilies() + sharePartitionFamilies()
             + controllerFamilies() + quorumFamilies() + groupFamilies() + shareCoordinatorFamilies()
     }
 

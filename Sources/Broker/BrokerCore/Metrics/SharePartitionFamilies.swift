@@ -63,7 +63,9 @@ extension NodeMetrics {
         let cache = "ShareSessionCache"
         return [
             .gauge("server", cache, "ShareSessionsCount", "Open share sessions.", sessions),
-            .gauge("server", cache, "SharePartitionsCount", "Partitions in share sessions.", partitions),
+            .gauge(
+                "server", cache, "SharePartitionsCount", "Partitions in share sessions.", partitions
+            ),
             .counter(
                 "server", cache, "ShareSessionEvictionsPerSec",
                 "Share sessions that ended because their connection closed.", disconnected),
@@ -147,7 +149,10 @@ extension NodeMetrics {
             let status = report.status
             guard let offset = status.blockingOffset else { continue }
             let reason = status.oldestState?.rawValue ?? "none"
-            rows.add(labels(of: report) + [("reason", reason), ("limit", status.limit?.rawValue ?? "none")])
+            rows.add(
+                labels(of: report) + [
+                    ("reason", reason), ("limit", status.limit?.rawValue ?? "none"),
+                ])
             offsets.append(Int(offset))
         }
         return MetricFamily(

@@ -44,6 +44,13 @@ struct TrafficCounter {
         cell.locked { _ in cell.traffic.failedFetchRequests += 1 }
     }
 
+    /// Counts the record bytes of one partition in a ShareFetch response. The caller must hold no
+    /// partition lock.
+    mutating func countSent(bytes: Int, from cell: PartitionCell) {
+        total.bytesOut += bytes
+        cell.locked { _ in cell.traffic.bytesOut += bytes }
+    }
+
     /// Counts the record bytes of a Fetch response that is about to be sent. The caller must hold
     /// no partition lock.
     mutating func countSent(_ findings: FetchResults, toFollower: Bool) {

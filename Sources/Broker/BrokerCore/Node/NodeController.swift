@@ -70,6 +70,7 @@ public final class NodeController {
     var authorizer: Authorizer?
     /// The clients' quota usage.
     private let clientQuotas: ClientQuotas
+    private let shares: ShareRegistry
     /// The log directories; safe to use from any thread.
     public let directories: NodeDirectories
     let tieredTopics: TieredTopics
@@ -161,6 +162,7 @@ public final class NodeController {
         lastSnapshotMs = clock().monotonicMs
         topicChanges = GroupTopicChanges(since: -1)
         let configs = controller.brokerConfigs
+        shares = ShareRegistry(configs, makeLock: environment.makeLock)
         clientQuotas = ClientQuotas(
             windows: max(1, configs.number("quota.window.num") - 1),
             windowSeconds: configs.number("quota.window.size.seconds"),
@@ -301,7 +303,7 @@ public final class NodeController {
             hasOfflineDirectories: directories.all.contains { !$0.isOnline },
             fetchers: table.fetchers, quotas: table.quotas, clientQuotas: clientQuotas,
             authorizer: currentAuthorizer(), audit: environment.audit,
-            coordinators: coordinators.cells, topicChanges: topicChanges,
+            coordinators: coordinators.cells, shares: shares, topicChanges: topicChanges,
             coordination: settings.coordination)
     }
 

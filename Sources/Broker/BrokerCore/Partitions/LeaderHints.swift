@@ -10,7 +10,7 @@ struct LeaderHints {
     /// The endpoints of the reported leaders, in the order of first mention.
     ///
     /// Fetch and Produce use the same fields for them.
-    private var nodes: [ProduceResponse.NodeEndpoint] = []
+    private(set) var nodes: [ProduceResponse.NodeEndpoint] = []
 
     init(_ view: BrokerView, listener: String) {
         self.view = view

@@ -26,6 +26,8 @@ public enum PeerLane: Hashable, Sendable {
     case markers
     /// Requests to share coordinators, whose responses wait for replication.
     case shareState
+    /// Produce requests with dead letters, whose responses wait for replication.
+    case deadLetters
     /// Fetch of the metadata log, a long poll, and FetchSnapshot.
     case quorumFetch
     /// The active controller's checks of whether a disconnected broker's process is still alive.

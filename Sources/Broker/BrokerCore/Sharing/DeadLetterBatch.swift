@@ -27,8 +27,9 @@ struct DeadLetterBatch: Sendable {
         for letter in letters {
             let record = try record(for: letter, &decoded)
             // Each length and delta takes at most five bytes.
-            size += record.headers.reduce(32 + (record.key?.count ?? 0) + (record.value?.count ?? 0))
-            { $0 + 10 + $1.key.utf8.count + ($1.value?.count ?? 0) }
+            size += record.headers.reduce(
+                32 + (record.key?.count ?? 0) + (record.value?.count ?? 0)
+            ) { $0 + 10 + $1.key.utf8.count + ($1.value?.count ?? 0) }
             guard records.isEmpty || size <= maxBytes else { break }
             records.append(record)
         }

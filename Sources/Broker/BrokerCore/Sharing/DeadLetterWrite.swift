@@ -81,7 +81,8 @@ final class DeadLetterWrite {
     /// Runs the attempt, and passes its result to the share-partition.
     func start(on loop: BrokerLoop, now: ClockReading) {
         let controller = loop.view.controller
-        let prefix = controller.brokerConfigs.value("errors.deadletterqueue.topic.name.prefix")?.text
+        let prefix = controller.brokerConfigs.value("errors.deadletterqueue.topic.name.prefix")?
+            .text
         guard !topic.hasBytePrefix("__"), topic.hasBytePrefix(prefix ?? "") else {
             let remedy = "its name must start with '\(prefix ?? "")' and not with '__'"
             return fail("is not allowed: \(remedy)", on: loop, now)
@@ -132,7 +133,8 @@ final class DeadLetterWrite {
             let result = (message as? CreateTopicsResponse)?.topics.first
             let error = KafkaError(code: result?.errorCode ?? -1)
             guard error == .none || error == .topicAlreadyExists else {
-                return fail("cannot be created: \(result?.errorMessage ?? error.name)", on: loop, now)
+                return fail(
+                    "cannot be created: \(result?.errorMessage ?? error.name)", on: loop, now)
             }
             let failure = DeadLetterFailure(reason: "the topic is being created", isRoutine: true)
             cell.deadLettersWritten(.failure(failure), on: loop, now: now)
@@ -143,7 +145,7 @@ final class DeadLetterWrite {
         _ request: ProduceRequest, to index: Int32, on loop: BrokerLoop, _ now: ClockReading
     ) {
         // Bytes have no padding.
-        guard case .bytes(let batch)? = request.topicData[0].partitionData[0].records,
+        guard case .bytes(let batch) = request.topicData[0].partitionData[0].records,
             let header = try? RecordBatchHeader(unsafe batch.span.bytes)
         else { preconditionFailure("the dead letters were not encoded as a batch") }
         letters.removeLast(letters.count - Int(header.recordCount))
@@ -200,7 +202,8 @@ final class DeadLetterWrite {
         switch appended {
         case .failure(let error): finish(error, on: loop, now)
         case .success(let (epoch, end)):
-            awaitCommit(end, of: target, epoch, until: now.deadline(afterMs: Self.timeoutMs), loop, now)
+            awaitCommit(
+                end, of: target, epoch, until: now.deadline(afterMs: Self.timeoutMs), loop, now)
         }
     }
 
@@ -223,7 +226,9 @@ final class DeadLetterWrite {
     }
 
     private func finish(_ error: ShareError?, on loop: BrokerLoop, _ now: ClockReading) {
-        guard let error else { return cell.deadLettersWritten(.success(letters), on: loop, now: now) }
+        guard let error else {
+            return cell.deadLettersWritten(.success(letters), on: loop, now: now)
+        }
         let cause = "\(error.code.name): \(error.message ?? error.code.message)"
         fail("cannot be written to: \(cause)", on: loop, now)
     }

@@ -1,5 +1,4 @@
 import ClusterController
-import Coordinators
 import KafkaText
 import KafkaWire
 import Replication
@@ -36,8 +35,7 @@ struct LoopShares {
         if let known = settings[group] { return known }
         let read = ShareSettings(
             group: view.image.configs[ConfigResource(.group, group)],
-            broker: view.controller.brokerConfigs,
-            hasDeadLetters: view.groupEnvironment.metadata.shareVersion >= 2)
+            broker: view.controller.brokerConfigs)
         settings[group] = read
         return read
     }
@@ -47,7 +45,8 @@ struct LoopShares {
         _ key: ShareSessions.Key, on connection: ConnectionID,
         isOpen: (ShareSessions.Key) -> Bool
     ) {
-        sessions[connection] = (sessions[connection] ?? []).filter { $0 != key && isOpen($0) } + [key]
+        sessions[connection] =
+            (sessions[connection] ?? []).filter { $0 != key && isOpen($0) } + [key]
     }
 
     /// Removes and returns the sessions that a connection has opened.

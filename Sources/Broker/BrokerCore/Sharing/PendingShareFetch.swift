@@ -98,7 +98,9 @@ final class PendingShareFetch: Resumable {
     }
 
     private var maxBytes: Int {
-        min(Int(min(request.maxBytes, caller.loop.view.settings.fetchMaxBytes)), limit?.burst ?? .max)
+        min(
+            Int(min(request.maxBytes, caller.loop.view.settings.fetchMaxBytes)),
+            limit?.burst ?? .max)
     }
 
     private func visitPartitions(onlyMeasures: Bool, waits: Bool, _ now: ClockReading) -> Pass {
@@ -108,7 +110,8 @@ final class PendingShareFetch: Resumable {
             let attempt = ShareAttempt(
                 request: AcquireRequest(
                     member: member, maxRecords: Int64(request.maxRecords) - pass.records,
-                    batchSize: Int64(request.batchSize), isRecordLimit: request.shareAcquireMode == 1
+                    batchSize: Int64(request.batchSize),
+                    isRecordLimit: request.shareAcquireMode == 1
                 ), maxBytes: max(0, maxBytes - pass.bytes), mayExceedMaxBytes: pass.records == 0,
                 onlyMeasures: onlyMeasures, ticket: ticket, waits: waits && pass.records == 0)
             let outcome = acquire(attempt, from: &items[index], now)
@@ -146,7 +149,10 @@ final class PendingShareFetch: Resumable {
         for _ in 0..<5 {
             let cell: ShareCell
             do {
-                cell = if let known = item.cell { known } else { try caller.sharePartition(id, now: now) }
+                cell =
+                    if let known = item.cell { known } else {
+                        try caller.sharePartition(id, now: now)
+                    }
             } catch {
                 return .failed(error)
             }
@@ -179,7 +185,9 @@ final class PendingShareFetch: Resumable {
             caller.registry.withSessions { $0.reportAgain(Set(failed), caller.key) }
         }
         for item in items {
-            guard let bytes = item.acquired?.records.byteCount, let cell = item.cell else { continue }
+            guard let bytes = item.acquired?.records.byteCount, let cell = item.cell else {
+                continue
+            }
             loop.traffic.countSent(bytes: bytes, from: cell.partition)
             if let limit { limit.bucket.use(bytes, rate: limit.rate, now: now) }
         }

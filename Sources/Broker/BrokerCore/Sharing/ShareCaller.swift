@@ -51,7 +51,8 @@ struct ShareCaller {
             throw ShareError(.topicAuthorizationFailed)
         }
         guard let cell = view.topic(id: id.topicID, name: "", version: .max)?[id.partition] else {
-            throw ShareError(view.lookupError(id: id.topicID, name: "", version: .max, id.partition))
+            throw ShareError(
+                view.lookupError(id: id.topicID, name: "", version: .max, id.partition))
         }
         let replica = cell.enter()
         defer { cell.leave() }

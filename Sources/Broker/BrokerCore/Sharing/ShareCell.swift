@@ -118,12 +118,17 @@ final class ShareCell: @unchecked Sendable {
                     guard selection.count > 0 else { throw error }
                     break
                 }
+                chargeMemoryIfChanged()
                 selection = core.select(attempt.request)
                 steps += 1
             }
             if selection.count == 0, steps == Self.maxReadSteps { throw .outdated }
-            guard let first = selection.parts.first else { return .none(isBusy: position.isSyncing) }
-            if attempt.onlyMeasures { return .available(bytes: bytes(from: first.offsets.lowerBound)) }
+            guard let first = selection.parts.first else {
+                return .none(isBusy: position.isSyncing)
+            }
+            if attempt.onlyMeasures {
+                return .available(bytes: bytes(from: first.offsets.lowerBound))
+            }
             let records = try log.records(
                 of: &selection, in: &core, maxBytes: attempt.maxBytes,
                 mayExceed: attempt.mayExceedMaxBytes, now: now.shareTime)
@@ -327,7 +332,8 @@ final class ShareCell: @unchecked Sendable {
             guard let reason = deadLetters.finish(result, nowMs: now.monotonicMs) else { return }
             let source = partition.topicPartition
             loop.emit(
-                .report(.coordinator(.deadLettersFailed(source, group: key.groupID, reason: reason)))
+                .report(
+                    .coordinator(.deadLettersFailed(source, group: key.groupID, reason: reason)))
             )
         }
     }
@@ -364,9 +370,7 @@ final class ShareCell: @unchecked Sendable {
         guard isLoaded else { return }
         startDeadLetters(on: loop, now)
         if let write = core.takeWrite(now: now.shareTime) { send(write, on: loop) }
-        if abs(core.memoryBytes + log.memoryBytes - chargedBytes) >= Self.chargeStepBytes {
-            chargeMemory()
-        }
+        chargeMemoryIfChanged()
         if case .active = phase, !waiters.isEmpty, core.mayAcquire(below: position.end),
             let ticket = waiters.wakeNext(revision: revision)
         {
@@ -402,6 +406,11 @@ final class ShareCell: @unchecked Sendable {
             core.deadLetters(limit: DeadLetterWrite.maxRecords), of: self, to: topic,
             copies: core.settings.copiesDeadLetters)
         loop.soon { write.start(on: $0, now: $1) }
+    }
+
+    private func chargeMemoryIfChanged() {
+        let change = core.memoryBytes + log.memoryBytes - chargedBytes
+        if abs(change) >= Self.chargeStepBytes { chargeMemory() }
     }
 
     /// Updates the node's memory use. Caches may fill half of the limit, and states all of it.

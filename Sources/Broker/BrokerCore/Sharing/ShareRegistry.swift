@@ -1,3 +1,4 @@
+import KafkaConfig
 import KafkaText
 import SharePartitions
 
@@ -15,11 +16,11 @@ final class ShareRegistry: @unchecked Sendable {
     private var cells: [UTF8Key: [TopicIDPartition: ShareCell]] = [:]
     private var memoryBytes = 0
 
-    init(maxSessions: Int, maxMemoryBytes: Int, makeLock: @escaping () -> any PartitionLock) {
-        self.maxMemoryBytes = maxMemoryBytes
+    init(_ configs: some ConfigValues, makeLock: @escaping () -> any PartitionLock) {
+        maxMemoryBytes = Int(configs.number("martlet.share.memory.max"))
         self.makeLock = makeLock
         lock = makeLock()
-        sessions = ShareSessions(capacity: maxSessions)
+        sessions = ShareSessions(capacity: Int(configs.number("group.share.max.share.sessions")))
     }
 
     /// Runs `body` with the sessions. It must be brief and take no lock.

@@ -4,6 +4,7 @@ public import KafkaWire
 public enum CoordinatorEvent: Sendable {
     case notLoaded(TopicPartition, reason: String)
     case recordsSkipped(TopicPartition, count: Int, first: String)
+    case deadLettersFailed(TopicPartition, group: String, reason: String)
 
     var message: EventMessage {
         switch self {
@@ -18,6 +19,12 @@ public enum CoordinatorEvent: Sendable {
                 "skipped \(count) unreadable records while loading \(partition), the first at "
                     + "\(first)",
                 [("partition", "\(partition)"), ("count", "\(count)"), ("first", first)])
+        case .deadLettersFailed(let partition, let group, let reason):
+            EventMessage(
+                "dead-letters-failed", .coordinators, .warn,
+                "share group \(group) keeps its dead letters from \(partition) and retries, "
+                    + "because \(reason)",
+                [("partition", "\(partition)"), ("group", group), ("reason", reason)])
         }
     }
 }

@@ -1,6 +1,7 @@
 import ClusterController
 import KafkaProtocol
 import KafkaSecurity
+import ShareStatus
 
 extension API {
     /// Broker configs are authorized against the cluster resource.
@@ -12,7 +13,7 @@ extension API {
 }
 
 /// DescribeConfigs (key 32): the effective values and their sources, from the published image. Log
-/// levels are read from this node.
+/// levels and the status of share-partitions (ADR 39) are read from this node.
 private struct DescribeConfigsHandler {
     unowned let loop: any RequestServices
 
@@ -29,8 +30,27 @@ private struct DescribeConfigsHandler {
             } else if resource.type == .brokerLogger {
                 response.results[index] = BrokerLoggers(view: loop.view).describeLevels(
                     response.results[index], requested.configurationKeys)
+            } else if resource.type == .group,
+                requested.configurationKeys == [SharePartitionStatus.configKey]
+            {
+                response.results[index].configs = shareStatus(of: requested.resourceName, context)
             }
         }
         loop.respond(response, to: context)
+    }
+
+    /// Returns an entry for each loaded share-partition whose topic the caller may describe.
+    private func shareStatus(
+        of group: String, _ context: RequestContext
+    ) -> [DescribeConfigsResponse.DescribeConfigsResourceResult] {
+        (loop.view.shares?.cells(of: group) ?? []).compactMap { cell in
+            let partition = cell.partition.topicPartition
+            guard loop.allows(.describe, .topic, partition.topic, context, auditsDenial: false),
+                let report = cell.report(now: context.now)
+            else { return nil }
+            return .init(
+                name: "\(SharePartitionStatus.configKey).\(partition)", value: report.status.json,
+                readOnly: true)
+        }
     }
 }
