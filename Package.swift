@@ -75,7 +75,9 @@ let swiftTargets: [Target] = [
             "Replication", "SimpleHTTP",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
-    shell("Client/BlockingAdmin", ["KafkaTLS", "MartletClient"]),
+    shell(
+        "Client/BlockingAdmin",
+        ["KafkaProtocol", "KafkaTLS", "KafkaWire", "MartletClient", "ShareStatus"]),
     core(
         "Client/ClientCore",
         [
@@ -86,7 +88,7 @@ let swiftTargets: [Target] = [
         "Client/ClusterDiagnosis",
         [
             "BlockingAdmin", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
-            "MartletClient", "NIOCore", "NIOPosix", "NIOSSL", "SimpleHTTP",
+            "MartletClient", "NIOCore", "NIOPosix", "NIOSSL", "ShareStatus", "SimpleHTTP",
         ]),
     shell(
         "Client/MartletClient",
@@ -170,7 +172,8 @@ let swiftTargets: [Target] = [
             "BlockingAdmin", "CConsolePage", "ClusterDiagnosis", "ConsoleCore", "Hummingbird",
             "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
             "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "RecordDecoding",
-            "RegistryService", "SchemaLanguages", "SchemaRegistry", "SharedFetching", "SimpleHTTP",
+            "RegistryService", "SchemaLanguages", "SchemaRegistry", "ShareStatus", "SharedFetching",
+            "SimpleHTTP",
         ]),
     shell(
         "Gateway/MartletGateway",
@@ -210,7 +213,8 @@ let swiftTargets: [Target] = [
         "Tools/AdminTools",
         [
             "ClusterController", "Coordinators", "KafkaProtocol", "KafkaSecurity", "KafkaText",
-            "KafkaWire", "LogStorage", "MartletClient", "PosixFiles", "Rebalancing", "ToolSupport",
+            "KafkaWire", "LogStorage", "MartletClient", "PosixFiles", "Rebalancing", "ShareStatus",
+            "ToolSupport",
         ]),
     shell(
         "Tools/ContainerImages",
@@ -353,7 +357,9 @@ let testTargets: [Target] = [
     tests(
         "Client/ClientCore",
         ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire"]),
-    tests("Client/ClusterDiagnosis", ["BlockingAdmin", "ClusterDiagnosis", "KafkaWire"]),
+    tests(
+        "Client/ClusterDiagnosis",
+        ["BlockingAdmin", "ClusterDiagnosis", "KafkaWire", "ShareStatus"]),
     tests(
         "Client/MartletClient",
         [

@@ -13,6 +13,7 @@ import MartletClient
 ///     record-pipe write BOOTSTRAP TOPIC [setting=value ...] < lines
 ///     record-pipe read BOOTSTRAP TOPIC COUNT [setting=value ...]
 ///     record-pipe member BOOTSTRAP GROUP TOPIC [setting=value ...]
+///     record-pipe work BOOTSTRAP GROUP TOPIC CONCURRENCY [setting=value ...]
 ///     record-pipe load BOOTSTRAP TOPIC PARTITION
 ///     record-pipe follow BOOTSTRAP TOPIC PARTITIONS
 ///
@@ -21,7 +22,8 @@ import MartletClient
 /// Settings use Kafka's names. With `group.id`, `read` joins the group; with `transactional.id`,
 /// the lines `commit` and `abort` end the transaction that contains the preceding lines.
 /// `member` prints its events as a group member and leaves the group on SIGTERM; `load` and
-/// `follow` write and read numbered records until their input ends.
+/// `follow` write and read numbered records until their input ends; `work` is a member of a share
+/// group.
 @main struct RecordPipe {
     static func main() async {
         let words = Array(CommandLine.arguments.dropFirst())
@@ -35,12 +37,16 @@ import MartletClient
             case "member" where words.count >= 4:
                 try await GroupMember.run(
                     words[1], group: words[2], words[3], try settings(words[4...]))
+            case "work" where words.count >= 5:
+                try await QueueWorker.run(
+                    words[1], group: words[2], words[3], concurrency: Int(words[4]) ?? 0,
+                    try settings(words[5...]))
             case "load" where words.count == 4:
                 try await NumberedLoad.write(words[1], words[2], Int32(words[3]) ?? 0)
             case "follow" where words.count == 4:
                 try await NumberedLoad.follow(words[1], words[2], Int32(words[3]) ?? 0)
             default:
-                throw Complaint(text: "record-pipe write|read|member|load|follow BOOTSTRAP ...")
+                throw Complaint(text: "record-pipe write|read|member|work|load|follow BOOTSTRAP ...")
             }
         } catch {
             print(error)

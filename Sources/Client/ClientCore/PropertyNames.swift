@@ -118,6 +118,19 @@ extension ConsumerSettings {
     }
 }
 
+extension ShareConsumerSettings {
+    /// Creates settings from properties with Kafka's names.
+    ///
+    /// - Throws: `invalidSetting`, including for unknown names, which `apply` ignores.
+    public init(properties: [String: String]) throws(ClientError) {
+        try PropertyNames.check(properties, of: .consumer)
+        self.init(network: NetworkSettings(bootstrap: []), groupID: "")
+        try apply(properties)
+        try network.checkBootstrap()
+        try validate()
+    }
+}
+
 extension AdminSettings {
     /// Creates settings from properties with Kafka's names.
     ///

@@ -24,3 +24,14 @@ extension ConsumerRecord {
         try value.map { try decoder.decode(type, from: Data($0)) }
     }
 }
+
+extension ShareDelivery {
+    /// Decodes the record's value as JSON. Returns `nil` for a tombstone.
+    ///
+    /// - Throws: any error of the decoder.
+    public func json<Value: Decodable>(
+        as type: Value.Type = Value.self, decoder: JSONDecoder = JSONDecoder()
+    ) throws -> Value? {
+        try record.json(as: type, decoder: decoder)
+    }
+}

@@ -20,6 +20,8 @@ public struct ShareGroupDescription: Sendable, Hashable {
     public var assignmentEpoch: Int32
     public var assignor: String
     public var members: [Member]
+    /// The group coordinator.
+    public var coordinator = BrokerID.none
 }
 
 /// A share group's progress in a partition.
@@ -48,8 +50,9 @@ extension Admin {
     ) async -> UTF8Dictionary<Result<ShareGroupDescription, ClientError>> {
         await each(id: ids) { id throws(ClientError) in
             let request = ShareGroupDescribeRequest(groupIDs: [id])
-            return try await self.call(.group(id), request) { response throws(ClientError) in
-                guard let group = response.groups.first else {
+            return try await self.exchange(.group(id), { _ in request }) {
+                reply throws(ClientError) in
+                guard let group = reply.response.groups.first else {
                     throw .malformedResponse("the ShareGroupDescribe response contains no group")
                 }
                 try ClientError.check(code: group.errorCode, group.errorMessage)
@@ -66,7 +69,7 @@ extension Admin {
                                     TopicPartition(topic: topic.topicName, partition: $0)
                                 }
                             }.sorted())
-                    })
+                    }, coordinator: reply.broker ?? .none)
             }
         }
     }
@@ -78,6 +81,13 @@ extension Admin {
     public func listShareGroupOffsets(
         _ group: String, _ partitions: [TopicPartition]? = nil
     ) async throws(ClientError) -> [TopicPartition: ShareGroupOffset] {
+        try await sharePartitions(of: group, partitions).compactMapValues { $0 }
+    }
+
+    /// Like ``listShareGroupOffsets(_:_:)``, with `nil` for each partition without an offset.
+    package func sharePartitions(
+        of group: String, _ partitions: [TopicPartition]? = nil
+    ) async throws(ClientError) -> [TopicPartition: ShareGroupOffset?] {
         let request = DescribeShareGroupOffsetsRequest(groups: [
             .init(
                 groupID: group,
@@ -97,7 +107,7 @@ extension Admin {
                     : ShareGroupOffset(
                         start: Offset(part.startOffset), leaderEpoch: .init(part.leaderEpoch),
                         lag: part.lag < 0 ? nil : part.lag)
-            }.compactMapValues { $0 }
+            }
         }
     }
 

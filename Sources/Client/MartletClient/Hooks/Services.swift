@@ -24,6 +24,17 @@ extension Consumer: Service {
     }
 }
 
+extension ShareConsumer: Service {
+    /// Waits for shutdown, then closes the consumer. A service that calls `process` does not need
+    /// this, and should not use it, because it does not wait for handlers.
+    ///
+    /// - Throws: the same errors as `close`.
+    public func run() async throws {
+        await waitForEnd()
+        try await close()
+    }
+}
+
 extension Admin: Service {
     /// Waits for shutdown, then closes the connections.
     public func run() async throws {

@@ -165,7 +165,8 @@ extension ClientKeys {
         irrelevant(
             "max.poll.records", .int, "500", .atLeast(1), .medium, .readOnly,
             "Maximum number of records per poll. The client delivers single records or whole "
-                + "batches; a Connect sink task uses the key as its write size."),
+                + "batches; a Connect sink task uses the key as its write size, and a share "
+                + "consumer as the limit of the records that it requests or buffers."),
         implemented(
             "partition.assignment.strategy", .list, "range,cooperative-sticky", .any, .medium,
             .readOnly,
@@ -176,12 +177,14 @@ extension ClientKeys {
         implemented(
             "session.timeout.ms", .int, "45000", .any, .medium, .readOnly,
             "Milliseconds without a heartbeat after which a `classic` member is removed."),
-        irrelevant(
+        implemented(
             "share.acknowledgement.mode", .string, "implicit", .any, .medium, .readOnly,
-            "How a share consumer acknowledges records. It does not apply to other consumers."),
-        irrelevant(
+            "How a share consumer acknowledges records. `ShareConsumer` defaults to `explicit`; "
+                + "other consumers do not use the key."),
+        implemented(
             "share.acquire.mode", .string, "BATCH_OPTIMIZED", .any, .medium, .readOnly,
-            "How a share consumer acquires records. It does not apply to other consumers."),
+            "How a share consumer acquires records. `ShareConsumer` defaults to `record_limit`; "
+                + "other consumers do not use the key."),
         irrelevant(
             "value.deserializer", .class, nil, .any, .medium, .readOnly,
             "Class that deserializes values. The client returns their bytes."),

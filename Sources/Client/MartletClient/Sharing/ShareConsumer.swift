@@ -1,0 +1,170 @@
+public import ClientCore
+public import CoreMetrics
+public import KafkaWire
+public import Logging
+public import NIOCore
+import NIOPosix
+
+/// Consumes topics as a queue, as a member of a share group (KIP-932).
+///
+///     let queue = try ShareConsumer(bootstrap: "localhost:9092", group: "mail", topics: ["jobs"])
+///     for try await delivery in queue {
+///         send(delivery.value)
+///         try await delivery.accept()
+///     }
+///
+/// Each record is locked for one member at a time, and is delivered again unless that member
+/// accepts or rejects it before the lock expires. Any number of tasks may read at once. For a pool
+/// of handlers whose locks are renewed automatically, use ``process(concurrency:_:)``.
+public final class ShareConsumer: Sendable {
+    let link: ShareLink
+
+    /// Creates a member of `group` with the default settings, as modified by `configure`.
+    ///
+    /// - Throws: `invalidSetting`.
+    public convenience init(
+        bootstrap: String, group: String, topics: [String],
+        logger: Logger = Logger(label: "martlet.share-consumer"),
+        configure: (inout ShareConsumerSettings) -> Void = { _ in }
+    ) throws(ClientError) {
+        var settings = ShareConsumerSettings(
+            network: .init(bootstrap: try BrokerAddress.list(bootstrap)), groupID: group)
+        configure(&settings)
+        try self.init(settings, topics: topics, logger: logger)
+    }
+
+    /// Creates a member, which joins its group in the background.
+    ///
+    /// - Parameters:
+    ///   - metrics: the metrics backend; by default the process-wide one.
+    ///   - group: the event loops that run the connections; by default the shared singleton group.
+    /// - Throws: `invalidSetting`; `invalidState` if `topics` is empty.
+    public init(
+        _ settings: ShareConsumerSettings, topics: [String],
+        logger: Logger = Logger(label: "martlet.share-consumer"),
+        metrics: any MetricsFactory = MetricsSystem.factory,
+        group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
+    ) throws(ClientError) {
+        try settings.validate()
+        try Self.check(topics)
+        let waiters = ShareWaiters(logger)
+        var seeds = SystemRandomNumberGenerator()
+        let loop = try ClientLoop(
+            ShareConsumerCore(settings, topics: topics, seed: seeds.next()),
+            eventLoop: group.next(), log: logger, network: settings.network,
+            metrics: ClientMetrics(.consumer, clientID: settings.network.clientID, factory: metrics)
+        ) { outputs in
+            for output in outputs { waiters.emit(output) }
+        }
+        link = ShareLink(loop, waiters, settings)
+        loop.enter { _, _ in ((), true) }
+    }
+
+    private static func check(_ topics: [String]) throws(ClientError) {
+        guard topics.isEmpty else { return }
+        throw .invalidState("a share consumer must subscribe to at least one topic")
+    }
+
+    /// Replaces the subscription. Records that are already acquired are still delivered.
+    ///
+    /// - Throws: `invalidState` if `topics` is empty.
+    public func subscribe(to topics: [String]) throws(ClientError) {
+        try Self.check(topics)
+        link.loop.enter { core, _ in (core.subscribe(to: topics), true) }
+    }
+
+    /// The partitions that this member fetches from. Other members may fetch from them too.
+    public var assignment: [TopicPartition] {
+        link.loop.enter { core, _ in (core.assignment, false) }
+    }
+
+    /// Returns up to `maxRecords` deliveries, by default `max.poll.records`, as soon as there are
+    /// any. Returns none after `timeout`, or if the consumer is stopped or the task is cancelled.
+    ///
+    /// - Throws: `broker` if the member may not join or read; `corruptRecords`, after which reading
+    ///   may continue.
+    public func poll(
+        maxRecords: Int? = nil, timeout: Duration
+    ) async throws(ClientError) -> [ShareDelivery] {
+        link.acceptPolled()
+        let count = Swift.max(1, maxRecords ?? link.settings.maxRecords)
+        let deliveries = try await link.read(count: count, renews: false, timeout: timeout)
+        link.rememberPolled(deliveries)
+        return deliveries
+    }
+
+    // MARK: Acknowledgements
+
+    /// Sets the function that receives the result of every acknowledgement. It runs on an event
+    /// loop and must not block. Without one, failures are logged.
+    public func onAcknowledgement(_ handler: @escaping @Sendable (AcknowledgementResult) -> Void) {
+        link.waiters.setHandler(handler)
+    }
+
+    /// Waits for the results of all earlier acknowledgements. In the implicit mode, it first
+    /// accepts the deliveries of the last `poll`.
+    ///
+    /// - Throws: the first failure of an enqueued acknowledgement since the last call.
+    public func flush() async throws(ClientError) {
+        link.acceptPolled()
+        try await link.call { core, id, _ in core.flush(id: id) }
+    }
+
+    // MARK: Shutdown
+
+    /// Stops acquiring records, and ends all iterations and `process`. Deliveries that the
+    /// application has received can still be acknowledged. It may be called from a handler.
+    public func stop() { link.loop.enter { core, _ in (core.stop(), true) } }
+
+    /// Sends the enqueued acknowledgements, releases all other records, leaves the group and closes
+    /// the connections.
+    ///
+    /// - Throws: the same errors as `flush`. The consumer is closed in any case.
+    public func close() async throws(ClientError) {
+        var failure: ClientError?
+        do { try await link.call { core, id, now in core.close(id: id, now: now) } } catch {
+            failure = error
+        }
+        link.takePolled()
+        await link.loop.stop { core, now in core.shutDown(now: now) }
+        if let failure { throw failure }
+    }
+
+    // MARK: Telemetry
+
+    /// Returns the client's metrics, named as those of a `Consumer`.
+    public func metrics() -> [ClientMetric] {
+        link.loop.enter { core, now in (core.metrics(now: now), true) }
+    }
+
+    /// Returns the client instance id, like ``Consumer/clientInstanceID(timeout:)``.
+    public func clientInstanceID(timeout: Duration) async throws(ClientError) -> KafkaUUID {
+        try await link.loop.clientInstanceID(timeout: timeout)
+    }
+}
+
+/// The deliveries, one by one. The sequence ends when the consumer is stopped or closed, or the
+/// task is cancelled. It throws the errors of `poll`.
+extension ShareConsumer: AsyncSequence {
+    public typealias Element = ShareDelivery
+
+    public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(link: link) }
+
+    public struct AsyncIterator: AsyncIteratorProtocol {
+        let link: ShareLink
+        /// The delivery that the next call accepts, in the implicit mode.
+        var previous: ShareDelivery?
+
+        public mutating func next() async throws(ClientError) -> ShareDelivery? {
+            try await next(isolation: nil)
+        }
+        public mutating func next(
+            isolation actor: isolated (any Actor)?
+        ) async throws(ClientError) -> ShareDelivery? {
+            previous.take()?.enqueueUnlessFinished(.accept)
+            let delivery = try await link.read(count: 1, renews: false, timeout: nil).first
+            if link.settings.acknowledgementMode == .implicit { previous = delivery }
+            return delivery
+        }
+    }
+}
