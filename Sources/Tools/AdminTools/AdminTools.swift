@@ -6,7 +6,8 @@ extension ToolGroup {
         "Administer a cluster",
         [
             TopicsTool.self, ConfigsTool.self, ConsumerGroupsTool.self, GroupsTool.self,
-            StreamsGroupsTool.self, ApplicationResetTool.self, TransactionsTool.self,
+            ShareGroupsTool.self, StreamsGroupsTool.self, ApplicationResetTool.self,
+            TransactionsTool.self,
             ReassignPartitionsTool.self, RebalanceTool.self, ACLsTool.self,
             DelegationTokensTool.self, ClientMetricsTool.self, LeaderElectionTool.self,
             GetOffsetsTool.self, DeleteRecordsTool.self, LogDirsTool.self, ClusterTool.self,

@@ -5,8 +5,10 @@ extension ToolGroup {
     package static let records = ToolGroup(
         "Produce, consume and inspect records",
         [
-            ConsoleProducerTool.self, ConsoleConsumerTool.self, ProducerPerformanceTool.self,
-            ConsumerPerformanceTool.self, EndToEndLatencyTool.self, VerifiableProducerTool.self,
-            VerifiableConsumerTool.self, ReplicaVerificationTool.self, TraceTool.self,
+            ConsoleProducerTool.self, ConsoleConsumerTool.self, ConsoleShareConsumerTool.self,
+            ProducerPerformanceTool.self, ConsumerPerformanceTool.self,
+            ShareConsumerPerformanceTool.self, EndToEndLatencyTool.self,
+            VerifiableProducerTool.self, VerifiableConsumerTool.self,
+            VerifiableShareConsumerTool.self, ReplicaVerificationTool.self, TraceTool.self,
         ])
 }

@@ -2,22 +2,28 @@ import KafkaText
 import MartletClient
 import ToolSupport
 
-/// Implements `--delete` and `--delete-offsets` for `consumer-groups` and `streams-groups`.
+/// Implements `--delete` and `--delete-offsets` for the group tools.
 enum GroupDeletion {
     /// Deletes the groups. Returns 1 if any deletion fails.
     ///
-    /// - Parameter kind: the group type shown in messages, such as `consumer`.
+    /// - Parameters:
+    ///   - kind: the group type shown in messages, such as `consumer`.
+    ///   - objection: returns the reason why a group must not be deleted, if there is one.
     static func deleteGroups(
-        _ groups: [String], _ kind: String, _ cluster: AdminSession, _ console: Console
+        _ groups: [String], _ kind: String, _ cluster: AdminSession, _ console: Console,
+        objection: (String) -> String? = { _ in nil }
     ) throws -> Int32 {
-        let results = try cluster.call { await $0.deleteGroups(exactIDs: groups) }
+        let allowed = groups.filter { objection($0) == nil }
+        let results = try cluster.call { await $0.deleteGroups(exactIDs: allowed) }
         var deleted: [String] = []
         var failures: [String] = []
         for group in groups {
-            switch results[group] {
-            case .failure(let error)?:
-                failures.append("* Group '\(group)' could not be deleted due to: \(error.cause)")
-            default: deleted.append("'\(group)'")
+            var reason = objection(group)
+            if case .failure(let error)? = results[group] { reason = error.cause }
+            if let reason {
+                failures.append("* Group '\(group)' could not be deleted due to: \(reason)")
+            } else {
+                deleted.append("'\(group)'")
             }
         }
         let names = deleted.joined(separator: ", ")

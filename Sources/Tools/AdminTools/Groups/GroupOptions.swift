@@ -1,6 +1,6 @@
 import ToolSupport
 
-/// The options that `consumer-groups` and `streams-groups` share.
+/// The options that `consumer-groups`, `streams-groups` and `share-groups` have in common.
 enum GroupOptions {
     /// The connection options and the actions, which the help lists first.
     static let leading: [OptionSpec] =

@@ -6,8 +6,13 @@ struct OffsetPlanner {
     private let cluster: AdminSession
     private let group: String
     private let console: Console
+    private let kind: OffsetReset.Kind
 
-    init(_ cluster: AdminSession, _ group: String, _ console: Console) {
+    init(
+        _ cluster: AdminSession, _ group: String, _ console: Console,
+        _ kind: OffsetReset.Kind = .consumers
+    ) {
+        self.kind = kind
         self.cluster = cluster
         self.group = group
         self.console = console
@@ -70,13 +75,8 @@ struct OffsetPlanner {
         return offsets.merging(try cluster.offsets(.latest, of: later)) { $1 }
     }
 
-    private func committed() throws -> [TopicPartition: CommittedOffset] {
-        let group = group
-        return try cluster.call { try await $0.listGroupOffsets(group) }
-    }
-
     private func current(_ partitions: [TopicPartition]) throws -> [TopicPartition: Offset] {
-        let committed = try committed().mapValues(\.offset)
+        let committed = try kind.committed(cluster, group)
         let fresh = partitions.filter { committed[$0] == nil }
         let kept = committed.filter { partitions.contains($0.key) }
         return kept.merging(try cluster.offsets(.latest, of: fresh)) { $1 }
@@ -85,10 +85,10 @@ struct OffsetPlanner {
     private func shifted(
         _ partitions: [TopicPartition], by distance: Int64
     ) throws -> [TopicPartition: Offset] {
-        let committed = try committed()
+        let committed = try kind.committed(cluster, group)
         var wanted: [TopicPartition: Offset] = [:]
         for partition in partitions.sorted() {
-            guard let offset = committed[partition]?.offset.rawValue else {
+            guard let offset = committed[partition]?.rawValue else {
                 throw Failure(
                     "Error: Cannot shift offset for partition \(partition) since there is no "
                         + "current committed offset")

@@ -2,10 +2,9 @@ import KafkaText
 import MartletClient
 import ToolSupport
 
-/// `--reset-offsets` of `consumer-groups` and `streams-groups`: plans new offsets and, with
-/// `--execute`, commits them.
+/// `--reset-offsets` of the group tools: plans new offsets and, with `--execute`, commits them.
 struct OffsetReset {
-    /// The option names and lookups that differ between consumer groups and streams groups.
+    /// The option names and lookups that differ between the types of group.
     struct Kind: Sendable {
         var topic: String
         var allTopics: String
@@ -16,6 +15,18 @@ struct OffsetReset {
             >
         /// Returns the partitions that the `allTopics` option selects for a group.
         var partitions: @Sendable (AdminSession, String) throws -> [TopicPartition]
+        /// Returns a group's current offsets.
+        var committed: @Sendable (AdminSession, String) throws -> [TopicPartition: Offset] = {
+            cluster, group in
+            try cluster.call { try await $0.listGroupOffsets(group) }.mapValues(\.offset)
+        }
+        /// Sets a group's offsets, and returns the result for each partition.
+        var commit:
+            @Sendable (AdminSession, String, [TopicPartition: Offset]) throws -> [TopicPartition:
+                Result<Void, ClientError>] = { cluster, group, offsets in
+                    let commits = offsets.mapValues { CommittedOffset($0) }
+                    return try cluster.call { try await $0.alterGroupOffsets(group, commits) }
+                }
 
         static let consumers = Kind(
             topic: "--topic", allTopics: "--all-topics",
@@ -170,7 +181,7 @@ struct OffsetReset {
     private func reset(
         _ group: String, _ cluster: AdminSession
     ) throws -> [TopicPartition: Offset]? {
-        let planner = OffsetPlanner(cluster, group, console)
+        let planner = OffsetPlanner(cluster, group, console, kind)
         let partitions =
             switch scope {
             case .allTopics: try kind.partitions(cluster, group)
@@ -180,9 +191,7 @@ struct OffsetReset {
         try planner.check(partitions)
         guard let offsets = try planner.offsets(for: partitions, scenario) else { return nil }
         if executes {
-            let commits = offsets.mapValues { CommittedOffset($0) }
-            _ = try cluster.call { try await $0.alterGroupOffsets(group, commits) }
-                .unwrapped { "Partition \($0)" }
+            _ = try kind.commit(cluster, group, offsets).unwrapped { "Partition \($0)" }
         }
         return offsets
     }

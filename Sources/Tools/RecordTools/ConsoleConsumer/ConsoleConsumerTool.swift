@@ -7,7 +7,8 @@ enum ConsoleConsumerTool: Tool {
     static let summary = "Print the records of topics to standard output."
     private static let formatterHelp =
         "A formatter property: print.timestamp, print.key, print.offset, print.epoch, "
-        + "print.partition, print.headers, print.value, key.separator, line.separator, "
+        + "print.partition, print.delivery, print.headers, print.value, key.separator, "
+        + "line.separator, "
         + "headers.separator, null.literal, key.deserializer, value.deserializer or "
         + "headers.deserializer (one of Kafka's built-in classes, such as "
         + "LongDeserializer). May be repeated."

@@ -56,7 +56,8 @@ struct ConsumptionPlan {
         try options.forbid("--formatter-property", with: ["--property"])
     }
 
-    private static func group(
+    /// Returns the group that the options and properties agree on, if they name one.
+    static func group(
         _ options: ParsedOptions, _ properties: [String: String]
     ) throws(Failure) -> String? {
         let given = UTF8Set([options.value("--group"), properties["group.id"]].compactMap { $0 })
@@ -135,7 +136,8 @@ struct ConsumptionPlan {
         }
     }
 
-    private static func formatter(_ options: ParsedOptions) throws -> any RecordFormatter {
+    /// Returns the formatter that the options select.
+    static func formatter(_ options: ParsedOptions) throws -> any RecordFormatter {
         let properties = try formatterProperties(options)
         guard let name = options.value("--formatter") else {
             return try MessageFormatter(properties)

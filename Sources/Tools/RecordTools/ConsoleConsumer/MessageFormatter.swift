@@ -12,6 +12,8 @@ struct ConsumedRecord {
     var timestampType: TimestampType
     var leaderEpoch: LeaderEpoch
     var content: ConsoleRecord
+    /// How often a share group has acquired the record; `nil` for other consumers.
+    var deliveryCount: Int?
 }
 
 /// Prints records by the properties of Kafka's own formatter (`--formatter-property`).
@@ -86,7 +88,10 @@ struct MessageFormatter: RecordFormatter {
         }
         if printsPartition { columns.append(Array("Partition:\(record.partition)".utf8)) }
         if printsOffset { columns.append(Array("Offset:\(record.offset)".utf8)) }
-        if printsDelivery { columns.append(Array("Delivery:NOT_PRESENT".utf8)) }
+        if printsDelivery {
+            let count = record.deliveryCount.map { "\($0)" } ?? "NOT_PRESENT"
+            columns.append(Array("Delivery:\(count)".utf8))
+        }
         if printsEpoch {
             let epoch = record.leaderEpoch
             columns.append(Array("Epoch:\(epoch == .none ? "NOT_PRESENT" : "\(epoch)")".utf8))

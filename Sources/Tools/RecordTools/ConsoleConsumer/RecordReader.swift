@@ -115,7 +115,8 @@ final class RecordReader {
         if consumer.assignment.contains(id) { try consumer.seek(id, to: last.offset + 1) }
     }
 
-    private static func consumed(_ record: ConsumerRecord) -> ConsumedRecord {
+    /// Returns a copy of a record for the formatters.
+    static func consumed(_ record: ConsumerRecord) -> ConsumedRecord {
         ConsumedRecord(
             topic: record.topic, partition: record.partition, offset: record.offset,
             timestamp: record.timestamp, timestampType: record.timestampType,

@@ -141,7 +141,8 @@ final class VerifiableMember: Sendable {
         events.print("offsets_committed", fields)
     }
 
-    private static func fields(_ partition: TopicPartition) -> [(String, JSONValue)] {
+    /// Returns the members that name a partition in an event.
+    static func fields(_ partition: TopicPartition) -> [(String, JSONValue)] {
         [("topic", .string(partition.topic)), ("partition", .integer(partition.partition))]
     }
 
@@ -149,7 +150,8 @@ final class VerifiableMember: Sendable {
         .array(partitions.sorted().map { .object(JSONObject(fields($0))) })
     }
 
-    private static func json(_ bytes: [UInt8]?) -> JSONValue {
+    /// Returns a key or value as a JSON string.
+    static func json(_ bytes: [UInt8]?) -> JSONValue {
         .stringOrNull(bytes.map { String(decoding: $0, as: UTF8.self) })
     }
 }

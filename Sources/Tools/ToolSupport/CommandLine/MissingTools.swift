@@ -11,18 +11,6 @@ package enum MissingTools {
             ["connect-plugin-path"],
             "Connectors are built into the binary; a worker lists them at GET /connector-plugins."
         ),
-        (
-            ["kafka-share-groups", "kafka-console-share-consumer"],
-            "Use consumer groups and kafka-consumer-groups instead."
-        ),
-        (
-            ["kafka-share-consumer-perf-test"],
-            "Use consumer groups and kafka-consumer-perf-test instead."
-        ),
-        (
-            ["kafka-verifiable-share-consumer"],
-            "Use consumer groups and kafka-verifiable-consumer instead."
-        ),
         (["kafka-jmx"], "A node serves its metrics at http://NODE:9404/metrics instead of JMX."),
         (
             ["trogdor"],
