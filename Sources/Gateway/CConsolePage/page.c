@@ -92,6 +92,9 @@ static const struct {
     {"produce.js", (const unsigned char[]){
 #embed "Page/produce.js" suffix(, 0)
     }},
+    {"queue.js", (const unsigned char[]){
+#embed "Page/queue.js" suffix(, 0)
+    }},
     {"rebalance.js", (const unsigned char[]){
 #embed "Page/rebalance.js" suffix(, 0)
     }},

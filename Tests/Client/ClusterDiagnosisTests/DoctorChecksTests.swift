@@ -204,7 +204,7 @@ import Testing
             ]
         },
     ]
-    static let plants = replicaPlants + machinePlants + loadPlants
+    static let plants = replicaPlants + machinePlants + loadPlants + ShareChecksTests.plants
 
     private static let limits = [
         Plant("out-of-sync") {

@@ -97,6 +97,20 @@ extension Check {
             needs: .groups
         ) { $0.offsetsOutOfRange() },
         Check(
+            "blocked-key",
+            "a record that keeps holding up its key or its partition in a share group",
+            needs: .groups
+        ) { $0.blockedQueues() },
+        Check(
+            "dead-letter-topic", "a share group whose dead-letter topic is missing or unusable",
+            needs: .groups
+        ) { $0.unusableDeadLetterTopics() },
+        Check(
+            "delay-near-retention",
+            "a share group whose delays and retries can take 80% of a topic's retention",
+            needs: .groups
+        ) { $0.delaysNearRetention() },
+        Check(
             "hanging-transaction", "an open transaction that no coordinator will complete",
             needs: .transactions
         ) { $0.hangingTransactions() },

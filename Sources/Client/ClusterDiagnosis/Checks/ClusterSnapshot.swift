@@ -47,6 +47,8 @@ struct ClusterSnapshot {
         /// topics.
         var retentionMs: Int64?
         var retentionBytes: Int64?
+        /// `errors.deadletterqueue.group.enable`
+        var takesDeadLetters = false
     }
 
     /// How old the records of a partition are, by their timestamps.
@@ -85,6 +87,7 @@ extension ClusterSnapshot {
         var time: Int64 = 0
         var partitions: [TopicPartition: Partition] = [:]
         var groups: [Group] = []
+        var shareGroups: [ShareGroup] = []
         var voters: [Voter] = []
     }
 

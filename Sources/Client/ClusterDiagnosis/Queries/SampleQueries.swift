@@ -21,7 +21,10 @@ struct SampleQueries {
         let reachableBrokers = Set(brokers.filter { $0.reachability == .reachable }.map(\.id))
         // Read committed offsets before log end offsets, so that no group appears to be past the
         // end.
-        sample.groups = groups()
+        let listings = session.call(.groups) { try await $0.listGroups() } ?? []
+        sample.groups = groups(listings)
+        sample.shareGroups = listings.filter { $0.type.lowercased() == "share" }
+            .compactMap { shareGroup($0.id) }
         let reachable = sample.partitions.filter {
             $0.value.leader.map(reachableBrokers.contains) == true
         }
@@ -75,8 +78,7 @@ struct SampleQueries {
 
     // MARK: Groups
 
-    private func groups() -> [ClusterSnapshot.Group] {
-        let listings = session.call(.groups) { try await $0.listGroups() } ?? []
+    private func groups(_ listings: [GroupListing]) -> [ClusterSnapshot.Group] {
         let ids = listings.filter(\.isConsumerGroup).map(\.id)
         let results = session.call(.groups) { admin in
             Dictionary(
@@ -95,6 +97,21 @@ struct SampleQueries {
                 hasMembers: !description.members.isEmpty,
                 committed: committed.mapValues(\.offset.rawValue))
         }
+    }
+
+    private func shareGroup(_ id: String) -> ClusterSnapshot.ShareGroup? {
+        let subject = "share group \(id)"
+        let found = session.call(.groups, subject) { admin in
+            let partitions = Array(try await admin.sharePartitions(of: id).keys)
+            let configs = try await admin.describeConfigs([.group(id)]).values.first?.get() ?? []
+            let (statuses, error) = await admin.shareStatus(id, of: partitions)
+            var group = ClusterSnapshot.ShareGroup(
+                id: id, topics: Set(partitions.map(\.topic)).sorted(), statuses: statuses)
+            for config in configs { group.settings[config.name] = config.value }
+            return (group: group, error: error)
+        }
+        if let error = found?.error { session.recordGap(.groups, subject, error.cause) }
+        return found?.group
     }
 
     // MARK: Voters

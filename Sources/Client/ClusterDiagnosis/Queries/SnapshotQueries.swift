@@ -44,7 +44,8 @@ struct SnapshotQueries {
     }
 
     /// Returns whether the cluster's state must be read a second time to see a trend: a group lags
-    /// or has not committed, a replica is out of sync, or a voter has not fetched.
+    /// or has not committed, a share group is blocked, a replica is out of sync, or a voter has not
+    /// fetched.
     static func needsSecondSample(_ snapshot: ClusterSnapshot) -> Bool {
         let now = snapshot.now
         let away = Set(snapshot.brokers.filter { $0.reachability == .isOffline }.map(\.id))
@@ -54,6 +55,7 @@ struct SnapshotQueries {
                     !partition.inSync.contains($0) && !away.contains($0)
                 }
             }
+            || now.shareGroups.contains { $0.statuses.values.contains(where: ClusterSnapshot.isStuck) }
             || now.groups.contains { group in
                 (group.hasMembers && group.committed.isEmpty)
                     || group.committed.contains { $0.value < now.partitions[$0.key]?.end ?? 0 }
@@ -64,7 +66,7 @@ struct SnapshotQueries {
 
     private static let topicKeys = [
         "min.insync.replicas", "unclean.leader.election.enable", "retention.ms", "retention.bytes",
-        "cleanup.policy",
+        "cleanup.policy", "errors.deadletterqueue.group.enable",
     ]
 
     private func topics(_ names: Set<String>) -> [String: ClusterSnapshot.Topic] {
@@ -91,6 +93,7 @@ struct SnapshotQueries {
         func number(_ name: String) -> Int64? { entry(name)?.value.flatMap { Int64($0) } }
         var topic = ClusterSnapshot.Topic(isInternal: isInternal)
         topic.minInSyncReplicas = number("min.insync.replicas") ?? 1
+        topic.takesDeadLetters = entry("errors.deadletterqueue.group.enable")?.value == "true"
         let unclean = entry("unclean.leader.election.enable")
         topic.allowsUncleanElections = unclean?.value == "true" && unclean?.source == .topic
         if entry("cleanup.policy")?.value?.contains("delete") == true {

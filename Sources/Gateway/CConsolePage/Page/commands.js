@@ -36,6 +36,10 @@ export function command(tool, ...words) {
         .join(' ');
 }
 
+/** The tool for a group's type. */
+export const groupTool = ({ type }) =>
+    ({ Share: 'share-groups', Streams: 'streams-groups' })[type] ?? 'consumer-groups';
+
 function curl(method, url, body, login = []) {
     const content = body
         ? ['-H', 'Content-Type: application/json', '-d', JSON.stringify(body)]

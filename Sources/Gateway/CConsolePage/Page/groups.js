@@ -2,8 +2,9 @@ import { h, fill, button, select } from './dom.js';
 import { get, remove } from './api.js';
 import { list } from './list.js';
 import { change } from './change.js';
-import { command } from './commands.js';
+import { command, groupTool } from './commands.js';
 import { configs } from './configs.js';
+import { queue } from './queue.js';
 import { reset } from './resetting.js';
 import { empty } from './layout.js';
 import { traffic } from './traffic.js';
@@ -87,8 +88,9 @@ export async function group(page) {
     page.title(name);
     const found = await get(['groups', name], {}, page.signal);
     const isStreams = found.type === 'Streams';
+    const isShare = found.type === 'Share';
     const parts = {
-        offsets: () => offsets(page, found),
+        offsets: () => (isShare ? queue(page) : offsets(page, found)),
         charts: () => traffic(page, { group: name }),
         members: () => members(page, found),
         topology: () => topology(found),
@@ -130,7 +132,7 @@ export async function group(page) {
             'Group',
             part,
             [
-                ['offsets', 'Offsets', at('groups', name)],
+                ['offsets', isShare ? 'Queue' : 'Offsets', at('groups', name)],
                 ['charts', 'Charts', at('groups', name, 'charts')],
                 ['members', 'Members', at('groups', name, 'members')],
                 isStreams && ['topology', 'Topology', at('groups', name, 'topology')],
@@ -292,18 +294,11 @@ function drop(found) {
                 null,
                 found.members > 0
                     ? `It has ${counted(found.members, 'member')}. Stop them before you delete it.`
-                    : 'Its offsets are deleted too. New members start according to auto.offset.reset.',
+                    : 'Its offsets are deleted too. New members start according to ' +
+                      `${found.type === 'Share' ? 'share.' : ''}auto.offset.reset.`,
             ),
         ],
-        command: () =>
-            found.type === 'Share'
-                ? null
-                : command(
-                      found.type === 'Streams' ? 'streams-groups' : 'consumer-groups',
-                      '--delete',
-                      '--group',
-                      found.id,
-                  ),
+        command: () => command(groupTool(found), '--delete', '--group', found.id),
         submit: () => remove(['groups', found.id]),
     });
 }

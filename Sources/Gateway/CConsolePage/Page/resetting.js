@@ -1,7 +1,7 @@
 import { h, fill, failure, field, loading, select } from './dom.js';
 import { get, post } from './api.js';
 import { change } from './change.js';
-import { command } from './commands.js';
+import { command, groupTool } from './commands.js';
 import { debounced } from './list.js';
 import { count, counted } from './format.js';
 
@@ -139,9 +139,7 @@ class OffsetReset {
         }
     }
 
-    /** Nothing for share groups, for which `martlet` has no tool yet. */
     #command() {
-        if (this.#group.type === 'Share') return null;
         const isStreams = this.#group.type === 'Streams';
         const [one, all] = isStreams
             ? ['--input-topic', '--all-input-topics']
@@ -156,7 +154,7 @@ class OffsetReset {
             time: ['--to-datetime', Number.isNaN(place) ? 'TIME' : new Date(place).toISOString()],
         };
         return command(
-            isStreams ? 'streams-groups' : 'consumer-groups',
+            groupTool(this.#group),
             '--reset-offsets',
             '--group',
             this.#group.id,

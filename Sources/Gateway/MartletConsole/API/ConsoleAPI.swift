@@ -38,6 +38,7 @@ struct ConsoleAPI: Sendable {
         addConfigRoutes(to: api)
         addRecordRoutes(to: api)
         addGroupRoutes(to: api)
+        addQueueRoutes(to: api)
         addBrokerRoutes(to: api)
         addRebalanceRoutes(to: api)
         addAccessRoutes(to: api)

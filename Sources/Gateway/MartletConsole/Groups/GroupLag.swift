@@ -41,8 +41,14 @@ struct GroupLag: Sendable {
                 tasks.addTask {
                     do throws(ClientError) {
                         let view = try await GroupView.find(group, admin)
-                        let offsets = try await admin.committed(group)
-                        return (group.id, Summary(members: view.members.count), offsets)
+                        var summary = Summary(members: view.members.count)
+                        guard view.type == "Share" else {
+                            return (group.id, summary, try await admin.committed(group))
+                        }
+                        // Records after the start offset may be finished, so only the broker knows.
+                        summary.lag = try await admin.listShareGroupOffsets(group.id).values
+                            .compactMap(\.lag).reduce(0, &+)
+                        return (group.id, summary, [:])
                     } catch { return (group.id, Summary(problem: "\(error)"), [:]) }
                 }
             }
@@ -54,7 +60,9 @@ struct GroupLag: Sendable {
             var summary = summary
             let (rows, problem) = bounds.rows(offsets)
             summary.problem = summary.problem ?? problem
-            if summary.problem == nil { summary.lag = rows.compactMap(\.lag).reduce(0, +) }
+            if summary.problem == nil, summary.lag == nil {
+                summary.lag = rows.compactMap(\.lag).reduce(0, +)
+            }
             summaries[id] = summary
         }
         return summaries

@@ -18,7 +18,7 @@ struct GroupView: Sendable {
     let state: String
     let assignor: String
     let epoch: Int32?
-    /// The group coordinator's broker ID, which is known only for consumer and classic groups.
+    /// The group coordinator's broker ID, which is not known for streams groups.
     let coordinator: BrokerID?
     let members: [Member]
     /// The subtopologies of a streams group; empty for other group types.
@@ -59,7 +59,7 @@ struct GroupView: Sendable {
         state = group.state
         assignor = group.assignor
         epoch = group.epoch
-        coordinator = nil
+        coordinator = group.coordinator == .none ? nil : group.coordinator
         members = group.members.map {
             Member(
                 id: $0.id, instanceID: nil, clientID: $0.clientID, host: $0.host, epoch: $0.epoch,
