@@ -1,6 +1,7 @@
 """Sets up queues for the tests of share groups' tools and of the Swift share consumer."""
 
 import subprocess
+from typing import Any
 
 import confluent_kafka
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -25,12 +26,13 @@ def martlet(cluster, *arguments, check=True):
     return done
 
 
-def create_topic(cluster, topic, partitions=1, replicas=1, config=None):
+def create_topic(
+        cluster: Any, topic: str, partitions: int = 1, replicas: int = 1, config: dict[str, Any] | None = None) -> None:
     admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
     admin.create_topics([NewTopic(topic, partitions, replicas, config=config or {})])[topic].result(60)
 
 
-def configure_group(cluster, group, config=None):
+def configure_group(cluster: Any, group: str, config: dict[str, Any] | None = None) -> None:
     """Sets a group's configs, with which it starts at the earliest offset."""
     pairs = [f"{key}={value}" for key, value in ({"share.auto.offset.reset": "earliest"} | (config or {})).items()]
     entity = ["--entity-type", "groups", "--entity-name", group]

@@ -42,6 +42,7 @@ private func fuzzProducer(_ bytes: RawSpan) {
 private func fuzzConsumer(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     let flags = input.byte()
+    guard flags & 0xE0 != 0x20 else { return fuzzShareConsumer(&input) }
     var settings = ConsumerSettings(network: NetworkSettings(bootstrap: [address]))
     settings.offsetReset = .earliest
     if flags & 1 == 1 { settings.isolation = .readCommitted }
@@ -72,6 +73,32 @@ private func fuzzConsumer(_ bytes: RawSpan) {
     require(consumer.bufferedBytes == 0, "a closed consumer still counts buffered bytes")
 }
 
+private func fuzzShareConsumer(_ input: inout FuzzInput) {
+    var settings = ShareConsumerSettings(network: .init(bootstrap: [address]), groupID: "g")
+    settings.maxBatchBytes = 1 << 20
+    var consumer = ShareConsumerCore(settings, topics: ["t"], seed: 1)
+    var broker = HostileBroker(coordinatesShareGroup: true)
+    var unanswered = 0
+    func count(_ output: ShareConsumerCore.Output) {
+        if case .acknowledged(let result) = output { unanswered -= result.records.count }
+    }
+    for round in 0..<UInt64(24) where !input.isAtEnd {
+        consumer.wait(.init(count: 3, renews: true), id: round, until: nil)
+        for output in broker.serve(&consumer, &input) {
+            count(output)
+            guard case .records(_, .success(let records)) = output else { continue }
+            for record in records {
+                let outcome = DeliveryOutcome(rawValue: Int8(input.byte() & 3) + 1) ?? .accept
+                consumer.acknowledge(record, outcome, id: nil, now: broker.now)
+                unanswered += 1
+            }
+        }
+    }
+    consumer.shutDown(now: broker.now)
+    consumer.takeOutputs().forEach(count)
+    require(unanswered == 0, "an acknowledgement has no result, or more than one")
+}
+
 private func readAll(_ consumer: inout ConsumerCore, _ settings: ConsumerSettings) {
     while consumer.takeError() != nil {}
     while let chunk = consumer.takeChunk() {
@@ -91,6 +118,9 @@ private func readAll(_ consumer: inout ConsumerCore, _ settings: ConsumerSetting
 /// Accepts connections and responds to requests in order, either as a broker with two partitions
 /// would or with bytes from the input.
 private struct HostileBroker {
+    /// Whether it assigns both partitions to a share consumer. The input then controls only the
+    /// responses to ShareFetch and ShareAcknowledge.
+    var coordinatesShareGroup = false
     private(set) var now = ClientInstant(nanoseconds: 0)
 
     /// Runs one round: advances the machine and responds to its requests.
@@ -138,7 +168,7 @@ private struct HostileBroker {
             guard let key = APIKey(rawValue: try reader.readInt16()) else { return nil }
             let version = try reader.readInt16()
             let correlation = try reader.readInt32()
-            let mode = input.byte()
+            let mode = coordinatesShareGroup && usual(key) != nil ? 0 : input.byte()
             if mode == 0xFF { return nil }
             if mode == 0xFE { return input.piece() }
             var writer = WireWriter()
@@ -175,6 +205,14 @@ private struct HostileBroker {
             return MetadataResponse(
                 brokers: [.init(nodeID: 1, host: "b", port: 9092)], controllerID: 1,
                 topics: [.init(name: "t", topicID: topicID, partitions: partitions)])
+        case .findCoordinator where coordinatesShareGroup:
+            return FindCoordinatorResponse(coordinators: [
+                .init(key: "g", nodeID: 1, host: "b", port: 9092)
+            ])
+        case .shareGroupHeartbeat:
+            return ShareGroupHeartbeatResponse(
+                memberEpoch: 1, heartbeatIntervalMs: 5_000,
+                assignment: .init(topicPartitions: [.init(topicID: topicID, partitions: [0, 1])]))
         default: return nil
         }
     }

@@ -40,7 +40,7 @@ import { count, counted, duration } from './format.js';
  * @param {string} title
  * @param {number | null} value
  * @param {string} note
- * @param {{href?: string, isBad?: boolean}} [options]
+ * @param {{href?: string, isBad?: boolean}} options
  */
 const tile = (title, value, note, { href, isBad } = {}) =>
     h(
@@ -133,7 +133,7 @@ export function queue(page) {
         name: 'partitions',
         find: 'Search topics',
         sort: 'partition',
-        every: 5_000,
+        every: 5000,
         /**
          * @param {Record<string, unknown>} query
          * @param {AbortSignal} signal
