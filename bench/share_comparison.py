@@ -103,7 +103,8 @@ def compare_cpu(client: Client, servers: dict[str, Cluster], options: argparse.N
     print("| server | order | server CPU per record | relative to the first row | records/s |\n|---|---|--:|--:|--:|")
     for (name, order), total in totals.items():
         ratio = total.cost / max(totals[cases[0]].cost, 1e-9)
-        print(f"| {name} | {order or 'none'} | {total.cost:.3f} µs | {ratio:.2f} | {total.records / total.seconds:,.0f} |")
+        rate = total.records / total.seconds
+        print(f"| {name} | {order or 'none'} | {total.cost:.3f} µs | {ratio:.2f} | {rate:,.0f} |")
     ratio = totals["Martlet, replicated", "key"].cost / max(totals["Martlet, replicated", ""].cost, 1e-9)
     print(f"\nKey order over {KEYS:,} keys costs {ratio:.2f} times the CPU of unordered delivery.\n", flush=True)
 

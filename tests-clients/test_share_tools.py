@@ -76,6 +76,8 @@ def test_console_consumer_releases_rejects_and_accepts(node):
     check(node, f"{line} --max-messages 4 --release")
     check(node, f"{line} --max-messages 1 --reject --enable-systest-events")
     check(node, f"{line} --max-messages 2")
+    # The stored start offset advances only with the write after the one that finishes its record.
+    martlet(node, *line.split(), "--max-messages", 1, "--release")
     wait_for(lambda: lags(node, "console") == ["1"], "lag", 60)
     check(node, "share-groups --describe --group console")
     check(node, "share-groups --describe --group console --offsets --verbose")

@@ -20,7 +20,8 @@ enum QueueWorker {
         _ given: [String: String]
     ) async throws {
         let properties = given.merging(["bootstrap.servers": bootstrap, "group.id": group]) { $1 }
-        let queue = try ShareConsumer(ShareConsumerSettings(properties: properties), topics: [topic])
+        let queue = try ShareConsumer(
+            ShareConsumerSettings(properties: properties), topics: [topic])
         try await queue.process(concurrency: concurrency) { delivery in
             let words = String(decoding: delivery.value ?? [], as: UTF8.self).split(separator: " ")
             let number = words.last.flatMap { Int($0) } ?? 0

@@ -46,7 +46,8 @@ import MartletClient
             case "follow" where words.count == 4:
                 try await NumberedLoad.follow(words[1], words[2], Int32(words[3]) ?? 0)
             default:
-                throw Complaint(text: "record-pipe write|read|member|work|load|follow BOOTSTRAP ...")
+                throw Complaint(
+                    text: "record-pipe write|read|member|work|load|follow BOOTSTRAP ...")
             }
         } catch {
             print(error)

@@ -117,7 +117,8 @@ import Testing
     }
 
     @Test func aLostConnectionEndsTheSessionAndItsLocks() throws {
-        group.nextData = ScriptedShareGroup.data(try Batches.batch(["a", "b", "c"], at: 7), [7...9])
+        group.nextData = ScriptedShareGroup.data(
+            try Batches.batch(["a", "b", "c"], at: 7), [7...9])
         let records = try group.read(2)
         group.enqueue(records[0])
         group.driver.drop(0)
@@ -129,7 +130,8 @@ import Testing
     }
 
     @Test func closingSendsAcknowledgementsAndReleasesTheRest() throws {
-        group.nextData = ScriptedShareGroup.data(try Batches.batch(["a", "b", "c"], at: 0), [0...2])
+        group.nextData = ScriptedShareGroup.data(
+            try Batches.batch(["a", "b", "c"], at: 0), [0...2])
         group.enqueue(try group.read(2)[0])
         #expect(try group.close() == nil)
         #expect(group.acknowledgements == ["0-0:1", "1-2:2"])

@@ -86,7 +86,8 @@ import Testing
             }
             var data = ScriptedShareGroup.data(try Batches.batch(["a"], at: 0), [0...0])
             data.partitionIndex = 1
-            return ShareFetchResponse(responses: isSilent ? [.init(topicID: topicID, partitions: [data])] : [])
+            return ShareFetchResponse(
+                responses: isSilent ? [.init(topicID: topicID, partitions: [data])] : [])
         }
         #expect(try group.read(timeout: .seconds(3)).offsets == [0])
     }

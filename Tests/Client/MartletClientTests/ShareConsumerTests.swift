@@ -55,7 +55,8 @@ import Testing
         let consumer = try queue.consumer()
         var seen: [String] = []
         for try await delivery in consumer {
-            seen.append("\(try #require(try delivery.json(as: Int.self)))#\(delivery.deliveryCount)")
+            seen.append(
+                "\(try #require(try delivery.json(as: Int.self)))#\(delivery.deliveryCount)")
             switch (delivery.offset.rawValue, delivery.deliveryCount) {
             case (1, 1): try await delivery.release()
             case (2, _): try await delivery.reject()

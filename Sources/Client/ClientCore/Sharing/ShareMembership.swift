@@ -62,7 +62,9 @@ struct ShareMembership {
             return fail(.unsupportedRequest(.shareGroupHeartbeat, broker: "\(node)"))
         }
         var request = ShareGroupHeartbeatRequest()
-        if member.sendsEverything { (request.rackID, request.subscribedTopicNames) = (rack, topics) }
+        if member.sendsEverything {
+            (request.rackID, request.subscribedTopicNames) = (rack, topics)
+        }
         member.sendHeartbeat(request, version: version, at: node, &network, now)
     }
 

@@ -39,7 +39,9 @@ extension ShareConsumerCore {
             locks.isEmpty && demand >= leaders.count && target >= leaders.count
             && (busy == 0 || leaders.count == 1)
         for broker in leaders.keys where sessions[broker] == nil { sessions[broker] = .init() }
-        let turns = sessions.filter { $0.value.inFlight == nil }.map { ($0.value.lastFetch, $0.key) }
+        let turns = sessions.filter { $0.value.inFlight == nil }.map {
+            ($0.value.lastFetch, $0.key)
+        }
         for (_, broker) in turns.sorted(by: <) {
             let wanted = leaders[broker] ?? []
             let fetches = room > 0 && canFetch(wanted, from: broker, now)

@@ -107,7 +107,8 @@ extension ShareConsumerCore {
             report(.broker(error, message: "cannot fetch from \(partition.name): \(reason)"))
         }
         let leader = data.currentLeader
-        let address = response.nodeEndpoints.first { $0.nodeID == leader.leaderID }.flatMap { node in
+        let address = response.nodeEndpoints.first { $0.nodeID == leader.leaderID }.flatMap {
+            node in
             UInt16(exactly: node.port).map { BrokerAddress(host: node.host, port: $0) }
         }
         // The leader field is zero, not -1, when the broker has not set it.

@@ -76,7 +76,10 @@ extension ClusterSnapshot {
             let reported = group.statuses.sorted { $0.key < $1.key }.lazy
                 .compactMap(\.value.deadLetterError).first
             let failure = reported.map {
-                (": \($0)", "correct the topic, or remove it from the group's configs", String?.none)
+                (
+                    ": \($0)", "correct the topic, or remove it from the group's configs",
+                    String?.none
+                )
             }
             guard let (cause, remedy, command) = problem(ofDeadLetterTopic: name) ?? failure
             else { return nil }
@@ -98,7 +101,8 @@ extension ClusterSnapshot {
         if let prefix = setting("topic.name.prefix"), !name.hasPrefix(prefix) {
             return (
                 ", because its name does not start with '\(prefix)'",
-                "choose a topic whose name starts with errors.deadletterqueue.topic.name.prefix", nil
+                "choose a topic whose name starts with errors.deadletterqueue.topic.name.prefix",
+                nil
             )
         }
         guard now.partitions[TopicPartition(topic: name, partition: 0)] != nil else {

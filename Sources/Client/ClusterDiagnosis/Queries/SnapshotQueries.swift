@@ -55,7 +55,9 @@ struct SnapshotQueries {
                     !partition.inSync.contains($0) && !away.contains($0)
                 }
             }
-            || now.shareGroups.contains { $0.statuses.values.contains(where: ClusterSnapshot.isStuck) }
+            || now.shareGroups.contains {
+                $0.statuses.values.contains(where: ClusterSnapshot.isStuck)
+            }
             || now.groups.contains { group in
                 (group.hasMembers && group.committed.isEmpty)
                     || group.committed.contains { $0.value < now.partitions[$0.key]?.end ?? 0 }

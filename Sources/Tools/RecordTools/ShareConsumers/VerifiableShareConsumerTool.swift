@@ -37,7 +37,8 @@ enum VerifiableShareConsumerTool: Tool {
         let limit: Int = try options.integer("--max-messages") ?? -1
         let mode = try options.required("--acknowledgement-mode").lowercased()
         guard ["auto", "sync", "async"].contains(mode) else {
-            throw Failure.usage("--acknowledgement-mode must be auto, sync or async, not '\(mode)'.")
+            throw Failure.usage(
+                "--acknowledgement-mode must be auto, sync or async, not '\(mode)'.")
         }
         let pattern = try pattern(options, mode: mode)
         var properties = try ConsoleProducerTool.merged(options, ["--command-config"], [])
@@ -50,7 +51,9 @@ enum VerifiableShareConsumerTool: Tool {
         if let reset = options.value("--offset-reset-strategy")?.lowercased(), !reset.isEmpty {
             let cluster = try AdminSession(options, id: name)
             defer { cluster.close() }
-            let change = [ConfigResource.group(group): ["share.auto.offset.reset": ConfigChange.set(reset)]]
+            let change = [
+                ConfigResource.group(group): ["share.auto.offset.reset": ConfigChange.set(reset)]
+            ]
             _ = try cluster.call { try await $0.alterConfigs(change) }
                 .unwrapped { "Group '\($0.name)'" }
             events.print("offset_reset_strategy_set", [("offsetResetStrategy", .string(reset))])
