@@ -36,7 +36,8 @@ def create(node: Server | Cluster, configs: dict[str, object], *topics: NewTopic
         for key, value in (configs | {"share.auto.offset.reset": "earliest"}).items()
     ]
     # A broker that knows the topics also knows the configs, which precede them in the metadata log.
-    for future in admin.incremental_alter_configs([ConfigResource("group", "workers", incremental_configs=entries)]).values():
+    group = ConfigResource("group", "workers", incremental_configs=entries)
+    for future in admin.incremental_alter_configs([group]).values():
         future.result(60)
     wanted = list(topics) or [NewTopic("jobs", 1, 1), NewTopic("dlq.jobs", 1, 1, config=ACCEPTS_DEAD_LETTERS)]
     for future in admin.create_topics(wanted).values():
@@ -102,7 +103,7 @@ def test_librdkafka_consumers_share_a_partition(node: Server) -> None:
     produce(node, [{"value": str(index)} for index in range(3000)], **{"batch.num.messages": 100})
     seen: list[int] = []
     for _, messages in polls([share_consumer(node, "implicit") for _ in range(6)], lambda: len(seen) >= 3000):
-        seen += [int(message.value()) for message in messages]
+        seen.extend(int(message.value()) for message in messages)
     assert sorted(seen) == list(range(3000))
 
 
@@ -130,7 +131,7 @@ def test_keys_are_processed_in_order_despite_releases(node: Server) -> None:
         for index, message in zip(indices, messages, strict=True):
             fails = index % 7 == 0 and message.delivery_count() == 1
             consumer.acknowledge(message, AcknowledgeType.RELEASE if fails else AcknowledgeType.ACCEPT)
-            accepted += [] if fails else [index]
+            accepted.extend([] if fails else [index])
     assert sorted(accepted) == list(range(200))
 
 
@@ -138,10 +139,11 @@ def test_records_wait_for_the_fixed_delay_and_their_header(node: Server) -> None
     create(node, {"martlet.share.delay.ms": 500, "martlet.share.delay.max.ms": 86_400_000})
     now = int(time.time() * 1000)
     due = {"tomorrow": now + 86_400_000, "soon": now + 1000, "unreadable": "?"}
-    produce(node, [{"value": name, "timestamp": now, "headers": {"martlet.deliver.at": str(at)}} for name, at in due.items()])
+    headers = {name: {"martlet.deliver.at": str(at)} for name, at in due.items()}
+    produce(node, [{"value": name, "timestamp": now, "headers": headers[name]} for name in due])
     waited: dict[bytes, float] = {}
     for _, messages in polls([share_consumer(node, "implicit")], lambda: len(waited) >= 2):
-        waited |= {message.value(): time.time() * 1000 - now for message in messages}
+        waited.update({message.value(): time.time() * 1000 - now for message in messages})
     assert set(waited) == {b"soon", b"unreadable"}
     assert waited[b"unreadable"] >= 500 and waited[b"soon"] >= 1000
 
@@ -150,7 +152,8 @@ def test_dead_letters_reach_another_broker(new_cluster: Callable[..., Cluster]) 
     cluster = new_cluster(3, **SETTINGS)
     cluster.start(seconds=90)
     jobs = NewTopic("jobs", 1, replica_assignment=[[1, 2, 3]])
-    create(cluster, DEAD_LETTERS, jobs, NewTopic("dlq.jobs", 1, replica_assignment=[[2, 3, 1]], config=ACCEPTS_DEAD_LETTERS))
+    letters = NewTopic("dlq.jobs", 1, replica_assignment=[[2, 3, 1]], config=ACCEPTS_DEAD_LETTERS)
+    create(cluster, DEAD_LETTERS, jobs, letters)
     produce(cluster, [{"value": "poison"}])
     rejected: list[Message] = []
     for consumer, messages in polls([share_consumer(cluster)], lambda: bool(rejected)):

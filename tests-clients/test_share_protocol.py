@@ -29,6 +29,9 @@ SETTINGS = {
 }  # fmt: skip
 # Apache Kafka writes dead letters only at share.version 2, which is not stable yet.
 UNSTABLE = {"unstable.feature.versions.enable": "true", "unstable.api.versions.enable": "true"}
+# Closing a session does not wait for its state write, which can move the start offset. Without a
+# sync, a single node commits that write before it sends the response.
+UNSYNCED = {"martlet.durability": "replicated"}
 # Kafka's faults: for each scenario, Kafka's lines with those of Martlet.
 CORRECTIONS = {
     "stored_state": {"stored: start -1, ranges []": "stored: start 0, ranges []"},
@@ -198,6 +201,9 @@ def deleted_topic(queue: Queue) -> None:
     listed = functools.partial(queue.admin.call, "Metadata", 9, {"topics": None})
     wait_for(lambda: queue.name not in [topic["name"] for topic in listed()["topics"]], "deletion", 60)
     queue.settle()
+    # After a request, the member's event loop has the new metadata too.
+    member.socket.sendall(wire.request(18, 0, 1, b""))
+    wire.read_frame(member.socket)
     member.fetch(topics=[])
     member.acknowledge((0, 9, [ACCEPT]))
 
@@ -353,7 +359,7 @@ def run(node: Server, name: str, expected: list[str] | None) -> list[str]:
 
 
 def start(new_cluster: Callable[..., Cluster], apache: bool) -> Server:
-    node = new_cluster(1, apache=(1,) if apache else (), **SETTINGS, **(UNSTABLE if apache else {})).nodes[0]
+    node = new_cluster(1, apache=(1,) if apache else (), **SETTINGS, **(UNSTABLE if apache else UNSYNCED)).nodes[0]
     node.format()
     node.start(seconds=120)
     return node

@@ -32,7 +32,7 @@ final class Queue {
     /// Appends batches with these numbers of records.
     func append(_ sizes: Int...) { for size in sizes { append(size: size, records: nil) } }
 
-    /// Appends one batch. A key of 0 is no key; delays are in ms from now.
+    /// Appends one batch. 0 stands for a null key; delays are in ms from now.
     func append(keys: [UInt64], delays: [Int64] = []) {
         let records = keys.enumerated().map { index, key in
             InspectedRecord(

@@ -29,7 +29,7 @@ final class PendingShareFetch: Resumable {
         }
     }
 
-    /// The result of one pass over the partitions.
+    /// The result of trying each partition once.
     private struct Pass {
         var records: Int64 = 0
         var bytes = 0

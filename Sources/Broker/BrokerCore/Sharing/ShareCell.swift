@@ -140,7 +140,7 @@ final class ShareCell: @unchecked Sendable {
         }
     }
 
-    /// Returns the size of the readable log from `offset`, or `Int.max` if it has not all been read.
+    /// Returns the size of the readable log from `offset`; `Int.max` unless all of it was read.
     private func bytes(from offset: Int64) -> Int {
         guard core.readOffset >= position.end, let batch = core.batches.batch(containing: offset)
         else { return .max }

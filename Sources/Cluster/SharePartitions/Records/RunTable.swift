@@ -60,7 +60,7 @@ struct RunTable {
             }
         }
 
-        /// Appends the offsets whose time has come to `due`, and disregards their timers.
+        /// Appends the offsets whose timers have expired to `due`, and disregards those timers.
         mutating func takeDue(by nowMs: Int64, into due: inout [Range<Int64>]) {
             var earliest = Int64.max
             for run in runs where run.hasTimer {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import BrokerCore
 
-/// Waiting, timers and the log. tests-clients/test_share_protocol.py compares responses with Kafka's.
+/// Waiting, timers and the log. `test_share_protocol.py` compares responses with Kafka's.
 @Suite struct ShareFetchTests {
     @Test func appendsWakeWaitingFetchesInOrder() throws {
         let queue = try ShareFixture()
