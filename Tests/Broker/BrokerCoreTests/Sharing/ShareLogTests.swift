@@ -35,9 +35,7 @@ import Testing
         #expect(cleaner.begin(node.view, now: node.clock.now.wallMs))
         while cleaner.step(&outcome) {}
         node.carryOut(outcome)
-        #expect(try member.fetch(1) == nil)
-        node.runTimers()
-        #expect(try member.result() == "1-1 #1" && member.records.map(\.text) == ["a"])
+        #expect(try member.fetch(1) == "1-1 #1" && member.records.map(\.text) == ["a"])
     }
 
     @Test func reportsWaitingRecordsAndTheBlockingOffset() throws {
