@@ -11,6 +11,7 @@ let swiftTargets: [Target] = [
     core("Wire/KafkaConfig", ["KafkaText"]),
     core("Wire/KafkaProtocol", ["KafkaWire"]),
     core("Wire/KafkaRecords", ["CCompression", "KafkaWire"]),
+    core("Wire/ShareStatus", ["KafkaText"]),
     core("Formats/Parquet", ["KafkaRecords", "KafkaText"]),
     core("Formats/SchemaLanguages", ["KafkaText", "KafkaWire"]),
     core("Network/CertificateFormats", ["KafkaText"]),
@@ -55,11 +56,15 @@ let swiftTargets: [Target] = [
         "Cluster/Replication",
         ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
     core(
+        "Cluster/SharePartitions",
+        ["KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "ShareStatus"]),
+    core(
         "Broker/BrokerCore",
         [
             "BrokerMetrics", "ClusterController", "Coordinators", "DequeModule", "HeapModule",
             "KafkaConfig", "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
             "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "Replication",
+            "SharePartitions", "ShareStatus",
         ]),
     core("Broker/BrokerMetrics", ["Histogram", "KafkaWire"]),
     shell(
@@ -73,7 +78,9 @@ let swiftTargets: [Target] = [
             "Replication", "SimpleHTTP",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
-    shell("Client/BlockingAdmin", ["KafkaTLS", "MartletClient"]),
+    shell(
+        "Client/BlockingAdmin",
+        ["KafkaProtocol", "KafkaTLS", "KafkaWire", "MartletClient", "ShareStatus"]),
     core(
         "Client/ClientCore",
         [
@@ -84,7 +91,7 @@ let swiftTargets: [Target] = [
         "Client/ClusterDiagnosis",
         [
             "BlockingAdmin", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
-            "MartletClient", "NIOCore", "NIOPosix", "NIOSSL", "SimpleHTTP",
+            "MartletClient", "NIOCore", "NIOPosix", "NIOSSL", "ShareStatus", "SimpleHTTP",
         ]),
     shell(
         "Client/MartletClient",
@@ -184,7 +191,8 @@ let swiftTargets: [Target] = [
             "BlockingAdmin", "CConsolePage", "ClusterDiagnosis", "ConsoleCore", "Hummingbird",
             "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
             "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "RecordDecoding",
-            "RegistryService", "SchemaLanguages", "SchemaRegistry", "SharedFetching", "SimpleHTTP",
+            "RegistryService", "SchemaLanguages", "SchemaRegistry", "ShareStatus", "SharedFetching",
+            "SimpleHTTP",
         ]),
     shell(
         "Gateway/MartletGateway",
@@ -224,7 +232,8 @@ let swiftTargets: [Target] = [
         "Tools/AdminTools",
         [
             "ClusterController", "Coordinators", "KafkaProtocol", "KafkaSecurity", "KafkaText",
-            "KafkaWire", "LogStorage", "MartletClient", "PosixFiles", "Rebalancing", "ToolSupport",
+            "KafkaWire", "LogStorage", "MartletClient", "PosixFiles", "Rebalancing", "ShareStatus",
+            "ToolSupport",
         ]),
     shell(
         "Tools/ContainerImages",
@@ -348,11 +357,14 @@ let testTargets: [Target] = [
         "Cluster/Replication",
         ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "Replication"]),
     tests(
+        "Cluster/SharePartitions",
+        ["KafkaProtocol", "KafkaRecords", "KafkaWire", "SharePartitions", "ShareStatus"]),
+    tests(
         "Broker/BrokerCore",
         [
             "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "Coordinators",
             "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
-            "KafkaWire", "LogStorage", "MetadataQuorum", "Replication",
+            "KafkaWire", "LogStorage", "MetadataQuorum", "Replication", "ShareStatus",
         ], data: ["Cluster/Golden"]),
     tests("Broker/BrokerMetrics", ["BrokerMetrics", "KafkaWire"]),
     tests(
@@ -367,7 +379,9 @@ let testTargets: [Target] = [
     tests(
         "Client/ClientCore",
         ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire"]),
-    tests("Client/ClusterDiagnosis", ["BlockingAdmin", "ClusterDiagnosis", "KafkaWire"]),
+    tests(
+        "Client/ClusterDiagnosis",
+        ["BlockingAdmin", "ClusterDiagnosis", "KafkaWire", "ShareStatus"]),
     tests(
         "Client/MartletClient",
         [

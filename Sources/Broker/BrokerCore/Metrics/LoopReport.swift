@@ -23,6 +23,7 @@ public struct LoopReport: Sendable {
     var connections: [ClientKind: Int] = [:]
     var fetchSessions = 0
     var evictedFetchSessions = 0
+    var shareCounters = LoopShares.Counters()
     /// The lag, in records, of the replica that is furthest behind its leader.
     var replicaLag: Int64 = 0
     /// The leaders from which replication fails, with the reason.
@@ -31,6 +32,9 @@ public struct LoopReport: Sendable {
     var delayedProduces = 0
     var delayedFetches = 0
     var delayedOthers = 0
+    /// The committed writes of share state, and their total latency in ns.
+    var shareWrites = 0
+    var shareWriteNs: Int64 = 0
     /// The fraction of the last few seconds in which the loop was idle, 0 to 1. Set by the shell.
     public var idleRatio = 1.0
 }
@@ -68,10 +72,12 @@ extension BrokerLoop {
         meter.turn(now: now)
         var report = LoopReport(index: index, metrics: meter.metrics, traffic: traffic.total)
         fetchSessions.count(into: &report)
+        report.shareCounters = shares.counters
         report.replicaLag = fetchers.maxLag
         report.fetchFailures = fetchers.failures
         report.connections = connections.kinds
         delayed.count(into: &report)
+        (report.shareWrites, report.shareWriteNs) = (sharePersister.writes, sharePersister.writeNs)
         return report
     }
 }

@@ -53,8 +53,8 @@ public struct NodeMetrics: Sendable {
         let rows = PartitionRows(view)
         return trafficFamilies(rows) + requestFamilies() + loopFamilies() + replicaFamilies(rows)
             + partitionFamilies(rows) + topicFamilies(rows) + directoryFamilies()
-            + cleanerFamilies() + authenticationFamilies()
-            + controllerFamilies() + quorumFamilies() + groupFamilies()
+            + cleanerFamilies() + authenticationFamilies() + sharePartitionFamilies()
+            + controllerFamilies() + quorumFamilies() + groupFamilies() + shareCoordinatorFamilies()
     }
 
     /// Returns a Prometheus label's name: `confluent` in Confluent's naming scheme, which uses
