@@ -1,4 +1,5 @@
 import KafkaWire
+import SharePartitions
 
 /// Runs one seed: injects faults, heals the cluster, rereads all data and checks it.
 public struct Simulation {
@@ -40,6 +41,13 @@ public struct Simulation {
             _ options: SimulationOptions, planted bug: PlantedBug, print: ((String) -> Void)? = nil
         ) -> Outcome {
             PlantedBug.$active.withValue(bug) { run(options, print: print) }
+        }
+
+        /// Runs one simulation with a deliberate bug in the share-partitions.
+        package static func run(
+            _ options: SimulationOptions, planted bug: PlantedShareBug
+        ) -> Outcome {
+            PlantedShareBug.$active.withValue(bug) { run(options) }
         }
     #endif
 

@@ -1,6 +1,7 @@
 import ClusterSimulator
 import Foundation
 import KafkaWire
+import SharePartitions
 
 /// Implements `simulate --planted NAME`: enables a deliberately planted bug, and reports whether
 /// the simulator detects it, and after how many seeds.
@@ -22,12 +23,28 @@ struct PlantedRun {
             return isFound
         }
 
-        private func bugs(_ names: String) throws -> [PlantedBug] {
-            if names == "all" { return PlantedBug.allCases }
+        /// A planted bug, with the settings of the simulations that search for it.
+        private struct Bug {
+            let name: String
+            let way: Way
+            let run: (SimulationOptions) -> Simulation.Outcome
+        }
+
+        private func bugs(_ names: String) throws -> [Bug] {
+            var shares = way
+            shares.shape = .shares
+            let all =
+                PlantedBug.allCases.map { bug in
+                    Bug(name: bug.rawValue, way: way(of: bug)) { Simulation.run($0, planted: bug) }
+                }
+                + PlantedShareBug.allCases.map { bug in
+                    Bug(name: bug.rawValue, way: shares) { Simulation.run($0, planted: bug) }
+                }
+            if names == "all" { return all }
             return try names.split(separator: ",").map { name in
-                guard let bug = PlantedBug(rawValue: String(name)) else {
-                    let all = PlantedBug.allCases.map(\.rawValue).joined(separator: ", ")
-                    throw UsageError("unknown planted bug '\(name)'; valid names are \(all)")
+                guard let bug = all.first(where: { $0.name == name }) else {
+                    let known = all.map(\.name).joined(separator: ", ")
+                    throw UsageError("unknown planted bug '\(name)'; valid names are \(known)")
                 }
                 return bug
             }
@@ -54,16 +71,16 @@ struct PlantedRun {
 
         /// Searches for the bug, and prints the median and maximum number of seeds needed to find
         /// it.
-        private func find(_ bug: PlantedBug) -> Bool {
+        private func find(_ bug: Bug) -> Bool {
             let start = Date()
-            let way = way(of: bug)
+            let way = bug.way
             var tries: [Int] = []
             var total = 0
             var first = ""
             for seed in seeds {
                 if let minutes, Date().timeIntervalSince(start) > Double(minutes) * 60 { break }
                 total += 1
-                let outcome = Simulation.run(way.options(seed), planted: bug)
+                let outcome = bug.run(way.options(seed))
                 // Ignore a seed that also fails without the planted bug.
                 guard let violation = outcome.violations.first,
                     Simulation.run(way.options(seed)).violations.isEmpty
@@ -73,12 +90,12 @@ struct PlantedRun {
                 if tries.count == times { break }
             }
             guard let maximum = tries.max() else {
-                printLine("\(bug.rawValue): NOT FOUND in \(total) seeds")
+                printLine("\(bug.name): NOT FOUND in \(total) seeds")
                 return false
             }
             let median = tries.sorted()[tries.count / 2]
             printLine(
-                "\(bug.rawValue): found \(tries.count) times in \(total) seeds; seeds needed: "
+                "\(bug.name): found \(tries.count) times in \(total) seeds; seeds needed: "
                     + "median \(median), maximum \(maximum); \(first)")
             return true
         }

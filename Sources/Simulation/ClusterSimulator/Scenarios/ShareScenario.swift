@@ -3,8 +3,8 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// Runs a share group whose workers are killed and replaced, with plain and transactional producers.
-/// At the end, the group's lag must reach 0 and its deliveries must obey `ShareHistory`.
+/// Runs a share group whose workers are killed and replaced, with plain and transactional
+/// producers. At the end, its lag must reach 0 and its deliveries must obey `ShareHistory`.
 final class ShareScenario: Scenario {
     private let world: SimulatedWorld
     private let plan: SharePlan

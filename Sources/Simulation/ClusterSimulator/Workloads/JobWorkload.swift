@@ -4,7 +4,7 @@ import KafkaWire
 
 /// Writes keyed records, some with a delivery time, to one partition that a share group reads.
 ///
-/// It is not idempotent. A duplicate is simply another record, because the checks use the final log.
+/// It is not idempotent. A duplicate is another record, because the checks use the final log.
 final class JobWorkload {
     private let world: SimulatedWorld
     private let plan: SharePlan

@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// A share consumer that speaks the wire protocol, with one request in flight at a time. It accepts,
+/// A share consumer that speaks the wire protocol, with one request in flight. It accepts,
 /// releases, rejects and renews records, stalls until their locks expire, and disconnects.
 final class ShareWorker {
     /// A share session. Each has its own member id, so that a late request of an abandoned session
