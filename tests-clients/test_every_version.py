@@ -304,7 +304,7 @@ class Scenario:
             case "ShareAcknowledge":
                 values = self.share_session()
                 self.call("ShareFetch", 1, **values)
-                return values | {"shareSessionEpoch": -1}
+                return values | {"shareSessionEpoch": -1, "topics": []}
             case _ if "ShareGroupState" in api or "ShareGroupOffsets" in api:
                 return self.share_group(self.name())
             case "InitProducerID":

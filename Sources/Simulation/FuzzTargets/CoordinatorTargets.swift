@@ -7,10 +7,18 @@ import KafkaWire
 /// Fuzz targets for the coordinators' logs, and for the data that group members exchange through
 /// them.
 let coordinatorTargets = [
-    FuzzTarget("group-record") { fuzzRecord($0, GroupRecord.self) },
+    FuzzTarget("group-record") { bytes in
+        fuzzRecord(bytes, GroupRecord.self)
+        fuzzRecord(bytes, ShareRecord.self)
+        guard let key = SharePartitionKey(String(decoding: bytes.toArray(), as: UTF8.self)) else {
+            return
+        }
+        require(SharePartitionKey(key.description) == key, "\(key) changed in a round trip")
+    },
     FuzzTarget("transaction-record") { fuzzRecord($0, TransactionRecord.self) },
     FuzzTarget("group-log") { bytes in
         fuzzReplay(bytes, GroupMachine(random: SplitMix64(seed: 1)))
+        fuzzReplay(bytes, ShareMachine())
     },
     FuzzTarget("transaction-log") { bytes in
         fuzzReplay(bytes, TransactionMachine(coordinatorEpoch: LeaderEpoch(1)))

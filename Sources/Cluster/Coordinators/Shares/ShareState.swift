@@ -36,8 +36,6 @@ public struct SharePartitionKey: Hashable, Comparable, Sendable, CustomStringCon
     /// Returns the partition of `__share_group_state` that stores the share-partition.
     public func statePartition(of count: Int32) -> Int32 { coordinatorHash % count }
 
-    public func hash(into hasher: inout Hasher) { hasher.combine(coordinatorHash) }
-
     public static func < (a: Self, b: Self) -> Bool {
         (a.group, a.topicID, a.partition) < (b.group, b.topicID, b.partition)
     }

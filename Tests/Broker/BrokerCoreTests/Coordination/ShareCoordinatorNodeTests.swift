@@ -101,6 +101,14 @@ import Testing
         #expect(try client.call(ListGroupsRequest()).groups.isEmpty)
     }
 
+    @Test(arguments: [(100_000, KafkaError.none), (100_001, .invalidRequest)])
+    func limitsThePartitionsOfADescription(count: Int32, error: KafkaError) throws {
+        let request = DescribeShareGroupOffsetsRequest(groups: [
+            .init(groupID: "g", topics: [.init(topicName: "jobs", partitions: Array(0..<count))])
+        ])
+        #expect(try client.call(request).groups[0].errorCode == error.rawValue)
+    }
+
     @Test func deletingATopicDeletesItsState() throws {
         try reset(to: 4)
         _ = try client.call(DeleteTopicsRequest(topics: [.init(name: "jobs")], timeoutMs: 1000))

@@ -132,6 +132,13 @@ extension ShareGroupHeartbeatResponse {
         #expect(harness.finishInitializing() == [[0, -1], [1, -1]])
     }
 
+    @Test func retriesAFencedInitializationWithAHigherEpoch() {
+        harness.beat("a", 0)
+        harness.finishInitializing(.fencedStateEpoch)
+        harness.beat("a", 2)
+        #expect(harness.initializations.map(\.state.stateEpoch) == [3, 3])
+    }
+
     @Test func survivesAFailoverAndExpiresMembersButNotItself() throws {
         join()
         #expect(harness.beat("b", 0).partitions == [1])

@@ -34,13 +34,27 @@ private struct DescribeShareOffsetsHandler {
     private typealias Topic = DescribeShareGroupOffsetsResponse
         .DescribeShareGroupOffsetsResponseTopic
 
+    /// The maximum number of partitions that one request may name.
+    private static let maxPartitions = 100_000
+
     unowned let loop: any ShareServices
 
     func describeShareGroupOffsets(
         _ request: DescribeShareGroupOffsetsRequest, _ context: RequestContext
     ) {
+        var seen: UTF8Set = []
+        let requested = request.groups.filter { seen.insert($0.groupID).inserted }
+        let count = requested.flatMap { $0.topics ?? [] }.reduce(0) { $0 + $1.partitions.count }
+        guard count <= Self.maxPartitions else {
+            let message = "A request can name at most \(Self.maxPartitions) partitions, not \(count)."
+            let code = KafkaError.invalidRequest.rawValue
+            let groups = requested.map {
+                Group(groupID: $0.groupID, errorCode: code, errorMessage: message)
+            }
+            return loop.respond(DescribeShareGroupOffsetsResponse(groups: groups), to: context)
+        }
         let ticket = loop.suspend(context)
-        collect(request.groups, now: context.now) { group, done in
+        collect(requested, now: context.now) { group, done in
             describe(group, context, then: done)
         } then: { (groups: [Group], now) in
             loop.completed(

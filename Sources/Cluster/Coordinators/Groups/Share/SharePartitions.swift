@@ -85,6 +85,12 @@ extension GroupMachine {
                 topics.finishInitializing(results.map(\.partition), of: id)
             }
         }
+        // A late Initialize of a deleted group with this id may have left a higher state epoch.
+        if outcomes.contains(where: { $0.code == KafkaError.fencedStateEpoch.rawValue }) {
+            var draft = GroupDraft(group.state)
+            bumpEpoch(of: &draft)
+            commit(draft)
+        }
         group.needsMetadataRefresh = true
     }
 
