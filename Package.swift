@@ -194,7 +194,7 @@ let swiftTargets: [Target] = [
         [
             "BrokerCore", "ClientCore", "ClusterController", "HeapModule", "KafkaConfig",
             "KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "MetadataQuorum",
-            "Replication", "StreamsCore",
+            "Replication", "SharePartitions", "StreamsCore",
         ]),
     core(
         "Simulation/FuzzTargets",
@@ -251,7 +251,7 @@ let swiftTargets: [Target] = [
             "RESTCore", "RecordTools", "S3Connector", "Supervision", "ToolSupport",
         ]),
     executable("Tools/protocolgen", []),
-    executable("Tools/simulate", ["ClusterSimulator", "KafkaWire"]),
+    executable("Tools/simulate", ["ClusterSimulator", "KafkaWire", "SharePartitions"]),
 ]
 
 let cTargets: [Target] = [
@@ -430,7 +430,9 @@ let testTargets: [Target] = [
             "TestSupport",
         ]),
     tests("Gateway/SchemaRegistry", ["KafkaText", "SchemaLanguages", "SchemaRegistry"]),
-    tests("Simulation/ClusterSimulator", ["ClusterSimulator", "KafkaWire"], data: ["Transcripts"]),
+    tests(
+        "Simulation/ClusterSimulator", ["ClusterSimulator", "KafkaWire", "SharePartitions"],
+        data: ["Transcripts"]),
     tests(
         "Simulation/FuzzTargets",
         [

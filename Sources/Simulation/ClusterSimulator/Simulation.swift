@@ -80,7 +80,11 @@ public struct Simulation {
         world.start()
         world.checker.start()
         scenario.start()
-        Faults(world).start()
+        if let delayMs = options.shares?.faultStartMs {
+            world.scheduler.after(delayMs * 1_000_000) { Faults(world).start() }
+        } else {
+            Faults(world).start()
+        }
         let healing = options.seconds * 1_000_000_000
         while world.scheduler.runNext(upTo: healing) {}
         world.heal()

@@ -8,7 +8,7 @@ import Testing
         let options = SimulationOptions(seed: seed, shape: .shares)
         let outcome = Simulation.run(options)
         #expect(outcome.violations == [])
-        #expect(outcome.operations > 5 && outcome.faults > 5)
+        #expect(outcome.operations > 5 && outcome.faults > 0)
         let again = try #require(SimulationOptions(arguments: options.arguments))
         #expect(Simulation.run(again).traceHash == outcome.traceHash)
     }

@@ -36,7 +36,7 @@ final class SimulatedClient {
     private(set) var inFlight = 0
 
     /// The time after which a request without a response closes its connection, in ns.
-    private static let requestTimeout: Int64 = 10_000_000_000
+    private var requestTimeout: Int64 { (world.options.shares == nil ? 10 : 3) * 1_000_000_000 }
 
     init(_ world: SimulatedWorld, _ name: String) {
         self.world = world
@@ -161,7 +161,7 @@ final class SimulatedClient {
         session.send(encode(request, version, correlation), correlation) { [self] frame in
             done(frame.flatMap { decode($0, Request.Response.self, version, node) })
         }
-        world.scheduler.after(Self.requestTimeout) { [self] in
+        world.scheduler.after(requestTimeout) { [self] in
             guard session.isWaiting(for: correlation) else { return }
             world.trace.record(world.scheduler.now, "\(name) timed out waiting for node \(node)")
             session.close()

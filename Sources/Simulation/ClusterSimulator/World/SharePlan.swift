@@ -19,6 +19,8 @@ struct SharePlan: Sendable {
     /// The configs of the share coordinator.
     var updatesPerSnapshot = 500
     var pruneMs = 300_000
+    /// When the faults start, in ms. Most worlds first let the group start undisturbed.
+    var faultStartMs: Int64 = 0
 
     static let group = "workers"
     static let topic = "jobs"
@@ -34,13 +36,14 @@ struct SharePlan: Sendable {
         let draws = Draws(seed: seed ^ 0x54A4_E932)
         func drawn<T>(_ values: T...) -> T { values[Int(draws.draw(0...Int64(values.count - 1)))] }
         workers = drawn(2, 3)
-        batches = Int(draws.draw(10...16))
+        batches = Int(draws.draw(8...12))
         keys = drawn(3, 6)
         hasDeadLetters = drawn(false, true)
         if hasDeadLetters { deliveryLimit = drawn(2, 3, 5) }
         releasePercent = drawn(5, 25)
         updatesPerSnapshot = drawn(0, 4, 500)
         pruneMs = drawn(1000, 300_000)
+        faultStartMs = drawn(0, 1500, 1500, 1500)
         // A quarter of the groups use none of the extensions.
         guard draws.chance(75) else { return }
         ordersByKey = drawn(false, true)
@@ -105,11 +108,11 @@ extension SimulationOptions {
     mutating func addShareWorkload() {
         let plan = SharePlan(seed: seed)
         shares = plan
-        (seconds, producers, groupMembers, offsetGroups, compacts) = (10, 0, 0, 0, false)
-        partitions = min(partitions, 2)
-        transactionalProducers = transactionalProducers > 1 && partitions == 1 ? 1 : 0
-        (transactions, isPaced) = (4...8, true)
-        crashMs = crashMs == 10_000 ? 1500 : 3000
+        (seconds, producers, groupMembers, offsetGroups, compacts) = (7, 0, 0, 0, false)
+        partitions = partitions == 4 ? 2 : 1
+        transactionalProducers = transactionalProducers > 2 && partitions == 1 ? 1 : 0
+        (transactions, isPaced) = (3...6, true)
+        crashMs = crashMs == 10_000 ? 1200 : 2200
         resetMs = resetMs == 400 ? 300 : 1500
         // Delays and transaction timeouts follow the wall clock.
         if plan.hasDelays || transactionalProducers > 0 { skewMs = 0 }
