@@ -216,7 +216,7 @@ let swiftTargets: [Target] = [
         [
             "BrokerCore", "ClientCore", "ClusterController", "HeapModule", "KafkaConfig",
             "KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "MetadataQuorum",
-            "Replication", "StreamsCore",
+            "Replication", "SharePartitions", "StreamsCore",
         ]),
     core(
         "Simulation/FuzzTargets",
@@ -275,7 +275,7 @@ let swiftTargets: [Target] = [
             "ToolSupport",
         ]),
     executable("Tools/protocolgen", []),
-    executable("Tools/simulate", ["ClusterSimulator", "KafkaWire"]),
+    executable("Tools/simulate", ["ClusterSimulator", "KafkaWire", "SharePartitions"]),
 ]
 
 let cTargets: [Target] = [
@@ -470,7 +470,9 @@ let testTargets: [Target] = [
             "TestSupport",
         ]),
     tests("Gateway/SchemaRegistry", ["KafkaText", "SchemaLanguages", "SchemaRegistry"]),
-    tests("Simulation/ClusterSimulator", ["ClusterSimulator", "KafkaWire"], data: ["Transcripts"]),
+    tests(
+        "Simulation/ClusterSimulator", ["ClusterSimulator", "KafkaWire", "SharePartitions"],
+        data: ["Transcripts"]),
     tests(
         "Simulation/FuzzTargets",
         [

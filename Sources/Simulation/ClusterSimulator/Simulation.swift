@@ -1,4 +1,5 @@
 import KafkaWire
+import SharePartitions
 
 /// Runs one seed: injects faults, heals the cluster, rereads all data and checks it.
 public struct Simulation {
@@ -41,6 +42,13 @@ public struct Simulation {
         ) -> Outcome {
             PlantedBug.$active.withValue(bug) { run(options, print: print) }
         }
+
+        /// Runs one simulation with a deliberate bug in the share-partitions.
+        package static func run(
+            _ options: SimulationOptions, planted bug: PlantedShareBug
+        ) -> Outcome {
+            PlantedShareBug.$active.withValue(bug) { run(options) }
+        }
     #endif
 
     /// Runs one simulation and returns its outcome.
@@ -72,7 +80,11 @@ public struct Simulation {
         world.start()
         world.checker.start()
         scenario.start()
-        Faults(world).start()
+        if let delayMs = options.shares?.faultStartMs {
+            world.scheduler.after(delayMs * 1_000_000) { Faults(world).start() }
+        } else {
+            Faults(world).start()
+        }
         let healing = options.seconds * 1_000_000_000
         while world.scheduler.runNext(upTo: healing) {}
         world.heal()
