@@ -30,7 +30,9 @@ enum Seeds {
         all["amqp-frames"] = amqpFrames
         all["amqp-message"] = amqpMessages
         for name in ["certificate", "key-store"] { all[name] = try Corpus.inputs(of: name) }
-        for name in ["aws-response", "aws-profiles"] { all[name] = try Corpus.inputs(of: name) }
+        for name in ["aws-response", "aws-profiles", "mysql-packets", "mysql-binlog", "mysql-ddl"] {
+            all[name] = try Corpus.inputs(of: name)
+        }
         all["log"] = try logs()
         all["append"] = try appends()
         all["follower"] = try followers()
