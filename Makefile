@@ -57,7 +57,9 @@ BUILT := --assume-old=build --assume-old=build-tests --assume-old=programs
 CLIENT_TESTS ?= -n 8
 PYTEST := $(VENV)/bin/python -m pytest $(if $(findstring tests-clients/,$(CLIENT_TESTS)),,tests-clients)
 # The suites of client tests that need another server or a browser.
-SUITES := postgres activemq rabbitmq mosquitto kerberos prometheus browser
+SUITES := postgres mariadb activemq rabbitmq mosquitto kerberos prometheus browser
+# Servers for `make soak` that Debian lacks.
+FROM_CONDA := $(addprefix .build/,seaweedfs minio opensearch mysql)
 LIBRARIES := libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev openssl libmimalloc2.0
 
 .DEFAULT_GOAL := build
@@ -97,7 +99,7 @@ build-in-background:
 	chrt --idle 0 $(MAKE) build-tests >.build/tests.log 2>&1 || { tail -n 100 .build/tests.log; exit 1; }
 
 checks-in-background:
-	chrt --idle 0 $(MAKE) $(BUILT) check-generated check-docs check-released simulate-seeds test-planted
+	chrt --idle 0 $(MAKE) $(BUILT) check-generated check-docs check-released simulate-seeds
 
 build-tests: all-libraries
 	$(RELEASE_BUILD) --build-tests
@@ -122,6 +124,7 @@ test-debug:
 	$(MAKE) test-swift TARGET=all
 
 # The tests of the simulator itself need planted bugs and marks, which release builds omit (ADR 9).
+# `make soak` runs them as part of test-debug.
 test-planted:
 	$(MAKE) test-swift TARGET=LogStorage,BrokerCore,ClusterSimulator FILTER='Planted|MarkTests'
 
@@ -133,7 +136,7 @@ debug: all-libraries
 test-clients: $(if $(MARTLET),,programs) clients
 	$(PYTEST) -m "core and not slow" $(CLIENT_TESTS)
 
-## test-postgres, test-activemq, test-rabbitmq, test-mosquitto, test-kerberos, test-prometheus, test-browser
+## test-postgres, test-mariadb, test-activemq, test-rabbitmq, test-mosquitto, test-kerberos, test-prometheus, test-browser
 $(SUITES:%=test-%): test-%: $(if $(MARTLET),,programs) clients
 	$(PYTEST) -m "$* and not slow" $(CLIENT_TESTS)
 
@@ -196,6 +199,8 @@ bench: programs all-libraries clients
 	$(VENV)/bin/python bench/bench.py
 ifndef ONLY
 	$(VENV)/bin/python bench/instructions.py
+	$(VENV)/bin/python bench/share_comparison.py
+	$(VENV)/bin/python bench/change_capture.py
 	$(PYTEST) -s -m timing
 endif
 
@@ -238,6 +243,7 @@ simulate-seeds: build-tests
 	$(call seeds,40,--operators --alone)
 	$(call seeds,40,--swift-clients --short)
 	$(call seeds,100,--streams)
+	$(call seeds,40,--shares)
 	$(call seeds,35)
 	$(call seeds,120,--alone)
 seeds = .build/release/simulate $2 --jobs $(JOBS) --seeds 1...$$(($1 * $(TIMES)))
@@ -252,17 +258,23 @@ fuzz-smoke: libraries
 	scripts/fuzz --runs 20000
 
 ## soak: what takes too long for every change: nodes killed while they compact, and while applications and connectors run; wild requests
-soak: programs clients test-debug fuzz-smoke .build/seaweedfs
+soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	for seed in 1 2 3 4 5 6; do SEED=$$seed ROUNDS=$(or $(ROUNDS),50) $(VENV)/bin/python -m pytest -s \
 	    tests-clients/test_compaction_kill.py || exit 1; done
 	KILLS=60 $(VENV)/bin/python -m pytest tests-clients/test_add_ons.py
 	$(MAKE) simulate-seeds TIMES=5
 	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...20000
+	.build/release/simulate --shares --jobs $(JOBS) --seeds 1...20000
 	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/test_streams.py
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/test_{streams_runtime,tls_stores,deployments}.py
 	RECORDS=1000000 SECONDS=600 $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/test_{connector_soak,jms_amqp,connect_distributed,odd_text,frames}.py
+	$(VENV)/bin/python -m pytest -s -m slow tests-clients/test_{share_soak,connect_takeover,connect_lifecycle}.py \
+	    tests-clients/test_{postgres_differential,jdbc_original,elasticsearch,aws_credentials}.py
+	SCHEMAS=300 $(VENV)/bin/python -m pytest tests-clients/test_s3_formats.py
+	MYSQL_HOME=$(CURDIR)/.build/mysql $(VENV)/bin/python -m pytest -s -m slow \
+	    tests-clients/test_mysql{,_differential,_kills}.py
 
 ## chaos: a cluster of real nodes under faults and load; SEED=, ROUNDS=, NODES=, LONGEST_PAUSE=, TLS=1
 chaos: programs clients
@@ -318,7 +330,10 @@ clients:
 servers:
 	@scripts/install-servers
 
-# Debian has none.
-.build/seaweedfs:
-	@command -v micromamba >/dev/null || { echo "SeaweedFS comes from conda-forge: install micromamba"; exit 1; }
-	micromamba create --yes --quiet --prefix $(abspath $@) --channel conda-forge seaweedfs
+.build/seaweedfs: PACKAGES := seaweedfs
+.build/minio: PACKAGES := minio-server
+.build/opensearch: PACKAGES := opensearch
+.build/mysql: PACKAGES := mysql-server=8.4 mysql-client=8.4
+$(FROM_CONDA):
+	@command -v micromamba >/dev/null || { echo "$(PACKAGES) comes from conda-forge: install micromamba"; exit 1; }
+	micromamba create --yes --quiet --prefix $(abspath $@) --channel conda-forge $(PACKAGES)
