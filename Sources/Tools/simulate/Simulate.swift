@@ -230,12 +230,7 @@ private struct Arguments {
                 seeds = AnySequence(CollectionOfOne(seed))
                 isBounded = true
             case "--seeds":
-                let text = try value(word)
-                let ends = text.split(separator: ".").compactMap { UInt64($0) }
-                guard ends.count == 2, ends[0] <= ends[1] else {
-                    throw UsageError("--seeds requires a range such as 1...1000, got '\(text)'")
-                }
-                seeds = AnySequence(ends[0]...ends[1])
+                seeds = AnySequence(try Self.seedRange(try value(word)))
                 isBounded = true
             case "--minutes":
                 minutes = try count(word)
@@ -275,6 +270,14 @@ private struct Arguments {
         guard isBounded else {
             throw UsageError("specify what to run with --minutes, --seeds or --seed")
         }
+    }
+
+    private static func seedRange(_ text: String) throws -> ClosedRange<UInt64> {
+        let ends = text.split(separator: ".").compactMap { UInt64($0) }
+        guard ends.count == 2, ends[0] <= ends[1] else {
+            throw UsageError("--seeds requires a range such as 1...1000, got '\(text)'")
+        }
+        return ends[0]...ends[1]
     }
 }
 
