@@ -29,9 +29,6 @@ SETTINGS = {
 }  # fmt: skip
 # Apache Kafka writes dead letters only at share.version 2, which is not stable yet.
 UNSTABLE = {"unstable.feature.versions.enable": "true", "unstable.api.versions.enable": "true"}
-# Closing a session does not wait for its state write, which can move the start offset. Without a
-# sync, a single node commits that write before it sends the response.
-UNSYNCED = {"martlet.durability": "replicated"}
 # Kafka's faults: for each scenario, Kafka's lines with those of Martlet.
 CORRECTIONS = {
     "stored_state": {"stored: start -1, ranges []": "stored: start 0, ranges []"},
@@ -359,7 +356,7 @@ def run(node: Server, name: str, expected: list[str] | None) -> list[str]:
 
 
 def start(new_cluster: Callable[..., Cluster], apache: bool) -> Server:
-    node = new_cluster(1, apache=(1,) if apache else (), **SETTINGS, **(UNSTABLE if apache else UNSYNCED)).nodes[0]
+    node = new_cluster(1, apache=(1,) if apache else (), **SETTINGS, **(UNSTABLE if apache else {})).nodes[0]
     node.format()
     node.start(seconds=120)
     return node

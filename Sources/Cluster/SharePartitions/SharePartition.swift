@@ -154,17 +154,18 @@ public struct SharePartition {
     /// Adds a member that fetches from this share-partition.
     public mutating func join(_ member: ShareMemberID) { shares.insert(member) }
 
-    /// Removes a member.
+    /// Removes a member. Returns whether it released records, which the next write stores.
     ///
     /// - Parameter releasing: whether its session has ended, so that its records are released. A
     ///   member that only stops fetching from this partition can still acknowledge them.
-    public mutating func leave(_ member: ShareMemberID, releasing: Bool, now: ShareTime) {
+    @discardableResult
+    public mutating func leave(_ member: ShareMemberID, releasing: Bool, now: ShareTime) -> Bool {
         shares.remove(member)
         revision += 1
-        guard releasing else { return }
-        for offsets in window.offsets(heldBy: member) {
-            revokeLocks(offsets, nowMs: now.monotonicMs)
-        }
+        guard releasing else { return false }
+        let held = window.offsets(heldBy: member)
+        for offsets in held { revokeLocks(offsets, nowMs: now.monotonicMs) }
+        return !held.isEmpty
     }
 
     // MARK: Reading ahead

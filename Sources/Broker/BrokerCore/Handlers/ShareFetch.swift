@@ -17,7 +17,8 @@ extension API {
 ///
 /// Both first apply the request's acknowledgements, and wait until the share coordinator has
 /// committed them. A fetch then acquires records. The leader checks neither group membership nor
-/// assignment. Session epoch -1 closes the session after the acknowledgements.
+/// assignment. Session epoch -1 closes the session after the acknowledgements; unlike in Kafka, the
+/// response also waits for the write of the records that this releases.
 private struct ShareFetchHandler {
     unowned let loop: BrokerLoop
 
@@ -46,10 +47,12 @@ private struct ShareFetchHandler {
             let fetch = PendingShareFetch(request, caller, step)
             caller.acknowledge(acknowledged, as: step.member, allowsRenewal: request.isRenewAck) {
                 outcomes, now in
-                if request.shareSessionEpoch == -1 {
-                    caller.closeSession(of: step.member, now: now)
+                guard request.shareSessionEpoch == -1 else {
+                    return fetch.start(after: outcomes, now: now)
                 }
-                fetch.start(after: outcomes, now: now)
+                caller.closeSession(of: step.member, now: now) {
+                    fetch.start(after: outcomes, now: $0)
+                }
             }
         } catch {
             let response = ShareFetchResponse(
@@ -133,9 +136,14 @@ private struct ShareFetchHandler {
             let ticket = loop.suspend(context)
             caller.acknowledge(named, as: member, allowsRenewal: request.isRenewAck) {
                 outcomes, now in
-                if request.shareSessionEpoch == -1 { caller.closeSession(of: member, now: now) }
                 var builder = ShareResponses(caller)
-                loop.completed(ticket, message: builder.acknowledgeResponse(outcomes), now: now)
+                let response = builder.acknowledgeResponse(outcomes)
+                guard request.shareSessionEpoch == -1 else {
+                    return loop.completed(ticket, message: response, now: now)
+                }
+                caller.closeSession(of: member, now: now) {
+                    loop.completed(ticket, message: response, now: $0)
+                }
             }
         } catch {
             loop.respond(

@@ -68,14 +68,11 @@ extension BrokerLoop {
                 $0.disconnect(key, loop: index, connection: connection.rawValue)
             }
             guard let member else { continue }
-            soon { loop, now in loop.releaseRecords(of: member, in: key.group, now: now) }
-        }
-    }
-
-    /// Releases the records of a member whose session has ended.
-    func releaseRecords(of member: ShareMemberID, in group: String, now: ClockReading) {
-        for cell in view.shares?.cells(of: group) ?? [] {
-            cell.leave(member, releasing: true, on: self, now: now)
+            soon { loop, now in
+                for cell in loop.view.shares?.cells(of: key.group) ?? [] {
+                    cell.leave(member, releasing: true, on: loop, now: now)
+                }
+            }
         }
     }
 }

@@ -130,9 +130,20 @@ struct ShareCaller {
         }
     }
 
-    /// Closes the caller's session and releases its records.
-    func closeSession(of member: ShareMemberID, now: ClockReading) {
+    /// Closes the caller's session and releases its records. `then` runs once the releases have
+    /// been written, so that every later request sees their effect on the start offset.
+    func closeSession(
+        of member: ShareMemberID, now: ClockReading, then: @escaping (ClockReading) -> Void
+    ) {
         registry.withSessions { $0.close(key, member: member) }
-        loop.releaseRecords(of: member, in: key.group, now: now)
+        let cells = registry.cells(of: key.group)
+        guard !cells.isEmpty else { return then(now) }
+        var outstanding = cells.count
+        for cell in cells {
+            cell.leave(member, releasing: true, on: loop, now: now) { now in
+                outstanding -= 1
+                if outstanding == 0 { then(now) }
+            }
+        }
     }
 }

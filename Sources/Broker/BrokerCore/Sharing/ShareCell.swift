@@ -45,7 +45,7 @@ final class ShareCell: @unchecked Sendable {
     private var stored = StoredPosition()
     private var configuredAt = Offset(-1)
     private var waiters = ShareWaiters()
-    /// The requests whose acknowledgements are in the next write, and in the write in flight.
+    /// The requests that wait for the next write, and for the write in flight.
     private var acknowledgers: (queued: [WaitTicket], writing: [WaitTicket]) = ([], [])
     private var deadLetters = DeadLetterProgress()
     private var schedule = ShareSchedule()
@@ -192,11 +192,22 @@ final class ShareCell: @unchecked Sendable {
     }
 
     /// Removes a member and, if `releasing`, releases its records.
-    func leave(_ member: ShareMemberID, releasing: Bool, on loop: BrokerLoop, now: ClockReading) {
-        run(on: loop, now) {
-            if isLoaded { core.leave(member, releasing: releasing, now: now.shareTime) }
+    ///
+    /// - Parameter then: runs once the write of the released records has succeeded or failed, or
+    ///   before this method returns if there are none.
+    func leave(
+        _ member: ShareMemberID, releasing: Bool, on loop: BrokerLoop, now: ClockReading,
+        then: ((ClockReading) -> Void)? = nil
+    ) {
+        let isPending: Bool = run(on: loop, now) {
+            let hasReleased =
+                isLoaded && core.leave(member, releasing: releasing, now: now.shareTime)
             if core.memberCount == 0 { stored.mayBeOutdated = true }
+            guard hasReleased, let then else { return false }
+            acknowledgers.queued.append(loop.delayed.add(continuation: { _, now in then(now) }))
+            return true
         }
+        if !isPending { then?(now) }
     }
 
     /// Applies acknowledgements. `then` receives their result once it is final, possibly before

@@ -48,6 +48,20 @@ import Testing
         #expect(try other.result() == "0-3 #2")
     }
 
+    @Test func closingASessionWaitsForTheWriteOfItsReleases() throws {
+        let queue = try ShareFixture(["share.delivery.count.limit": "2"])
+        let member = queue.member()
+        try queue.produce(4)
+        #expect(try member.fetch() == "0-3 #1")
+        #expect(try member.fetch(acknowledging: [(0...3, 2)]) == "0-3 #2")
+        queue.node.holdsFlushes = true
+        #expect(try member.fetch(0) { $0.shareSessionEpoch = -1 } == nil)
+        queue.node.holdsFlushes = false
+        queue.node.flush()
+        #expect(try member.result() == "")
+        #expect(try queue.status()?.startOffset == 4)
+    }
+
     /// KAFKA-19227, KAFKA-20505
     @Test func acknowledgementsOpenTheWindowForTheirOwnFetch() throws {
         let queue = try ShareFixture(["share.partition.max.record.locks": "100"])
