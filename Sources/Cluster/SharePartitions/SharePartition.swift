@@ -207,6 +207,12 @@ public struct SharePartition {
         let (start, end) = (window.startOffset, batch.offsets.upperBound)
         var next = batches.endOffset
         guard next < end else { return true }
+        if next < batch.offsets.lowerBound {
+            // When the log is read again, members may hold records whose batch has been compacted
+            // away. They are finished too, because a release would make them ready without a batch.
+            window.finish(next..<batch.offsets.lowerBound, in: .deliverable, nowMs: now.monotonicMs)
+            next = batch.offsets.lowerBound
+        }
         var open = next..<next
         for record in records ?? [] where record.offset >= next {
             skip(next..<record.offset, now)
@@ -218,7 +224,7 @@ public struct SharePartition {
             let dueMs = now.dueMs(forWall: record.deliverAtMs)
             window.track(record.offset, keyHash: record.keyHash, dueMs: dueMs)
         }
-        skip(next..<max(next, records == nil ? batch.offsets.lowerBound : end), now)
+        if records != nil { skip(next..<max(next, end), now) }
         batches.append(batch, runs: window.runs)
         if window.startOffset > start { writes.startOffsetMoved() }
         return true

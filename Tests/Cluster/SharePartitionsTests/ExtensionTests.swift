@@ -82,6 +82,19 @@ import Testing
         #expect(queue.fetch(2) == "1 #1")
     }
 
+    @Test func heldRecordWithoutABatchIsNotDeliveredAgain() {
+        let queue = Queue()
+        queue.append(1, 1, 1)
+        #expect(queue.fetch(1) == "0-2 #1")
+        queue.removeBatch(at: 1)
+        var settings = queue.core.settings
+        settings.readsCommitted = true
+        queue.change { $0.configure(settings) }
+        #expect(queue.fetch(2) == "")
+        queue.disconnect(1)
+        #expect(queue.fetch(2) == "0 #2, 2 #2")
+    }
+
     @Test func fixedDelayStopsReading() {
         let queue = Queue { $0.delayMs = 1000 }
         queue.append(2)

@@ -52,6 +52,9 @@ final class Queue {
     /// Leaves a gap in the log, as compaction does.
     func skip(_ count: Int64) { logEnd += count }
 
+    /// Removes a batch, as compaction does.
+    func removeBatch(at index: Int) { log.remove(at: index) }
+
     func deleteRecords(below offset: Int64) {
         logStart = offset
         advance(0)

@@ -38,6 +38,7 @@ struct RecordRun: Equatable {
         static func only(_ state: State) -> States { States(bits: 1 << state.rawValue) }
         static let all = States(bits: .max)
         static let available: States = [.ready, .waiting, .blocked]
+        static let deliverable: States = [.ready, .waiting, .blocked, .acquired, .acknowledging]
         static let beingWritten: States = [.acknowledging, .finishing]
     }
 
