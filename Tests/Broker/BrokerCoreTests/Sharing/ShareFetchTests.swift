@@ -62,17 +62,19 @@ import Testing
         #expect(try queue.status()?.startOffset == 4)
     }
 
-    /// KAFKA-19227, KAFKA-20505
+    /// KAFKA-19227, KAFKA-19389, KAFKA-20505
     @Test func acknowledgementsOpenTheWindowForTheirOwnFetch() throws {
         let queue = try ShareFixture(["share.partition.max.record.locks": "100"])
         let (member, other) = (queue.member(), queue.member())
         for count in [100, 10, 10] { try queue.produce(count) }
         #expect(try member.fetch() == "0-99 #1" && other.fetch(10, waitMs: 1000) == nil)
+        #expect(queue.retainedFetches == 1)
         queue.node.holdsFlushes = true
         #expect(try member.fetch(10, acknowledging: [(0...99, 1)]) == nil && other.result() == nil)
         queue.node.holdsFlushes = false
         queue.node.flush()
         #expect(try Set([member.result(), other.result()]) == ["100-109 #1", "110-119 #1"])
+        #expect(queue.retainedFetches == 0)
     }
 
     /// KAFKA-19567, KAFKA-20533

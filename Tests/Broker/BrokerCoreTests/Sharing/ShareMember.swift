@@ -1,6 +1,7 @@
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
+import Replication
 import ShareStatus
 import Testing
 
@@ -70,6 +71,20 @@ final class ShareFixture {
     func member() -> ShareMember {
         memberCount += 1
         return ShareMember(node.connect(loop: memberCount % 2), id: "m\(memberCount)", topicID)
+    }
+
+    /// The number of fetches that the event loops keep in order to resume them.
+    var retainedFetches: Int {
+        var count = 0
+        for loop in node.loops {
+            var delayed = loop.delayed
+            let next = delayed.newTicket()
+            for number in 0..<next.request {
+                let ticket = WaitTicket(loop: next.loop, request: number)
+                if delayed.removeOperation(ticket) is PendingShareFetch { count += 1 }
+            }
+        }
+        return count
     }
 
     func status() throws -> SharePartitionStatus? {
