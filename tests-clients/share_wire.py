@@ -30,6 +30,7 @@ class Queue:
     def __init__(self, node: Server, name: str, expected: list[str] | None) -> None:
         self.node, self.name, self.expected = node, name, expected
         self.admin = Connection(node.port, APIS)
+        self.admin.socket.settimeout(120)
         self.lines: list[str] = []
         self.members: list[Member] = []
         self.topic_id = self.create_topic(name)
