@@ -71,6 +71,13 @@ import Testing
         }
     }
 
+    @Test func deeplyNestedSuperclassesAreUnreadable() {
+        let descriptor: [UInt8] = [0x72] + [UInt8](repeating: 0, count: 13) + [0x78]
+        var bytes: [UInt8] = [0xac, 0xed, 0, 5, 0x75]
+        for _ in 0..<100_000 { bytes += descriptor }
+        #expect(throws: JavaArray.Unreadable.self) { try JavaArray.values(bytes) }
+    }
+
     @Test func snapshotResumesFromStoredProgress() throws {
         var progress = SnapshotProgress()
         #expect(progress.entries.isEmpty)

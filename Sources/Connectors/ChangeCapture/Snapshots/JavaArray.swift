@@ -177,7 +177,9 @@ extension JavaArray {
         }
 
         /// Reads a class descriptor and returns the class name, skipping its superclasses.
-        private mutating func type() throws(Unreadable) -> String {
+        private mutating func type(depth: Int = 0) throws(Unreadable) -> String {
+            // The supported classes have at most one serializable superclass.
+            guard depth <= 2 else { throw Unreadable() }
             switch try number() as UInt8 {
             case Token.null: return ""
             case Token.reference:
@@ -196,7 +198,7 @@ extension JavaArray {
                     }
                 }
                 guard try number() == Token.endOfBlock else { throw Unreadable() }
-                _ = try type()
+                _ = try type(depth: depth + 1)
                 return name
             default: throw Unreadable()
             }
