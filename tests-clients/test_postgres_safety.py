@@ -346,6 +346,19 @@ def test_snapshot_only_leaves_no_slot_and_no_publication(new_pipeline):
     assert pipeline.slot("slot_name") == pipeline.sql("SELECT pubname FROM pg_publication") == ""
 
 
+def test_configured_snapshot_repairs_a_dropped_slot(new_pipeline):
+    pipeline = new_pipeline(TABLES + "INSERT INTO orders VALUES (1);")
+    switches = {f"snapshot.mode.configuration.based.{name}": "true"
+                for name in ("start.stream", "snapshot.on.data.error")}
+    pipeline.capture(switches | {"snapshot.mode": "configuration_based"})
+    pipeline.wait_for_streaming()
+    pipeline.stop()
+    pipeline.slot("pg_drop_replication_slot(slot_name)")
+    pipeline.sql("INSERT INTO orders VALUES (2)")
+    pipeline.resume()
+    assert pipeline.changes(2) == [("orders", "r", 1), ("orders", "r", 2)]
+
+
 def test_slot_is_dropped_on_stop(new_pipeline):
     pipeline = new_pipeline()
     pipeline.capture({"slot.drop.on.stop": "true"})

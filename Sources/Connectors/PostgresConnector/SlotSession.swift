@@ -109,11 +109,12 @@ struct SlotSession {
 
     /// Returns a reader for the initial snapshot, or nil if no snapshot is needed.
     func snapshot() async throws -> SnapshotReader? {
+        let mode = settings.capture.snapshotMode
         let isWanted =
-            switch settings.capture.snapshotMode.rows {
+            switch mode.rows {
             case .once: !canResume
             case .everyStart: true
-            case .never: false
+            case .never: mode.repairsGaps && changes.start != nil && !canResume
             }
         guard isWanted else { return nil }
         // The snapshot supersedes the stored offset, which must not advance the slot any more.
