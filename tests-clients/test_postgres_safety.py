@@ -434,6 +434,19 @@ def test_value_that_a_required_field_cannot_hold_fails_the_task(new_pipeline):
     assert "public.sums.n" in pipeline.failure() and "decimal.handling.mode=string" in pipeline.failure()
 
 
+def test_rows_that_cannot_be_converted_are_skipped(new_pipeline, worker):
+    pipeline = new_pipeline("""
+        CREATE TABLE sums (id int PRIMARY KEY, n numeric(5,2) NOT NULL); INSERT INTO sums VALUES (1, 'NaN'), (2, 0);
+        CREATE TABLE signals (id text PRIMARY KEY, type text, data text);""")
+    pipeline.capture({"event.processing.failure.handling.mode": "warn", "table.include.list": "public.sums",
+                      "signal.data.collection": "public.signals", "incremental.snapshot.chunk.size": "1"})
+    pipeline.wait_for_streaming()
+    pipeline.sql("""INSERT INTO sums VALUES (3, 'NaN'), (4, 0);
+        INSERT INTO signals VALUES ('a', 'execute-snapshot', '{"data-collections": ["public.sums"]}')""")
+    assert pipeline.changes(4) == [("sums", "r", 2), ("sums", "c", 4), ("sums", "r", 2), ("sums", "r", 4)]
+    wait_for(lambda: "skipping the change at" in worker.output.read_text(), "warning", 60)
+
+
 def test_large_rows_are_read_in_several_batches_and_chunks(new_pipeline):
     pipeline = new_pipeline("""
         CREATE TABLE files (id int PRIMARY KEY, body text);

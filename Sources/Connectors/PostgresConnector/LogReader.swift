@@ -351,7 +351,11 @@ final class LogReader {
         _ found: inout [SourceRecord], _ table: TableName?,
         _ build: (ConnectValue) throws -> [ConnectRecord]
     ) throws {
-        var made = try build(source.value(at: position, of: table))
+        let (lsn, fields) = (position.place, source.value(at: position, of: table))
+        let built = try settings.eventFailures.converting("the change at \(lsn)", logger) {
+            try build(fields)
+        }
+        guard var made = built else { return }
         count(&made, in: table)
         guard !isSent else { return }
         if let table { snapshot?.note(made, of: table) }

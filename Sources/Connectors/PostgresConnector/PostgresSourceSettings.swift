@@ -52,6 +52,7 @@ struct PostgresSourceSettings: ConnectorSettings {
     private(set) var trustsSlot = false
     /// Whether the initial snapshot blocks schema changes of its tables.
     private(set) var locksTables = false
+    private(set) var eventFailures = EventFailures.fail
     private(set) var messagePrefixes = NameFilter.all
     private(set) var replicaIdentities = ReplicaIdentityRules()
     private var driverOptions = DriverOptions()
@@ -89,6 +90,7 @@ struct PostgresSourceSettings: ConnectorSettings {
         let mismatches: Mismatches = values.choice("offset.mismatch.strategy")
         trustsSlot = mismatches == .trustSlot || mismatches == .trustGreater
         locksTables = values.choice("snapshot.locking.mode") == Locks.shared
+        eventFailures = values.choice("event.processing.failure.handling.mode")
         messagePrefixes = values.filter("message.prefix")
         replicaIdentities = ReplicaIdentityRules(&values)
         driverOptions = DriverOptions(config, prefixes: Self.driverPrefixes)
@@ -202,6 +204,10 @@ struct PostgresSourceSettings: ConnectorSettings {
                 "snapshot.locking.mode", Locks.none,
                 "Whether the initial snapshot blocks schema changes of all its tables from the "
                     + "start (shared)."),
+            .choice(
+                "event.processing.failure.handling.mode", EventFailures.fail,
+                "Whether a row that cannot be converted to a record fails the task, or is skipped "
+                    + "with or without a warning."),
             PluginKey(
                 "message.prefix.include.list", .list, default: "",
                 "Regular expressions for the prefixes of logical decoding messages to capture."),

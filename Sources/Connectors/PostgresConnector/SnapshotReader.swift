@@ -97,7 +97,11 @@ struct SnapshotReader: SnapshotSource {
             try await connection.query("CLOSE rows")
             current = nil
         }
-        return RowBatch(format.format, try rows.map { try format.row($0) })
+        let (failures, log) = (settings.eventFailures, log)
+        let converted: [TableFormat.Row] = try rows.compactMap { row in
+            try failures.converting("a row of the snapshot", log) { try format.row(row) }
+        }
+        return RowBatch(format.format, converted)
     }
 
     private func fetch() -> RowStream {

@@ -184,9 +184,6 @@ extension CaptureSettings {
             "snapshot.tables.order.by.row.count", accepts: ["disabled"],
             instead: "List the tables in table.include.list in the order in which to read them"),
         .unsupported(
-            "event.processing.failure.handling.mode", accepts: ["fail"],
-            instead: "Use errors.tolerance to skip records that cannot be converted"),
-        .unsupported(
             "guardrail.collections.limit.action", accepts: ["warn"],
             instead: "Limit the captured tables with table.include.list"),
         .unsupported(

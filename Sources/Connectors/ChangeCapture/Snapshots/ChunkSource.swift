@@ -32,20 +32,23 @@ package struct SnapshotChunk: Sendable {
 
     let format: TableFormat
     let rows: [Row]
+    let lastKey: [JavaValue]?
     let maximumKey: [JavaValue]
     let isLast: Bool
     let sees: (@Sendable (UInt64) -> Bool)?
 
     /// - Parameters:
+    ///   - lastKey: the key of the last row that was read, if `rows` may omit that row.
     ///   - isLast: whether this is the table's last chunk.
     ///   - sees: returns whether the chunk includes the changes of a transaction; nil if the
     ///     database cannot determine that.
     package init(
-        _ format: TableFormat, rows: [Row], maximumKey: [JavaValue], isLast: Bool,
-        sees: (@Sendable (UInt64) -> Bool)? = nil
+        _ format: TableFormat, rows: [Row], lastKey: [JavaValue]? = nil, maximumKey: [JavaValue],
+        isLast: Bool, sees: (@Sendable (UInt64) -> Bool)? = nil
     ) {
         self.format = format
         self.rows = rows
+        self.lastKey = lastKey ?? rows.last?.key
         self.maximumKey = maximumKey
         self.isLast = isLast
         self.sees = sees

@@ -242,7 +242,7 @@ package struct IncrementalSnapshot {
     }
 
     private mutating func finish(_ chunk: SnapshotChunk) {
-        progress.lastKey = chunk.rows.last?.key ?? progress.lastKey
+        progress.lastKey = chunk.lastKey ?? progress.lastKey
         guard chunk.isLast else { return }
         log.info("the incremental snapshot has finished the table \(chunk.format.table)")
         progress.finishTable()

@@ -102,8 +102,15 @@ actor ChunkReader: ChunkSource {
                     after: lastKey?.map(\.literal), upTo: maximum.map(\.literal), count: rowLimit),
                 connection)
         }
+        var rows: [SnapshotChunk.Row] = []
+        for row in found.rows {
+            let converted = try settings.eventFailures.converting("a row of the snapshot", log) {
+                try format.row(row)
+            }
+            if let converted { rows.append((converted, values(row))) }
+        }
         return SnapshotChunk(
-            format.format, rows: try found.rows.map { (try format.row($0), values($0)) },
+            format.format, rows: rows, lastKey: found.rows.last.map(values),
             maximumKey: maximum ?? [], isLast: found.isLast,
             sees: { visible.contains(UInt32(truncatingIfNeeded: $0)) })
     }
