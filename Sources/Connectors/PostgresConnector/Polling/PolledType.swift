@@ -44,7 +44,7 @@ struct PolledType {
         case "date":
             self.init(.date) { [calendar = settings.calendar.value] text in
                 let days = ColumnType.days(text)
-                let day = Self.isInfinite(text) ? Int64(days) : calendar.day(namedLike: Int64(days))
+                let day = ColumnType.isInfinite(text) ? Int64(days) : calendar.day(namedLike: Int64(days))
                 return Int32(exactly: day).map { .date(days: $0) } ?? .null
             }
         case "time":
@@ -120,8 +120,8 @@ struct PolledType {
         let form = settings.numberMapping
         // If precision and scale are not declared, the driver reports 0 for both.
         let precision = modifier < 0 ? 0 : (modifier - 4) >> 16 & 0xffff
-        // The scale is a signed number of 11 bits. A negative one rounds to tens or more.
-        let declared = modifier < 0 ? 0 : (((modifier - 4) & 0x7ff) ^ 0x400) - 0x400
+        // A negative scale rounds to tens or more.
+        let declared = modifier < 0 ? 0 : ColumnType.scale(modifier)
         let scale = max(0, declared)
         let digits = precision + scale - declared
         let isSmall = digits <= 18
@@ -161,10 +161,6 @@ struct PolledType {
         return .date(((time % day + day) % day) / 1000)
     }
 
-    private static func isInfinite(_ text: ArraySlice<UInt8>) -> Bool {
-        text.last == UInt8(ascii: "y")
-    }
-
     /// - Parameter parse: parses a value to µs since 1970, in the proleptic Gregorian calendar.
     private static func time(
         _ settings: PollingSettings, _ zone: TimeZoneOffsets,
@@ -172,7 +168,7 @@ struct PolledType {
     ) -> PolledType {
         let calendar = settings.calendar.value
         let instant: @Sendable (ArraySlice<UInt8>) -> Int64 = { text in
-            if isInfinite(text) { return ColumnType.instant(text) }
+            if ColumnType.isInfinite(text) { return ColumnType.instant(text) }
             guard calendar == .legacy else { return parse(text) }
             let day = Int64(ColumnType.days(text))
             let shift = calendar.day(namedLike: day) - day
@@ -187,7 +183,7 @@ struct PolledType {
         switch settings.granularity.value {
         case .connect:
             return PolledType(.timestamp) {
-                .date(isInfinite($0) ? instant($0) : instant($0).roundedDown(to: 1000) / 1000)
+                .date(ColumnType.isInfinite($0) ? instant($0) : instant($0).roundedDown(to: 1000) / 1000)
             }
         case .microseconds: return PolledType(.int64) { .int64(instant($0)) }
         case .microsecondText: return PolledType(.string) { .string("\(instant($0))") }

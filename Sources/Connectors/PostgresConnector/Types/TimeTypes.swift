@@ -47,7 +47,8 @@ extension ColumnType {
         }
     }
 
-    private static func isInfinite(_ text: ArraySlice<UInt8>) -> Bool {
+    /// Returns whether a date or timestamp is `infinity` or `-infinity`.
+    static func isInfinite(_ text: ArraySlice<UInt8>) -> Bool {
         text.last == UInt8(ascii: "y")
     }
 
@@ -69,7 +70,7 @@ extension ColumnType {
     static func instant(_ text: ArraySlice<UInt8>) -> Int64 {
         if isInfinite(text) {
             return text.first == UInt8(ascii: "-")
-                ? -9_223_372_036_832_400_000 : 9_223_372_036_825_200_000
+                ? InfiniteTimestamp.negative : InfiniteTimestamp.positive
         }
         var reader = TimeText(text)
         let days = reader.epochDay()
