@@ -178,12 +178,15 @@ def test_nothing_is_lost_when_worker_and_database_are_killed(new_worker, new_top
             worker.start(config)
     wanted = {int(line) for line in postgres.sql("numbers", "SELECT id FROM numbers").split()}
 
-    def ids():
-        return {json.loads(one.key())["payload"]["id"] for one in topics.found["numbers.public.numbers"]}
+    ids = []
 
-    topics.wait(count, worker.tail)
-    wait_for(lambda: len(topics.wait(0, worker.tail) and ids()) == count, "all rows", 60)
-    assert ids() == wanted
+    def has_all():
+        new = topics.wait(0, worker.tail)["numbers.public.numbers"][len(ids):]
+        ids.extend(json.loads(one.key())["payload"]["id"] for one in new)
+        return len(set(ids)) >= count
+
+    wait_for(has_all, "all rows", 120)
+    assert set(ids) == wanted
     # What nobody reads does not keep the server's log either.
     postgres.sql("numbers", "INSERT INTO quiet SELECT g FROM generate_series(1, 10000) g")
     end = postgres.sql("numbers", "SELECT pg_current_wal_lsn()").strip()

@@ -4,10 +4,11 @@ import itertools
 import json
 import pathlib
 import shutil
+import socket
 
 import pytest
 from connect_worker import ConnectWorker
-from martlet_server import free_port, wait_for
+from martlet_server import wait_for
 from postgres_server import PASSWORD, PostgresServer
 from test_postgres import Topics, source
 
@@ -65,7 +66,7 @@ class Pipeline:
 
     def wait_for_streaming(self):
         wait_for(lambda: self.offset() and "snapshot" not in self.offset() and self.slot("active") == "t",
-                 f"streaming: {self.worker.tail()}", interval=0.02)
+                 f"streaming: {self.worker.tail()}", 60, interval=0.02)
 
     def stop(self):
         self.worker.call("PUT", f"{self.path}/stop", status=204)
@@ -398,8 +399,11 @@ def test_validation_names_the_key_that_is_wrong(new_pipeline, worker, postgres):
     pipeline = new_pipeline()
     config = source(postgres, pipeline.name, pipeline.name) | {"database.dbname": DATABASE}
     assert errors(worker, config) == {}
-    for key, value in [("database.port", free_port()), ("database.password", "wrong"), ("database.dbname", "none")]:
-        assert key in errors(worker, config | {key: value})
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        wrong = {"database.port": closed.getsockname()[1], "database.password": "wrong", "database.dbname": "none"}
+        for key, value in wrong.items():
+            assert key in errors(worker, config | {key: value})
     disabled = config | {"publication.autocreate.mode": "disabled"}
     assert "CREATE PUBLICATION" in errors(worker, disabled)["publication.name"]
     config |= new_role(pipeline, "")

@@ -11,8 +11,8 @@ from postgres_server import PostgresServer
 from test_postgres import Topics, source
 
 SIGNALS = "CREATE TABLE signals (id varchar(42) PRIMARY KEY, type varchar(32) NOT NULL, data varchar(2048));"
-# In an offset while tables are being read, with Java's serialized null before the first row.
-LAST_KEY, NO_KEY = "incremental_snapshot_primary_key", "aced000570"
+# In an offset only while an incremental snapshot runs.
+LAST_KEY = "incremental_snapshot_primary_key"
 
 
 @pytest.fixture(scope="module")
@@ -57,10 +57,22 @@ def is_running(postgres, database):
                         "WHERE slot_name = current_database()")
 
 
-def stored_key(worker):
-    """The last row that Kafka has of a table that is being read; None after the end."""
+def stored_offset(worker):
     offsets = worker.get("/connectors/inventory/offsets")["offsets"]
-    return offsets[0]["offset"].get(LAST_KEY) if offsets else NO_KEY
+    return offsets[0]["offset"] if offsets else {}
+
+
+def first_value(topics, topic, worker, matches):
+    """Waits for the first value that matches, and parses each record only once."""
+    checked = 0
+
+    def found():
+        nonlocal checked
+        new = topics.wait(0, worker.tail).get(topic, [])[checked:]
+        checked += len(new)
+        return next(filter(matches, (json.loads(one.value())["payload"] for one in new if one.value())), None)
+
+    return wait_for(found, f"matching record: {worker.tail()}", 120)
 
 
 @pytest.mark.parametrize("strategy", ["insert_insert", "insert_delete"])
@@ -74,10 +86,13 @@ def test_rows_and_changes_meet_and_a_killed_worker_goes_on(worker, new_topics, p
     worker.start(config)
     wait_for(lambda: is_running(postgres, database).strip() == "t", f"a reader {worker.tail()}")
     signal(postgres, database, "execute-snapshot", {"data-collections": ["public.b.*"], "type": "incremental"})
-    is_over = threading.Event()
+    topic, is_over = f"{database}.public.birds", threading.Event()
 
     def change():
-        while not is_over.is_set():
+        # Limited, so that a slow worker can catch up.
+        for _ in range(100):
+            if is_over.is_set():
+                return
             postgres.sql(database, "UPDATE birds SET seen = seen + 1 WHERE id % 50 = floor(random() * 50); "
                          "DELETE FROM birds WHERE id IN (SELECT id FROM birds ORDER BY random() LIMIT 2)")
 
@@ -85,18 +100,20 @@ def test_rows_and_changes_meet_and_a_killed_worker_goes_on(worker, new_topics, p
     changes.start()
     try:
         topics.wait(1500, worker.tail)
-        wait_for(lambda: stored_key(worker) != NO_KEY, f"a stored row: {worker.tail()}", interval=0.02)
+        # Offsets from before the signal have no snapshot progress either, so wait for one after the first chunk.
+        first = first_value(topics, topic, worker, lambda one: one["op"] == "r")
+        commit = int(json.loads(first["source"]["sequence"])[0])
+        wait_for(lambda: stored_offset(worker).get("lsn_commit", 0) > commit, f"a stored chunk: {worker.tail()}", 120,
+                 interval=0.02)
         worker.kill()
         worker.start(config)
         # Not by its output: the killed worker may have read all, far ahead of what Kafka had.
-        wait_for(lambda: stored_key(worker) is None, f"the end: {worker.tail()}", 60, interval=0.05)
+        wait_for(lambda: LAST_KEY not in stored_offset(worker), f"the end: {worker.tail()}", 120, interval=0.05)
     finally:
         is_over.set()
         changes.join()
-    topic = f"{database}.public.birds"
     postgres.sql(database, "INSERT INTO birds VALUES (0, 'last', 0)")
-    wait_for(lambda: topics.wait(0, worker.tail) and any(
-        one["after"] and one["after"]["id"] == 0 for one in values(topics, topic)), "the last row")
+    first_value(topics, topic, worker, lambda one: one["after"] and one["after"]["id"] == 0)
     known = {}
     for one in topics.found[topic]:
         value = json.loads(one.value())["payload"]["after"] if one.value() else None

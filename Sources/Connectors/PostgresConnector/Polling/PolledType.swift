@@ -44,7 +44,8 @@ struct PolledType {
         case "date":
             self.init(.date) { [calendar = settings.calendar.value] text in
                 let days = ColumnType.days(text)
-                let day = ColumnType.isInfinite(text) ? Int64(days) : calendar.day(namedLike: Int64(days))
+                let day =
+                    ColumnType.isInfinite(text) ? Int64(days) : calendar.day(namedLike: Int64(days))
                 return Int32(exactly: day).map { .date(days: $0) } ?? .null
             }
         case "time":
@@ -183,7 +184,9 @@ struct PolledType {
         switch settings.granularity.value {
         case .connect:
             return PolledType(.timestamp) {
-                .date(ColumnType.isInfinite($0) ? instant($0) : instant($0).roundedDown(to: 1000) / 1000)
+                .date(
+                    ColumnType.isInfinite($0)
+                        ? instant($0) : instant($0).roundedDown(to: 1000) / 1000)
             }
         case .microseconds: return PolledType(.int64) { .int64(instant($0)) }
         case .microsecondText: return PolledType(.string) { .string("\(instant($0))") }
