@@ -14,7 +14,8 @@ import Testing
     }
 
     #if DEBUG || PLANTED_BUGS
-        @Test(arguments: PlantedShareBug.allCases) func findsPlantedBug(bug: PlantedShareBug) throws {
+        @Test(arguments: PlantedShareBug.allCases) func findsPlantedBug(bug: PlantedShareBug) throws
+        {
             let failing = (UInt64(1)...200).lazy.map { SimulationOptions(seed: $0, shape: .shares) }
                 .first { !Simulation.run($0, planted: bug).violations.isEmpty }
             #expect(Simulation.run(try #require(failing)).violations == [])

@@ -20,6 +20,8 @@ final class GuardedNode {
         for type: Int8 in [0, 1] {
             _ = try admin.call(FindCoordinatorRequest(keyType: type, coordinatorKeys: ["any"]))
         }
+        let shareKey = "any:AAAAAAAAAAAAAAAAAAAAAA:0"
+        _ = try admin.call(FindCoordinatorRequest(keyType: 2, coordinatorKeys: [shareKey]))
     }
 
     /// Connects as `user`, or anonymously if it is `nil`.

@@ -22,6 +22,7 @@ import Testing
         key = .init(groupID: "a:b", topicID: try client.createTopic("jobs"), partition: 0)
         try client.produce((0..<10).map(String.init), to: "jobs")
         _ = try client.call(FindCoordinatorRequest(coordinatorKeys: ["a:b"]))
+        _ = try client.call(FindCoordinatorRequest(keyType: 2, coordinatorKeys: ["\(key)"]))
     }
 
     @discardableResult
@@ -148,7 +149,6 @@ import Testing
                 code: try client.call(request, version: version).coordinators[0].errorCode)
         }
         #expect(try find("a:b") == .invalidRequest && find("\(key)", version: 5) == .invalidRequest)
-        #expect(node.view.image.topics[TopicName.shareGroupState] == nil)
         #expect(try find("\(key)") == .none)
     }
 

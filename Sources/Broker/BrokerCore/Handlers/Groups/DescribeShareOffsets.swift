@@ -46,7 +46,8 @@ private struct DescribeShareOffsetsHandler {
         let requested = request.groups.filter { seen.insert($0.groupID).inserted }
         let count = requested.flatMap { $0.topics ?? [] }.reduce(0) { $0 + $1.partitions.count }
         guard count <= Self.maxPartitions else {
-            let message = "A request can name at most \(Self.maxPartitions) partitions, not \(count)."
+            let message =
+                "A request can name at most \(Self.maxPartitions) partitions, not \(count)."
             let code = KafkaError.invalidRequest.rawValue
             let groups = requested.map {
                 Group(groupID: $0.groupID, errorCode: code, errorMessage: message)
