@@ -17,6 +17,7 @@ import Testing
         node = try TestNode {
             $0.staticConfigs["offsets.topic.num.partitions"] = "1"
             $0.staticConfigs["share.coordinator.state.topic.num.partitions"] = "1"
+            $0.staticConfigs["group.share.assignment.interval.ms"] = "0"
         }
         client = node.connect()
         key = .init(groupID: "a:b", topicID: try client.createTopic("jobs"), partition: 0)
@@ -102,7 +103,7 @@ import Testing
         #expect(try client.call(ListGroupsRequest()).groups.isEmpty)
     }
 
-    @Test(arguments: [(100_000, KafkaError.none), (100_001, .invalidRequest)])
+    @Test(arguments: [(Int32(100_000), KafkaError.none), (100_001, .invalidRequest)])
     func limitsThePartitionsOfADescription(count: Int32, error: KafkaError) throws {
         let request = DescribeShareGroupOffsetsRequest(groups: [
             .init(groupID: "g", topics: [.init(topicName: "jobs", partitions: Array(0..<count))])
