@@ -48,7 +48,7 @@ import Testing
         }
     }
 
-    /// These keys appear in the files that Apache Kafka, Strimzi, Bitnami and cp-ansible ship.
+    /// Most of these keys appear in the files that Apache Kafka, Strimzi, Bitnami and cp-ansible ship.
     @Test func nodeAcceptsIrrelevantKeysWithoutWarning() throws {
         let config = try node(
             """
@@ -58,7 +58,7 @@ import Testing
             metric.reporters=io.confluent.metrics.reporter.ConfluentMetricsReporter
             num.recovery.threads.per.data.dir=2
             remote.log.storage.system.enable=true
-            share.coordinator.state.topic.min.isr=1
+            share.coordinator.threads=1
             """)
         try config.checkSupported()
         #expect(config.warnings.isEmpty && config.irrelevantKeys.count == 7)

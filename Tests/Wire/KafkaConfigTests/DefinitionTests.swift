@@ -23,7 +23,7 @@ import Testing
         #expect(TopicConfigs.all.count == 37)
         #expect(TopicConfigs.all.filter { !$0.isInternal }.count == 36)
         #expect(BrokerConfigs.all.count == 381 + BrokerConfigs.martlet.count)
-        #expect(GroupConfigs.all.count == 27)
+        #expect(GroupConfigs.all.filter { !$0.name.hasPrefix("martlet.") }.count == 27)
     }
 
     @Test func dynamicKeysAreThoseOfApacheKafka() {
@@ -43,7 +43,9 @@ import Testing
             for definition in table {
                 #expect(definition.documentation.hasSuffix("."), "\(definition.name)")
                 guard let text = definition.defaultValue else { continue }
-                #expect(try definition.parse(text).description == text, "\(definition.name)")
+                let isWhole = definition.type == .double && !text.contains(".")
+                let shown = isWhole ? text + ".0" : text
+                #expect(try definition.parse(text).description == shown, "\(definition.name)")
             }
         }
     }
@@ -87,7 +89,7 @@ import Testing
                 #expect(BrokerConfigs.definition(synonym.name) != nil, "\(synonym.name)")
             }
         }
-        for definition in GroupConfigs.all {
+        for definition in GroupConfigs.all where !definition.name.hasPrefix("martlet.") {
             guard let name = GroupConfigs.brokerSynonym(definition.name) else { continue }
             #expect(BrokerConfigs.definition(name) != nil, "\(name)")
         }
