@@ -42,6 +42,14 @@ import Testing
         }
     }
 
+    @Test func lagExcludesTheFinishedRecordsOfAShareGroup() async throws {
+        try await withClients { clients in
+            let progress = GroupProgress(offsets: [birds: 2], shareLags: [birds: 5])
+            let bounds = await GroupLag(clients: clients).bounds([progress.offsets])
+            #expect(bounds.rows(progress).rows.map(\.lag) == [5])
+        }
+    }
+
     @Test func failedOffsetsAreUnknownRatherThanZero() async throws {
         try await withClients { clients in
             let layout = try await ClusterSnapshot.layout(clients.admin)
@@ -49,7 +57,7 @@ import Testing
             let topic = await layout.measured(clients.admin, since: nil).topic("birds")
             #expect(topic?.records == nil && topic?.problem?.contains("birds-0") == true)
             let (rows, problem) = await GroupLag(clients: clients).bounds([[birds: 2]])
-                .rows([birds: 2])
+                .rows(GroupProgress(offsets: [birds: 2]))
             #expect(rows.map(\.lag) == [nil] && problem != nil)
         }
     }

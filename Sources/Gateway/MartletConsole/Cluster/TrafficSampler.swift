@@ -9,7 +9,7 @@ import MartletClient
 /// The pause between samples grows with the cluster, so that an idle cluster stays nearly idle. It
 /// is shorter while a chart is open.
 actor TrafficSampler {
-    private typealias Commits = UTF8Dictionary<[TopicPartition: Int64]>
+    private typealias Commits = UTF8Dictionary<GroupProgress>
     private typealias Sample = (time: Int64, logs: LogPositions, commits: Commits?)
 
     /// The cost of querying one group, in partitions.
@@ -118,7 +118,7 @@ actor TrafficSampler {
         let admin = clients.bulkAdmin
         do {
             let found = try await admin.listGroups().concurrentMap { group in
-                (group.id, try await admin.committedIfExists(group))
+                (group.id, try await admin.progressIfExists(group))
             }
             return Commits(found)
         } catch {
@@ -156,12 +156,13 @@ actor TrafficSampler {
             interval.knows.groups = false
             return
         }
-        for (group, offsets) in commits {
-            let before = earlier[group] ?? [:]
-            for (id, committed) in offsets {
+        for (group, progress) in commits {
+            let before = earlier[group]?.offsets ?? [:]
+            for (id, committed) in progress.offsets {
                 guard let part = snapshot.partition(id), let end = part.end else { continue }
                 let row = GroupLag.Row(
-                    id: id, committed: committed, start: part.start, end: end, member: nil)
+                    id: id, committed: committed, start: part.start, end: end, member: nil,
+                    shareLag: progress.shareLags[id])
                 let records = max(0, min(committed, end) - max(0, before[id] ?? committed))
                 guard let lag = row.lag, records > 0 || lag > 0 else { continue }
                 let key = TrafficHistory.Subscription(group: group, topic: id.topic)

@@ -21,11 +21,13 @@ struct GroupLag: Sendable {
         let end: Int64?
         /// The member to which the partition is assigned.
         let member: String?
+        /// The lag that the broker reports for a share group.
+        var shareLag: Int64?
 
         /// The number of unread records; nil if no offset is committed.
         var lag: Int64? {
             guard let committed, let end else { return nil }
-            return max(0, end - max(committed, start ?? 0))
+            return min(shareLag ?? .max, max(0, end - max(committed, start ?? 0)))
         }
     }
 
@@ -34,35 +36,25 @@ struct GroupLag: Sendable {
 
     /// Returns the summaries of the groups, which are queried concurrently.
     func summaries(_ groups: [GroupListing]) async -> UTF8Dictionary<Summary> {
-        let found = await withTaskGroup(
-            of: (String, Summary, [TopicPartition: Int64]).self
-        ) { tasks in
+        let found = await withTaskGroup(of: (String, Summary, GroupProgress).self) { tasks in
             for group in groups {
                 tasks.addTask {
                     do throws(ClientError) {
                         let view = try await GroupView.find(group, admin)
-                        var summary = Summary(members: view.members.count)
-                        guard view.type == "Share" else {
-                            return (group.id, summary, try await admin.committed(group))
-                        }
-                        // Records after the start offset may be finished, so only the broker knows.
-                        summary.lag = try await admin.listShareGroupOffsets(group.id).values
-                            .compactMap(\.lag).reduce(0, &+)
-                        return (group.id, summary, [:])
-                    } catch { return (group.id, Summary(problem: "\(error)"), [:]) }
+                        let progress = try await admin.progress(group)
+                        return (group.id, Summary(members: view.members.count), progress)
+                    } catch { return (group.id, Summary(problem: "\(error)"), GroupProgress()) }
                 }
             }
             return await tasks.reduce(into: []) { $0.append($1) }
         }
-        let bounds = await bounds(found.map(\.2))
+        let bounds = await bounds(found.map(\.2.offsets))
         var summaries = UTF8Dictionary<Summary>()
-        for (id, summary, offsets) in found {
+        for (id, summary, progress) in found {
             var summary = summary
-            let (rows, problem) = bounds.rows(offsets)
+            let (rows, problem) = bounds.rows(progress)
             summary.problem = summary.problem ?? problem
-            if summary.problem == nil, summary.lag == nil {
-                summary.lag = rows.compactMap(\.lag).reduce(0, +)
-            }
+            if summary.problem == nil { summary.lag = rows.compactMap(\.lag).reduce(0, +) }
             summaries[id] = summary
         }
         return summaries
@@ -74,14 +66,16 @@ struct GroupLag: Sendable {
         let ends: ListedOffsets
 
         /// Returns a group's partitions, and the reason why the lag of one is unknown.
-        func rows(_ committed: [TopicPartition: Int64]) -> (rows: [Row], problem: String?) {
-            (committed.map { row($0.key, $0.value, nil) }, problem(committed.keys))
+        func rows(_ progress: GroupProgress) -> (rows: [Row], problem: String?) {
+            let ids = progress.offsets.keys
+            return (ids.map { row($0, progress, nil) }, problem(ids))
         }
 
-        func row(_ id: TopicPartition, _ committed: Int64?, _ member: String?) -> Row {
+        func row(_ id: TopicPartition, _ progress: GroupProgress, _ member: String?) -> Row {
             let end = starts.failures[id] == nil ? ends.found[id] : nil
             return Row(
-                id: id, committed: committed, start: starts.found[id], end: end, member: member)
+                id: id, committed: progress.offsets[id], start: starts.found[id], end: end,
+                member: member, shareLag: progress.shareLags[id])
         }
 
         func problem(_ ids: some Sequence<TopicPartition>) -> String? {
@@ -108,14 +102,14 @@ struct GroupLag: Sendable {
     func rows(
         _ listing: GroupListing, _ view: GroupView
     ) async throws(ClientError) -> (rows: [Row], problem: String?) {
-        let committed = try await admin.committed(listing)
+        let progress = try await admin.progress(listing)
         var readers: [TopicPartition: String] = [:]
         for member in view.members {
             for id in member.assignment { readers[id] = member.id }
         }
-        let ids = Set(committed.keys).union(readers.keys).sorted()
+        let ids = Set(progress.offsets.keys).union(readers.keys).sorted()
         let bounds = await bounds(of: ids)
-        return (ids.map { bounds.row($0, committed[$0], readers[$0]) }, bounds.problem(ids))
+        return (ids.map { bounds.row($0, progress, readers[$0]) }, bounds.problem(ids))
     }
 
     /// Returns the age in milliseconds of each partition's oldest unread record, by fetching that

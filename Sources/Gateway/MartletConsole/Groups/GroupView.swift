@@ -109,24 +109,33 @@ struct GroupView: Sendable {
     }
 }
 
+/// How far a group has consumed its partitions.
+struct GroupProgress: Sendable {
+    /// The next offset that the group will read, for each partition that has one.
+    var offsets: [TopicPartition: Int64] = [:]
+    /// The lags that the broker reports for a share group, which omit finished records.
+    var shareLags: [TopicPartition: Int64] = [:]
+}
+
 extension Admin {
-    /// Returns a group's offsets, or none if it was deleted or hidden after it was listed.
-    func committedIfExists(
-        _ group: GroupListing
-    ) async throws(ClientError) -> [TopicPartition: Int64] {
-        do { return try await committed(group) } catch {
+    /// Returns a group's progress, or none if it was deleted or hidden after it was listed.
+    func progressIfExists(_ group: GroupListing) async throws(ClientError) -> GroupProgress {
+        do { return try await progress(group) } catch {
             guard [.groupIDNotFound, .groupAuthorizationFailed].contains(error.kafkaError) else {
                 throw error
             }
-            return [:]
+            return GroupProgress()
         }
     }
 
-    /// Returns the next offset that a group will read, for each partition that has one.
-    func committed(_ group: GroupListing) async throws(ClientError) -> [TopicPartition: Int64] {
+    /// Returns a group's progress.
+    func progress(_ group: GroupListing) async throws(ClientError) -> GroupProgress {
         guard group.type.lowercased() == "share" else {
-            return try await listGroupOffsets(group.id).mapValues(\.offset.rawValue)
+            let committed = try await listGroupOffsets(group.id)
+            return GroupProgress(offsets: committed.mapValues(\.offset.rawValue))
         }
-        return try await listShareGroupOffsets(group.id).mapValues(\.start.rawValue)
+        let found = try await listShareGroupOffsets(group.id)
+        return GroupProgress(
+            offsets: found.mapValues(\.start.rawValue), shareLags: found.compactMapValues(\.lag))
     }
 }

@@ -45,7 +45,7 @@ struct OffsetPlan: Sendable {
 
     /// Returns the changes without applying them. New offsets are clamped to the log's range.
     func rows(_ group: GroupListing, _ api: ConsoleAPI) async throws -> [Row] {
-        let committed = try await api.admin.committed(group)
+        let committed = try await api.admin.progress(group).offsets
         var ids = Array(committed.keys)
         if let topic {
             let found: TopicDescription = try await api.admin.describeTopics([topic]).result(topic)

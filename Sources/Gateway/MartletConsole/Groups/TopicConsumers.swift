@@ -22,12 +22,13 @@ extension GroupLag {
     func consumers(of topic: ClusterSnapshot.Topic) async throws -> [TopicConsumer] {
         let (admin, name) = (clients.admin, topic.name)
         let found = try await admin.listGroups().concurrentMap { group in
-            let committed = try await admin.committedIfExists(group).filter { $0.key.topic == name }
-            return (group, committed, try await Self.members(of: group, reading: name, admin))
-        }.filter { !$0.1.isEmpty || $0.2 > 0 }
-        let bounds = await bounds(found.map(\.1))
-        return found.map { group, committed, members in
-            let (rows, problem) = bounds.rows(committed)
+            var progress = try await admin.progressIfExists(group)
+            progress.offsets = progress.offsets.filter { $0.key.topic == name }
+            return (group, progress, try await Self.members(of: group, reading: name, admin))
+        }.filter { !$0.1.offsets.isEmpty || $0.2 > 0 }
+        let bounds = await bounds(found.map(\.1.offsets))
+        return found.map { group, progress, members in
+            let (rows, problem) = bounds.rows(progress)
             return TopicConsumer(group: group, members: members, rows: rows, problem: problem)
         }
     }
