@@ -45,7 +45,7 @@ public protocol GroupMetadataSource: Sendable {
     var groupVersion: Int16 { get }
     /// The level of `streams.version`. Level 1 enables streams groups (KIP-1071).
     var streamsVersion: Int16 { get }
-    /// The level of `share.version`. Level 1 enables share groups, and level 2 dead letters.
+    /// The level of `share.version`. Level 1 enables share groups (KIP-932).
     var shareVersion: Int16 { get }
 
     /// Returns the topic changes after `version`, in order, or `nil` if there were too many to
