@@ -48,7 +48,7 @@ import Testing
         }
     }
 
-    /// Most of these keys appear in the files that Apache Kafka, Strimzi, Bitnami and cp-ansible ship.
+    /// Most of these keys are in the files that Apache Kafka, Strimzi, Bitnami and cp-ansible ship.
     @Test func nodeAcceptsIrrelevantKeysWithoutWarning() throws {
         let config = try node(
             """
