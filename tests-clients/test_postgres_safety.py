@@ -4,10 +4,11 @@ import itertools
 import json
 import pathlib
 import shutil
+import socket
 
 import pytest
 from connect_worker import ConnectWorker
-from martlet_server import free_port, wait_for
+from martlet_server import wait_for
 from postgres_server import PASSWORD, PostgresServer
 from test_postgres import Topics, source
 
@@ -65,7 +66,7 @@ class Pipeline:
 
     def wait_for_streaming(self):
         wait_for(lambda: self.offset() and "snapshot" not in self.offset() and self.slot("active") == "t",
-                 f"streaming: {self.worker.tail()}", interval=0.02)
+                 f"streaming: {self.worker.tail()}", 60, interval=0.02)
 
     def stop(self):
         self.worker.call("PUT", f"{self.path}/stop", status=204)
@@ -346,6 +347,19 @@ def test_snapshot_only_leaves_no_slot_and_no_publication(new_pipeline):
     assert pipeline.slot("slot_name") == pipeline.sql("SELECT pubname FROM pg_publication") == ""
 
 
+def test_configured_snapshot_repairs_a_dropped_slot(new_pipeline):
+    pipeline = new_pipeline(TABLES + "INSERT INTO orders VALUES (1);")
+    switches = {f"snapshot.mode.configuration.based.{name}": "true"
+                for name in ("start.stream", "snapshot.on.data.error")}
+    pipeline.capture(switches | {"snapshot.mode": "configuration_based"})
+    pipeline.wait_for_streaming()
+    pipeline.stop()
+    pipeline.slot("pg_drop_replication_slot(slot_name)")
+    pipeline.sql("INSERT INTO orders VALUES (2)")
+    pipeline.resume()
+    assert pipeline.changes(2) == [("orders", "r", 1), ("orders", "r", 2)]
+
+
 def test_slot_is_dropped_on_stop(new_pipeline):
     pipeline = new_pipeline()
     pipeline.capture({"slot.drop.on.stop": "true"})
@@ -385,8 +399,11 @@ def test_validation_names_the_key_that_is_wrong(new_pipeline, worker, postgres):
     pipeline = new_pipeline()
     config = source(postgres, pipeline.name, pipeline.name) | {"database.dbname": DATABASE}
     assert errors(worker, config) == {}
-    for key, value in [("database.port", free_port()), ("database.password", "wrong"), ("database.dbname", "none")]:
-        assert key in errors(worker, config | {key: value})
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        wrong = {"database.port": closed.getsockname()[1], "database.password": "wrong", "database.dbname": "none"}
+        for key, value in wrong.items():
+            assert key in errors(worker, config | {key: value})
     disabled = config | {"publication.autocreate.mode": "disabled"}
     assert "CREATE PUBLICATION" in errors(worker, disabled)["publication.name"]
     config |= new_role(pipeline, "")
@@ -419,6 +436,19 @@ def test_value_that_a_required_field_cannot_hold_fails_the_task(new_pipeline):
     pipeline = new_pipeline("CREATE TABLE sums (n numeric(5,2) NOT NULL); INSERT INTO sums VALUES ('NaN');")
     pipeline.capture()
     assert "public.sums.n" in pipeline.failure() and "decimal.handling.mode=string" in pipeline.failure()
+
+
+def test_rows_that_cannot_be_converted_are_skipped(new_pipeline, worker):
+    pipeline = new_pipeline("""
+        CREATE TABLE sums (id int PRIMARY KEY, n numeric(5,2) NOT NULL); INSERT INTO sums VALUES (1, 'NaN'), (2, 0);
+        CREATE TABLE signals (id text PRIMARY KEY, type text, data text);""")
+    pipeline.capture({"event.processing.failure.handling.mode": "warn", "table.include.list": "public.sums",
+                      "signal.data.collection": "public.signals", "incremental.snapshot.chunk.size": "1"})
+    pipeline.wait_for_streaming()
+    pipeline.sql("""INSERT INTO sums VALUES (3, 'NaN'), (4, 0);
+        INSERT INTO signals VALUES ('a', 'execute-snapshot', '{"data-collections": ["public.sums"]}')""")
+    assert pipeline.changes(4) == [("sums", "r", 2), ("sums", "c", 4), ("sums", "r", 2), ("sums", "r", 4)]
+    wait_for(lambda: "skipping the change at" in worker.output.read_text(), "warning", 60)
 
 
 def test_large_rows_are_read_in_several_batches_and_chunks(new_pipeline):

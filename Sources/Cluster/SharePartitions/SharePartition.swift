@@ -154,17 +154,18 @@ public struct SharePartition {
     /// Adds a member that fetches from this share-partition.
     public mutating func join(_ member: ShareMemberID) { shares.insert(member) }
 
-    /// Removes a member.
+    /// Removes a member. Returns whether it released records, which the next write stores.
     ///
     /// - Parameter releasing: whether its session has ended, so that its records are released. A
     ///   member that only stops fetching from this partition can still acknowledge them.
-    public mutating func leave(_ member: ShareMemberID, releasing: Bool, now: ShareTime) {
+    @discardableResult
+    public mutating func leave(_ member: ShareMemberID, releasing: Bool, now: ShareTime) -> Bool {
         shares.remove(member)
         revision += 1
-        guard releasing else { return }
-        for offsets in window.offsets(heldBy: member) {
-            revokeLocks(offsets, nowMs: now.monotonicMs)
-        }
+        guard releasing else { return false }
+        let held = window.offsets(heldBy: member)
+        for offsets in held { revokeLocks(offsets, nowMs: now.monotonicMs) }
+        return !held.isEmpty
     }
 
     // MARK: Reading ahead
@@ -206,6 +207,12 @@ public struct SharePartition {
         let (start, end) = (window.startOffset, batch.offsets.upperBound)
         var next = batches.endOffset
         guard next < end else { return true }
+        if next < batch.offsets.lowerBound {
+            // When the log is read again, members may hold records whose batch has been compacted
+            // away. They are finished too, because a release would make them ready without a batch.
+            window.finish(next..<batch.offsets.lowerBound, in: .deliverable, nowMs: now.monotonicMs)
+            next = batch.offsets.lowerBound
+        }
         var open = next..<next
         for record in records ?? [] where record.offset >= next {
             skip(next..<record.offset, now)
@@ -217,7 +224,7 @@ public struct SharePartition {
             let dueMs = now.dueMs(forWall: record.deliverAtMs)
             window.track(record.offset, keyHash: record.keyHash, dueMs: dueMs)
         }
-        skip(next..<max(next, records == nil ? batch.offsets.lowerBound : end), now)
+        if records != nil { skip(next..<max(next, end), now) }
         batches.append(batch, runs: window.runs)
         if window.startOffset > start { writes.startOffsetMoved() }
         return true

@@ -48,17 +48,33 @@ import Testing
         #expect(try other.result() == "0-3 #2")
     }
 
-    /// KAFKA-19227, KAFKA-20505
+    @Test func closingASessionWaitsForTheWriteOfItsReleases() throws {
+        let queue = try ShareFixture(["share.delivery.count.limit": "2"])
+        let member = queue.member()
+        try queue.produce(4)
+        #expect(try member.fetch() == "0-3 #1")
+        #expect(try member.fetch(acknowledging: [(0...3, 2)]) == "0-3 #2")
+        queue.node.holdsFlushes = true
+        #expect(try member.fetch(0) { $0.shareSessionEpoch = -1 } == nil)
+        queue.node.holdsFlushes = false
+        queue.node.flush()
+        #expect(try member.result() == "")
+        #expect(try queue.status()?.startOffset == 4)
+    }
+
+    /// KAFKA-19227, KAFKA-19389, KAFKA-20505
     @Test func acknowledgementsOpenTheWindowForTheirOwnFetch() throws {
         let queue = try ShareFixture(["share.partition.max.record.locks": "100"])
         let (member, other) = (queue.member(), queue.member())
         for count in [100, 10, 10] { try queue.produce(count) }
         #expect(try member.fetch() == "0-99 #1" && other.fetch(10, waitMs: 1000) == nil)
+        #expect(queue.retainedFetches == 1)
         queue.node.holdsFlushes = true
         #expect(try member.fetch(10, acknowledging: [(0...99, 1)]) == nil && other.result() == nil)
         queue.node.holdsFlushes = false
         queue.node.flush()
         #expect(try Set([member.result(), other.result()]) == ["100-109 #1", "110-119 #1"])
+        #expect(queue.retainedFetches == 0)
     }
 
     /// KAFKA-19567, KAFKA-20533
