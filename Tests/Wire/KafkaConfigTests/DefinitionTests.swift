@@ -43,9 +43,7 @@ import Testing
             for definition in table {
                 #expect(definition.documentation.hasSuffix("."), "\(definition.name)")
                 guard let text = definition.defaultValue else { continue }
-                let isWhole = definition.type == .double && !text.contains(".")
-                let shown = isWhole ? text + ".0" : text
-                #expect(try definition.parse(text).description == shown, "\(definition.name)")
+                #expect(try definition.parse(text).description == text, "\(definition.name)")
             }
         }
     }
@@ -89,7 +87,7 @@ import Testing
                 #expect(BrokerConfigs.definition(synonym.name) != nil, "\(synonym.name)")
             }
         }
-        for definition in GroupConfigs.all where !definition.name.hasPrefix("martlet.") {
+        for definition in GroupConfigs.all {
             guard let name = GroupConfigs.brokerSynonym(definition.name) else { continue }
             #expect(BrokerConfigs.definition(name) != nil, "\(name)")
         }

@@ -103,7 +103,7 @@ extension GroupConfigs {
     /// The broker key that gives a group key its default; nil when there is none.
     public static func brokerSynonym(_ name: String) -> String? {
         if name == "streams.assignor.name" { return "group.streams.assignors" }
-        if withoutSynonym.contains(name) { return nil }
+        if withoutSynonym.contains(name) || name.hasPrefix("martlet.") { return nil }
         return definition(name) == nil ? nil : "group." + name
     }
 

@@ -94,13 +94,13 @@ public enum GroupConfigs {
         implemented(
             "errors.deadletterqueue.copy.record.enable", .boolean, "false", .any, .medium,
             .resource,
-            "Copies the original key, value and headers into the dead-letter record (KIP-1191)."),
+            "Copies the original key and value into the dead-letter record (KIP-1191)."),
         implemented(
             "martlet.share.retry.backoff.ms", .long, "0", .between(0, 86_400_000), .medium,
             .resource,
             "Milliseconds that a record waits after its first failed delivery; 0 for no backoff."),
         implemented(
-            "martlet.share.retry.backoff.multiplier", .double, "2", .realBetween(1, 100), .low,
+            "martlet.share.retry.backoff.multiplier", .double, "2.0", .realBetween(1, 100), .low,
             .resource, "Factor by which the retry backoff grows with each further delivery."),
         implemented(
             "martlet.share.retry.backoff.max.ms", .long, "300000", .between(1, 86_400_000), .low,
