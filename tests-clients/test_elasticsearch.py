@@ -239,6 +239,8 @@ def test_validation_contacts_the_server(search, worker, nobody):
     search.login = "ApiKey right"
     assert list(validation_errors(worker, config | {"connection.api.key": "wrong"})) == ["connection.api.key"]
     assert set(validation_errors(worker, config)) == {"connection.username", "connection.password"}
+    # The console validates a stored config as the worker shows it.
+    assert validation_errors(worker, config | {"connection.api.key": "[hidden]"}) == {}
 
 
 def test_mock_agrees_with_opensearch(search):

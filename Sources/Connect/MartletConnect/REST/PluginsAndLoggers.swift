@@ -17,7 +17,11 @@ extension ConnectAPI {
                 throw APIError(
                     400, "Included connector type \(given) does not match request type \(name)")
             }
-            return Reply(body: APIBody.check(try await check(config, connects: true), of: given))
+            // A redacted password cannot authenticate. Storing the config restores it, and contacts
+            // the external system then.
+            let isRedacted = config.values.contains { $0 == Secrets.placeholder }
+            let result = try await check(config, connects: !isRedacted)
+            return Reply(body: APIBody.check(result, of: given))
         default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }
