@@ -132,8 +132,9 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
                 let offsets = try await takeover.offsets.offsets(of: task.id.connector)
                 var pipeline = task.pipeline
                 for try await batch in try await source.batches(after: offsets) {
-                    if Task.isCancelled { return }
                     await task.gate.pass()
+                    // Cancellation opens the gate of a paused task, which must not write.
+                    if Task.isCancelled { return }
                     try await withMutex { try await write(batch, of: source, &pipeline) }
                     if !batch.isEmpty { delays.reset() }
                     task.retries.clear()
