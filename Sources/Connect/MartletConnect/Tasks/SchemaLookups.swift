@@ -52,10 +52,13 @@ final class SchemaLookups: Sendable {
 
     /// Returns a schema's version under each subject. Returns none if the registry lacks or denies
     /// that endpoint, since data can be read without them.
-    private static func versions(of id: Int32, _ requests: SchemaRequests) async throws -> [String:
-        Int32]
-    {
-        do { return try await requests.versions(id: id) } catch is DataError { return [:] }
+    private static func versions(
+        of id: Int32, _ requests: SchemaRequests
+    ) async throws -> [String: Int32] {
+        do { return try await requests.versions(id: id) } catch {
+            guard error is DataError || error is SchemaRejection else { throw error }
+            return [:]
+        }
     }
 
     /// Throws a retriable error for HTTP 408, and a `SchemaRejection` if the registry reports an
