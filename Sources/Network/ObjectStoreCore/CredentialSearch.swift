@@ -63,6 +63,11 @@ package struct CredentialSearch {
             return source
         }
         if let source = try profile(profileName) { return source }
+        if let name = variable("AWS_PROFILE"), profiles[name] == nil {
+            throw ObjectStoreError(
+                .noCredentials,
+                "no AWS credentials were found: AWS_PROFILE is \(name), but no such profile exists")
+        }
         if let source = try container() { return source }
         return instance
     }

@@ -109,6 +109,11 @@ import Testing
                 == .assumedRole(outer, from: inner, sts: Self.sts))
     }
 
+    @Test func aMissingProfileIsNotReplacedByTheInstance() {
+        let error = #expect(throws: ObjectStoreError.self) { try source(["AWS_PROFILE": "lake"]) }
+        #expect(error?.description.contains("AWS_PROFILE is lake") == true)
+    }
+
     /// An invalid profile is an error: the next source in the chain would be another identity.
     @Test(arguments: [
         ("role_arn=r", "source_profile"), ("role_arn=r\nsource_profile=default", "cycle"),
