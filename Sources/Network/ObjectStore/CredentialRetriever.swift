@@ -25,6 +25,13 @@ struct CredentialRetriever: Sendable {
 
     private func source() throws(ObjectStoreError) -> CredentialSource {
         if case .keys(let keys) = provider { return .keys(keys) }
+        // The environment's keys come before the profiles, whose files need not be readable then.
+        if provider == .defaultChain || provider == .environment {
+            let search = CredentialSearch(
+                environment: environment, profiles: Profiles(config: "", credentials: ""),
+                region: region)
+            if let keys = search.keys { return keys }
+        }
         let profiles = Profiles(
             config: try profileFile("AWS_CONFIG_FILE", "config"),
             credentials: try profileFile("AWS_SHARED_CREDENTIALS_FILE", "credentials"))

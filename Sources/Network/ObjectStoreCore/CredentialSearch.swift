@@ -83,7 +83,8 @@ package struct CredentialSearch {
 
     // MARK: Environment
 
-    private var keys: CredentialSource? {
+    /// The access keys in the environment, or nil if it has none.
+    package var keys: CredentialSource? {
         guard let key = variable("AWS_ACCESS_KEY_ID") ?? variable("AWS_ACCESS_KEY"),
             let secret = variable("AWS_SECRET_ACCESS_KEY") ?? variable("AWS_SECRET_KEY")
         else { return nil }

@@ -111,6 +111,14 @@ private final class Endpoint: HTTPTransport {
         #expect(try await cache.credentials().accessKey == "k2")
     }
 
+    @Test func usesTheEnvironmentWithoutReadingProfiles() async throws {
+        // A directory cannot be read as a file.
+        let cache = endpoint.cache([
+            "AWS_CONFIG_FILE": "/", "AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b",
+        ])
+        #expect(try await cache.credentials().accessKey == "a")
+    }
+
     @Test func readsProfilesAgainUpToTheSizeLimit() async throws {
         try await withFile { path in
             let cache = endpoint.cache(["AWS_SHARED_CREDENTIALS_FILE": path])
