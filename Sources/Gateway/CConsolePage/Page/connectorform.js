@@ -211,7 +211,12 @@ export async function configure(existing, then) {
     function drawForm() {
         const current = config[classKey] ?? '';
         const choices = plugins
-            .map((one) => [one.class, `${one.class.split('.').pop()} (${one.type})`])
+            .map((one) => {
+                const parts = one.class.split('.');
+                const simple = parts[parts.length - 1];
+                const isShared = plugins.some((p) => p !== one && p.class.endsWith(`.${simple}`));
+                return [one.class, `${simple} (${isShared ? `${parts[1]} ` : ''}${one.type})`];
+            })
             .sort((a, b) => a[1].localeCompare(b[1]));
         if (!plugins.some((one) => one.class === current))
             choices.unshift([current, current || 'Choose a class']);
