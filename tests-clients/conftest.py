@@ -18,11 +18,13 @@ names = itertools.count(1)
 sys.dont_write_bytecode = False
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
-# No process of a test may find this machine's AWS credentials or query its instance metadata.
+# No process of a test may find this machine's AWS credentials, query its instance metadata or contact AWS. The
+# endpoint is not a URL, so a config that names no server of the test fails without connecting.
 for variable in [name for name in os.environ if name.startswith("AWS_")]:
     del os.environ[variable]
 os.environ.update(
-    AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
+    AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull,
+    AWS_ENDPOINT_URL="none")
 
 
 def pytest_sessionstart(session):
