@@ -51,6 +51,8 @@ class AWSServices:
                 """Tests print what they need."""
 
         self.http = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        # Beyond the default backlog of 5, a connection waits longer than a metadata client does.
+        self.http.socket.listen(128)
         self.url = f"http://127.0.0.1:{self.http.server_port}"
         threading.Thread(target=self.http.serve_forever, args=[0.05], daemon=True).start()
 

@@ -64,6 +64,7 @@ def test_a_paused_sink_writes_nothing(worker, server, new_topic, tmp_path):
     produce_while_paused("b", "c")
     assert paused.read_text() == "a\n"
     worker.call("PUT", f"/connectors/paused-{topic}/resume", status=202)
+    worker.wait_for_states(f"paused-{topic}", "RUNNING", "RUNNING")
     wait_for_lines(worker, paused, *"abc")
     produce_while_paused("d", "e")
     worker.stop()
@@ -120,8 +121,9 @@ def test_stored_configs_with_rejected_keys_fail_alone(server, new_topic, tmp_pat
         try:
             worker.start()
             for name in rejected:
-                wait_for(lambda name=name: "FAILED" in worker.states(name), f"failure:\n{worker.tail()}", 60, 0.05)
-                status = worker.get(f"/connectors/{name}/status")
+                path = f"/connectors/{name}/status"
+                wait_for(lambda path=path: "FAILED" in str(worker.get(path, None)), f"failure:\n{worker.tail()}", 60)
+                status = worker.get(path)
                 assert any(name in one.get("trace", "") for one in [status["connector"], *status["tasks"]]), status
             wait_for(lambda: worker.get("/connectors/valid/offsets")["offsets"], f"offset:\n{worker.tail()}", 60, 0.05)
         finally:
