@@ -1,5 +1,6 @@
 """Apache Kafka's Java worker and Martlet's take over each other's config, offset and status topics."""
 
+import collections
 import json
 import shutil
 import subprocess
@@ -157,6 +158,8 @@ def test_change_capture_continues_in_both_directions(workers, postgres, server, 
         wait_for_rows()
         insert()
         wait_for_rows()
+        repeats = sorted(row for row, times in collections.Counter(row for _, row in events()).items() if times > 1)
+        print(f"repeated after the handover to {type(new).__name__}: {repeats}")
     java.stop()
     # Neither worker repeats the snapshot.
     assert sorted(row for op, row in events() if op == "r") == list(range(50))
