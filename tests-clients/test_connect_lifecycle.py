@@ -130,6 +130,15 @@ def test_stored_configs_with_rejected_keys_fail_alone(server, new_topic, tmp_pat
             worker.kill()
 
 
+def test_settings_that_would_fail_each_task_are_invalid(worker):
+    worker.start()
+    for key, value, text in [
+            ("topic.creation.default.partitions", "3", "topic.creation.default.replication.factor"),
+            ("producer.override.compression.type", "foo", "producer.override.compression.type=foo")]:
+        response = worker.call("PUT", "/connectors/c/config", source("c", "t", "given") | {key: value}, 400)
+        assert text in response["message"]
+
+
 def test_internal_topics_are_not_created_if_forbidden(server, admin, new_topic, tmp_path):
     group = new_topic()
     worker = DistributedWorker(tmp_path, server.bootstrap, group, internal_topics_automatic_creation_enable="false")

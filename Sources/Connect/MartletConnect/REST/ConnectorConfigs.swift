@@ -137,12 +137,31 @@ extension ConnectAPI {
                 together: { config in
                     environment.settings.overridePolicy.violations(in: config)
                         + plugin.check(config) + exactlyOnceErrors(plugin, config)
+                        + taskErrors(plugin.kind, config)
                 })
             if connects, check.errors.isEmpty {
                 check.add(await ConnectionCheck.run { await plugin.checkConnection(resolved) })
             }
             return check
         } catch { throw APIError(400, error.description) }
+    }
+
+    /// Returns the errors in client overrides and topic creation rules, which would fail each task.
+    private func taskErrors(
+        _ kind: ConnectorKind, _ config: [String: String]
+    ) -> [(key: String, error: String)] {
+        let (settings, log) = (worker.environment.settings, worker.environment.log)
+        let errors = ClientConfigs(worker: settings.properties, connector: config, log: log)
+            .overrideErrors(kind)
+        guard kind == .source, settings.createsTopics else { return errors }
+        do throws(ConfigError) { _ = try TopicRules(config) } catch {
+            switch error {
+            case .missing(let name), .invalidValue(let name, _, _):
+                return errors + [(key: name, error: error.description)]
+            default: return errors + [(key: "topic.creation.groups", error: error.description)]
+            }
+        }
+        return errors
     }
 
     private func exactlyOnceErrors(

@@ -93,6 +93,24 @@ struct ClientConfigs: Sendable {
         properties("consumer", [:])["group.id"] ?? "connect-\(connector)"
     }
 
+    /// Returns the first invalid value among the connector's overrides for its main client.
+    /// Security settings are not reported, since they depend on the files of the task's worker.
+    func overrideErrors(_ kind: ConnectorKind) -> [(key: String, error: String)] {
+        let prefix = kind == .source ? "producer.override." : "consumer.override."
+        guard !connector.under(prefix).isEmpty else { return [] }
+        let id = TaskID(connector["name"] ?? "", 0)
+        do throws(ClientError) {
+            if kind == .source { _ = try producer(id) } else { _ = try consumer(id) }
+        } catch {
+            if case .invalidSetting(let key, _, _) = error, connector[prefix + key] != nil,
+                !Self.isSecurity(key)
+            {
+                return [(prefix + key, prefix + error.description)]
+            }
+        }
+        return []
+    }
+
     /// Logs an unknown client setting as a warning instead of failing the task, as Kafka's worker
     /// does.
     private func warnOnFailure(_ check: () throws(ClientError) -> Void) {
