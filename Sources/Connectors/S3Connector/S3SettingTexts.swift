@@ -88,6 +88,9 @@ extension S3Settings {
             "Whether a map with optional string keys is written as a map instead of a list of "
                 + "entries."
         ),
+        .init(
+            "scrub.invalid.names", default: "false", importance: .low,
+            "Whether to replace characters that are not valid in Avro names."),
     ]
 
     private static let rotation: [SettingText] = [

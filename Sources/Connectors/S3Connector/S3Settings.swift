@@ -33,6 +33,7 @@ public struct S3Settings: ConnectorSettings, BucketSettings {
     var enhancesAvro: Bool
     var writesConnectMetadata: Bool
     var allowsOptionalMapKeys: Bool
+    var scrubsNames: Bool
 
     var flushSize: Int
     var rotateInterval: Int64
@@ -102,6 +103,7 @@ public struct S3Settings: ConnectorSettings, BucketSettings {
         case enhancesAvro = "enhanced.avro.schema.support"
         case writesConnectMetadata = "connect.meta.data"
         case allowsOptionalMapKeys = "allow.optional.map.keys"
+        case scrubsNames = "scrub.invalid.names"
         case flushSize = "flush.size"
         case rotateInterval = "rotate.interval.ms"
         case rotateSchedule = "rotate.schedule.interval.ms"

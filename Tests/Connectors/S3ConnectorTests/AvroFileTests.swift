@@ -50,6 +50,19 @@ import Testing
         #expect(throws: DataError.self) { try write(.int64(1), .array(.int64)) }
     }
 
+    @Test func scrubsInvalidNamesIfConfigured() throws {
+        var format = try FileFormat(
+            try S3Settings(config: [
+                "s3.bucket.name": "b", "flush.size": "1", "format.class": "AvroFormat",
+                "scrub.invalid.names": "true",
+            ]))
+        let schema = ConnectSchema.struct(["no-name": .int64])
+        let value = ConnectValue.struct(ConnectStruct(schema, [.int64(1)]))
+        let record = ConnectRecord(topic: "t", value: .init(schema, value))
+        let header = String(decoding: try format.start(record, key: "k").header, as: UTF8.self)
+        #expect(header.contains(#""name":"no_name""#))
+    }
+
     @Test func preservesUnionsAndDefaults() throws {
         let reference = union(["int": .optional(.int32), "string": .optionalString])
         var count = SchemaBuilder(SchemaType.int32)

@@ -62,6 +62,8 @@ struct FileFormat {
         avro.isEnhanced = settings.enhancesAvro
         avro.keepsMetadata = settings.writesConnectMetadata
         avro.allowsOptionalMapKeys = settings.allowsOptionalMapKeys
+        // The Avro schema in a Parquet file must have the names of its columns.
+        avro.scrubsNames = settings.scrubsNames && kind == .avro
         separator = Array(kind == .json ? "\n".utf8 : settings.separator.unescaped.utf8)
         let isPacked = settings.compression.lowercased() == "gzip"
         let end = isPacked ? ".gz" : ""
