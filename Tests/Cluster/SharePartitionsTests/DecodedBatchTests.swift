@@ -40,6 +40,20 @@ import Testing
         #expect(try DecodedBatch(rebuilt, at: 0, limit: 1000).header.lastOffset == Offset(18))
     }
 
+    @Test func rebuildsABatchWithConsecutiveOffsets() throws {
+        var builder = RecordBatchBuilder(.init(baseOffset: Offset(10), compression: .lz4))
+        for index in 0..<5 {
+            builder.append(timestamp: 1000 + Int64(index), key: nil, value: [UInt8(index)])
+        }
+        let stored = try builder.finish()
+        let decoded = try DecodedBatch(stored, at: 0, limit: 1000)
+        let rebuilt = try decoded.rebuilt(with: [0..<5, 11..<13, 14..<20])
+        let all = try BatchReader.records(stored.span.bytes, limit: 1000)
+        let part = try BatchReader.records(rebuilt.span.bytes, limit: 1000)
+        #expect(part == [all[1], all[2], all[4]])
+        #expect(decoded.keyAndValue(at: 14)?.value == [4] && decoded.keyAndValue(at: 15) == nil)
+    }
+
     /// KAFKA-20723. A rebuilt batch gets a new checksum, which must not hide corruption.
     @Test func rejectsCorruptAndOversizedBatches() throws {
         var stored = try batch(.gzip)

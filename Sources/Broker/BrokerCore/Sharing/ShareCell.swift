@@ -27,7 +27,7 @@ final class ShareCell: @unchecked Sendable {
     /// The time in ms for which an idle share-partition stays loaded.
     static let maxIdleMs: Int64 = 300_000
     /// The maximum number of steps by which one fetch reads ahead before other requests run.
-    private static let maxReadSteps = 8
+    private static let maxReadSteps = 16
     /// The change in memory use, in bytes, from which the node's total is updated.
     private static let chargeStepBytes = 32 << 10
 

@@ -33,7 +33,8 @@ enum ShareReadFailure: Error {
 /// batches, never while they are read or decoded.
 struct ShareLog {
     /// The bytes that one step of reading ahead covers, if only headers or all records are read.
-    private static let stepBytes = (headers: 1 << 20, records: 256 << 10)
+    /// With key order, a record that is read early is more likely to be blocked, which costs CPU.
+    private static let stepBytes = (headers: 1 << 20, records: 64 << 10)
     /// The maximum number of headers in one step.
     private static let maxStepBatches = 1024
     /// Stored batches of up to this many bytes are sent whole, however little of them is acquired.

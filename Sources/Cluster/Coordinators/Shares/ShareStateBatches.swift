@@ -56,6 +56,7 @@ extension [ShareStateBatch] {
     }
 
     private mutating func merge(_ new: ShareStateBatch) {
+        guard !isEmpty, self[count - 1].lastOffset >= new.firstOffset else { return join(new) }
         // Include the adjacent ranges, which may be joined with the new one.
         let low = firstIndex(endingAtOrAfter: new.firstOffset - 1)
         var high = low

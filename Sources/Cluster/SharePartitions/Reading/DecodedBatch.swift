@@ -161,20 +161,34 @@ public final class DecodedBatch {
         let (storage, header) = (storage, header)
         let all = unsafe storage.span.bytes
         let bytes = all.extracting(payload)
-        var options = RecordBatchBuilder.Options(like: header)
-        options.compression = .none
-        let share = offsets.reduce(0) { $0 + $1.count } * payload.count / max(1, records.count)
-        var builder = RecordBatchBuilder(options, capacity: 64 + min(share, payload.count))
+        // The base offset and the base timestamp are kept, so records are copied verbatim.
+        var parts: [Range<Int>] = []
+        parts.reserveCapacity(offsets.count)
+        var (count, size) = (0, RecordBatchHeader.byteCount)
         for range in offsets {
-            for index in indices(of: range) {
-                let fields = records[index]
-                builder.append(
-                    fields, of: bytes, offset: fields.offset(in: header),
-                    timestamp: fields.timestamp(in: header))
-            }
+            let found = indices(of: range)
+            guard !found.isEmpty else { continue }
+            let start = records[found.lowerBound].range.lowerBound
+            let end = records[found.upperBound - 1].range.upperBound
+            parts.append(start..<end)
+            count += found.count
+            size += end - start
         }
-        return try builder.finish(lastOffset: header.lastOffset)
+        guard size <= Int32.max else { throw .tooLarge(limit: Int(Int32.max)) }
+        var reduced = header
+        reduced.attributes &= ~Int16(header.compression.rawValue)
+        reduced.batchLength = Int32(size - RecordBatchHeader.logOverhead)
+        reduced.recordCount = Int32(count)
+        var writer = WireWriter(capacity: size)
+        reduced.encode(to: &writer)
+        for part in parts { writer.writeRaw(bytes.extracting(part)) }
+        let crc = CRC32C.checksum(writer.bytes.extracting(Self.crcField.upperBound..<size))
+        writer.patch(Int32(bitPattern: crc), at: Self.crcField.lowerBound)
+        return writer.toArray()
     }
+
+    /// The position of a batch's CRC, which covers all bytes after it.
+    private static var crcField: Range<Int> { 17..<21 }
 
     /// Returns the key and value of the record at `offset`, or `nil` if there is no such record.
     public func keyAndValue(at offset: Int64) -> (key: [UInt8]?, value: [UInt8]?)? {
@@ -190,6 +204,11 @@ public final class DecodedBatch {
 
     private func indices(of offsets: Range<Int64>) -> Range<Int> {
         let base = header.baseOffset.rawValue
+        guard records.count <= Int(header.lastOffsetDelta) else {
+            // Each offset of the batch has a record.
+            let own = offsets.clamped(to: base..<base + Int64(records.count))
+            return Int(own.lowerBound - base)..<Int(own.upperBound - base)
+        }
         let first = records.bisect { base + Int64($0.offsetDelta) >= offsets.lowerBound }
         return first..<records.bisect { base + Int64($0.offsetDelta) >= offsets.upperBound }
     }

@@ -76,5 +76,12 @@ struct KeyChains {
         return links[position].offset
     }
 
-    private func index(of offset: Int64) -> Int { links.bisect { $0.offset >= offset } }
+    /// Returns the position of the first link at or after `offset`.
+    private func index(of offset: Int64) -> Int {
+        guard let last = links.last, offset <= last.offset else { return links.count }
+        // The newest links usually have consecutive offsets.
+        let guess = links.count - 1 - Int(last.offset - offset)
+        if guess >= 0, links[guess].offset == offset { return guess }
+        return links.bisect { $0.offset >= offset }
+    }
 }

@@ -11,6 +11,8 @@ struct RecordWindow {
     /// The highest delivery count of any record so far.
     private(set) var highestDeliveryCount: Int16 = 1
     private var lastCohort: UInt32 = 0
+    /// An empty array whose storage `finish` reuses.
+    private var spareOffsets: [Int64] = []
 
     init(startOffset: Int64) {
         runs = RunTable(start: startOffset)
@@ -55,12 +57,15 @@ struct RecordWindow {
     {
         var count: Int64 = 0
         var freed: [Int64] = []
+        swap(&freed, &spareOffsets)
         runs.update(offsets, in: states) { run in
             run.state = .finished
             count += run.count
             keys.finish(run.offsets, freed: &freed)
         }
         unblock(freed, nowMs: nowMs)
+        freed.removeAll(keepingCapacity: freed.count <= 1024)
+        spareOffsets = freed
         let first = runs.first.start
         finishedCount += count - (first - startOffset)
         startOffset = first

@@ -20,16 +20,24 @@ struct RunTable {
 
         mutating func insert(_ run: RecordRun, at index: Int) {
             runs.insert(run, at: index)
+            include(run)
+        }
+
+        @discardableResult mutating func remove(at index: Int) -> RecordRun {
+            let run = runs.remove(at: index)
+            exclude(run)
+            return run
+        }
+
+        private mutating func include(_ run: RecordRun) {
             counts[Int(run.state.rawValue)] += 1
             states |= 1 << run.state.rawValue
             if run.hasTimer { earliestMs = min(earliestMs, run.timeMs) }
         }
 
-        @discardableResult mutating func remove(at index: Int) -> RecordRun {
-            let run = runs.remove(at: index)
+        private mutating func exclude(_ run: RecordRun) {
             counts[Int(run.state.rawValue)] -= 1
             if counts[Int(run.state.rawValue)] == 0 { states &= ~(1 << run.state.rawValue) }
-            return run
         }
 
         /// Replaces the part of the run at `index` that `piece` covers.
@@ -46,8 +54,12 @@ struct RunTable {
                 }
             } else if piece.end < old.end {
                 runs[index].start = piece.end
-            } else {
+            } else if piece.state == .finished || continuesNeighbour(piece, at: index) {
                 remove(at: index)
+            } else {
+                runs[index] = piece
+                exclude(old)
+                return include(piece)
             }
             guard piece.state != .finished else { return }
             if index < runs.count, piece.isContinued(by: runs[index]) {
@@ -58,6 +70,20 @@ struct RunTable {
             } else {
                 insert(piece, at: index)
             }
+        }
+
+        private func continuesNeighbour(_ piece: RecordRun, at index: Int) -> Bool {
+            (index > 0 && runs[index - 1].isContinued(by: piece))
+                || (index + 1 < runs.count && piece.isContinued(by: runs[index + 1]))
+        }
+
+        /// Returns the index of the first run that ends after `offset`, if a scan from `start`
+        /// finds it in this block.
+        func scan(for offset: Int64, from start: Int) -> Int? {
+            guard start < runs.count, runs[start].start <= offset, offset < end else { return nil }
+            var index = start
+            while runs[index].end <= offset { index += 1 }
+            return index
         }
 
         /// Appends the offsets whose timers have expired to `due`, and disregards those timers.
@@ -76,6 +102,8 @@ struct RunTable {
 
     private static let maxBlockRuns = 64
     private var blocks: [Block]
+    /// The position before the last change. Changes mostly ascend, so searches try it first.
+    private var hint = (block: 0, index: 0)
     private var totals = SIMD8<Int64>()
     /// The number of runs.
     private(set) var count = 1
@@ -96,6 +124,11 @@ struct RunTable {
     func total(_ state: RecordRun.State) -> Int64 { totals[Int(state.rawValue)] }
 
     private func locate(_ offset: Int64) -> (block: Int, index: Int) {
+        if hint.block < blocks.count,
+            let index = blocks[hint.block].scan(for: offset, from: hint.index)
+        {
+            return (hint.block, index)
+        }
         let block = blocks.bisect { $0.end > offset }
         return (block, blocks[block].runs.bisect { $0.end > offset })
     }
@@ -132,6 +165,7 @@ struct RunTable {
         var next = offsets.lowerBound
         while next < offsets.upperBound {
             let (block, index) = locate(next)
+            hint = (block, max(0, index - 1))
             var piece = blocks[block].runs[index]
             guard piece.start < offsets.upperBound else { return }
             piece.start = max(piece.start, next)
