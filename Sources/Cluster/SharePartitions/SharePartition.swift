@@ -205,6 +205,7 @@ public struct SharePartition {
             }
         }
         let (start, end) = (window.startOffset, batch.offsets.upperBound)
+        let finishedCount = window.finishedCount
         var next = batches.endOffset
         guard next < end else { return true }
         if next < batch.offsets.lowerBound {
@@ -226,7 +227,10 @@ public struct SharePartition {
         }
         if records != nil { skip(next..<max(next, end), now) }
         batches.append(batch, runs: window.runs)
-        if window.startOffset > start { writes.startOffsetMoved() }
+        // The write in flight does not count the skipped offsets, and may be the last one.
+        if window.startOffset > start || (window.finishedCount > finishedCount && !writes.isIdle) {
+            writes.startOffsetMoved()
+        }
         return true
     }
 

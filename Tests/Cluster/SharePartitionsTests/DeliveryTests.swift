@@ -140,6 +140,18 @@ import Testing
         #expect(queue.core.startOffset == far)
     }
 
+    @Test func storesOffsetsThatAreSkippedDuringAWrite() {
+        let queue = Queue()
+        queue.append(2)
+        queue.fetch(1)
+        queue.holdsWrites = true
+        queue.accept(1, 0...1)
+        queue.append(size: 1, records: [])
+        #expect(queue.fetch(1) == "")
+        queue.finishWrite()
+        #expect(queue.writing?.startOffset == 3)
+    }
+
     @Test func writesTheStartOffsetFromBeforeTheChange() {
         let queue = Queue()
         queue.append(10)
