@@ -28,6 +28,8 @@ public struct SharePartition {
     private var shares = MemberShares()
     /// The next batch, if the group's fixed delay has not passed for it.
     private(set) var undueBatch: (maxTimestamp: Int64, dueMs: Int64)?
+    /// The end of the last batch with a future timestamp, and the wall time of its first read.
+    private var futureBatch: (endOffset: Int64, readAtMs: Int64)?
     /// The number of unfinished offsets that the log start offset has passed.
     private(set) var expiredCount: Int64 = 0
     /// The number of records written to the dead-letter topic.
@@ -198,7 +200,8 @@ public struct SharePartition {
         _ batch: IndexedBatch, records: [InspectedRecord]?, now: ShareTime
     ) -> Bool {
         if settings.delayMs > 0, records?.isEmpty != true {
-            let dueMs = now.dueMs(forWall: batch.maxTimestamp.saturatingSum(settings.delayMs))
+            let from = delayStart(of: batch, now)
+            let dueMs = now.dueMs(forWall: from.saturatingSum(settings.delayMs))
             guard dueMs == 0 else {
                 undueBatch = (batch.maxTimestamp, dueMs)
                 return false
@@ -232,6 +235,17 @@ public struct SharePartition {
             writes.startOffsetMoved()
         }
         return true
+    }
+
+    /// Returns the wall time in ms from which a batch's fixed delay counts. A future timestamp is
+    /// replaced with the time of the first read, so that it cannot stop the partition for long.
+    private mutating func delayStart(of batch: IndexedBatch, _ now: ShareTime) -> Int64 {
+        if let known = futureBatch, known.endOffset == batch.offsets.upperBound {
+            return known.readAtMs
+        }
+        guard batch.maxTimestamp > now.wallMs else { return batch.maxTimestamp }
+        futureBatch = (batch.offsets.upperBound, now.wallMs)
+        return now.wallMs
     }
 
     /// Finishes available records whose batches compaction has removed since they were read.

@@ -111,6 +111,17 @@ import Testing
         #expect(queue.fetch(1) == "2-3 #1")
     }
 
+    @Test func futureTimestampDoesNotExtendTheFixedDelay() {
+        let queue = Queue { $0.delayMs = 1000 }
+        queue.append(size: 1, records: nil, aheadMs: 3_000_000)
+        queue.append(1)
+        #expect(queue.fetch(1) == "")
+        queue.advance(999)
+        #expect(queue.fetch(1) == "")
+        queue.advance(2)
+        #expect(queue.fetch(1) == "0-1 #1")
+    }
+
     @Test func delayedRecordHoldsItsKey() {
         let queue = Queue { ($0.ordersByKey, $0.maxHeaderDelayMs) = (true, 10_000) }
         queue.append(keys: [7, 7, 8, 8], delays: [1000, 0, 0, 5000])

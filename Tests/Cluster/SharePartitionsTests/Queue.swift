@@ -42,10 +42,11 @@ final class Queue {
         append(size: keys.count, records: records)
     }
 
-    func append(size: Int, records: [InspectedRecord]?) {
+    func append(size: Int, records: [InspectedRecord]?, aheadMs: Int64 = 0) {
         let offsets = logEnd..<logEnd + Int64(size)
+        let timestamp = now.wallMs + aheadMs
         log.append(
-            (IndexedBatch(offsets: offsets, byteCount: 100, maxTimestamp: now.wallMs), records))
+            (IndexedBatch(offsets: offsets, byteCount: 100, maxTimestamp: timestamp), records))
         logEnd = offsets.upperBound
     }
 
