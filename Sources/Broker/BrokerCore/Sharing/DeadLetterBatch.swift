@@ -11,6 +11,8 @@ struct DeadLetterBatch: Sendable {
     let source: PartitionCell
     /// `errors.deadletterqueue.copy.record.enable`
     let copies: Bool
+    /// Whether the dead-letter topic is compacted, so that it rejects records without a key.
+    let needsKeys: Bool
     /// The dead-letter topic's `max.message.bytes`.
     let maxBytes: Int
     /// The timestamp of the dead letters, in ms since 1970.
@@ -59,7 +61,10 @@ struct DeadLetterBatch: Sendable {
         if let reason {
             headers.append(RecordHeader(key: DeadLetter.omissionHeader, value: Array(reason.utf8)))
         }
-        return Record(key: nil, value: nil, headers: headers)
+        let origin = source.topicPartition
+        let key: [UInt8]? =
+            needsKeys ? Array("\(origin.topic):\(origin.partition):\(letter.offset)".utf8) : nil
+        return Record(key: key, value: nil, headers: headers)
     }
 
     /// - Parameter decoded: the batch that was read last, which the next letter is often in.
@@ -80,7 +85,8 @@ struct DeadLetterBatch: Sendable {
             return record(for: letter, omitting: "The record is no longer in its partition.")
         }
         var record = record(for: letter)
-        (record.key, record.value) = content
+        record.key = content.key ?? record.key
+        record.value = content.value
         return record
     }
 

@@ -96,6 +96,7 @@ final class DeadLetterWrite {
         }
         let builder = DeadLetterBatch(
             group: cell.key.groupID, source: cell.partition, copies: copies,
+            needsKeys: configs.list("cleanup.policy").contains("compact"),
             maxBytes: Int(configs.number("max.message.bytes")), timestamp: now.wallMs)
         let index = cell.key.partition % Int32(image.partitions.count)
         loop.inBackground { [letters, topic, id = image.id] in

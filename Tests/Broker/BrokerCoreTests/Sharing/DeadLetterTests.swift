@@ -65,6 +65,20 @@ import Testing
         #expect(try queue.status()?.startOffset == 1 && queue.status()?.deadLettered == 0)
     }
 
+    @Test func givesKeysToTheLettersOfACompactedTopic() throws {
+        let queue = try ShareFixture(Self.configs)
+        try queue.admin.createTopic(
+            "dlq.jobs", configs: Self.enabled.merging(["cleanup.policy": "compact"]) { $1 })
+        try queue.produce(batch: TestRecords.batch([(key: nil, value: "a"), (key: "k", value: "b")]))
+        let member = queue.member()
+        try member.fetch()
+        #expect(try member.acknowledge(0...1, 3) == "")
+        let keys = try queue.admin.fetch("dlq.jobs").map {
+            String(decoding: $0.key ?? [], as: UTF8.self)
+        }
+        #expect(keys == ["jobs:0:0", "k"])
+    }
+
     /// KAFKA-20771
     @Test func compressesOrOmitsValuesThatAreTooLarge() throws {
         let queue = try ShareFixture(Self.configs)
