@@ -69,7 +69,8 @@ import Testing
         let queue = try ShareFixture(Self.configs)
         try queue.admin.createTopic(
             "dlq.jobs", configs: Self.enabled.merging(["cleanup.policy": "compact"]) { $1 })
-        try queue.produce(batch: TestRecords.batch([(key: nil, value: "a"), (key: "k", value: "b")]))
+        try queue.produce(
+            batch: TestRecords.batch([(key: nil, value: "a"), (key: "k", value: "b")]))
         let member = queue.member()
         try member.fetch()
         #expect(try member.acknowledge(0...1, 3) == "")
