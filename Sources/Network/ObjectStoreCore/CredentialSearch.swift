@@ -63,6 +63,11 @@ package struct CredentialSearch {
             return source
         }
         if let source = try profile(profileName) { return source }
+        if let name = variable("AWS_PROFILE"), profiles[name] == nil {
+            throw ObjectStoreError(
+                .noCredentials,
+                "no AWS credentials were found: AWS_PROFILE is \(name), but no such profile exists")
+        }
         if let source = try container() { return source }
         return instance
     }
@@ -78,7 +83,8 @@ package struct CredentialSearch {
 
     // MARK: Environment
 
-    private var keys: CredentialSource? {
+    /// The access keys in the environment, or nil if it has none.
+    package var keys: CredentialSource? {
         guard let key = variable("AWS_ACCESS_KEY_ID") ?? variable("AWS_ACCESS_KEY"),
             let secret = variable("AWS_SECRET_ACCESS_KEY") ?? variable("AWS_SECRET_KEY")
         else { return nil }
