@@ -1,6 +1,6 @@
 import KafkaText
 
-/// Determines the source of credentials from the environment and the profiles (ADR 44).
+/// Determines the source of credentials from the environment and the profiles (ADR 43).
 ///
 /// The default chain has the order of the AWS SDK for Java 2. Unlike that SDK, it never continues
 /// after a source that is configured but invalid, because the next source is another identity.
