@@ -36,6 +36,16 @@ import Testing
         #expect(try errors(["database.history": "com.example.H"]) == ["schema.history.internal"])
         #expect(throws: (any Error).self) { try errors(["database.requireSSL": "true"]) }
     }
+
+    @Test func theMariaDBClassDoesNotIgnoreUseSSL() {
+        func rejects(_ properties: [String: String]) -> Bool {
+            MySQLConfig(properties, host: "h", MariaDBClass.dialect).errors
+                .contains { $0.key == "database.ssl.mode" }
+        }
+        #expect(rejects(["database.useSSL": "true"]))
+        #expect(!rejects(["database.useSSL": "true", "database.ssl.mode": "verify-full"]))
+        #expect(!rejects(["database.useSSL": "false"]))
+    }
 }
 
 @Suite struct OffsetTests {

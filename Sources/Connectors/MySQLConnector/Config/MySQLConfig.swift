@@ -117,6 +117,13 @@ struct MySQLConfig: Sendable {
         if capture.modes.times == .adaptive {
             values.reject("time.precision.mode", "use adaptive_time_microseconds, not adaptive")
         }
+        // The MariaDB class defaults to plaintext, which must not silently override useSSL.
+        let usesSSL = ["database.useSSL", "driver.useSSL"].contains {
+            properties[$0]?.lowercased() == "true"
+        }
+        if usesSSL, dialect.name == "mariadb", address.encryption == .disabled {
+            values.reject("database.ssl.mode", "set verify-full, or remove useSSL=true")
+        }
         errors = capture.errors + values.errors
     }
 
