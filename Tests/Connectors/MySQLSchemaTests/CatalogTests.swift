@@ -52,6 +52,7 @@ import Testing
             ) /*!50100 PARTITION BY HASH (a) PARTITIONS 2 */
             """,
             "ALTER TABLE t ALGORITHM=COPY, ADD INDEX i (a), DROP FOREIGN KEY f, ENGINE InnoDB",
+            "ALTER TABLE t STATS_PERSISTENT 1, STATS_SAMPLE_PAGES 9",
             "ALTER TABLE t DROP PARTITION p0, p1", "CREATE TEMPORARY TABLE t (z INT)",
             "CREATE DEFINER=`a`@`b` PROCEDURE p() BEGIN DROP TABLE t; END")
         #expect(found == ["a INT -", "b LONG VARCHAR utf8mb4", "c INT -"])
