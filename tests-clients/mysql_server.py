@@ -29,7 +29,7 @@ MYSQL = ["--mysqlx=0", "--mysql-native-password=ON", "--enforce-gtid-consistency
 class MySQLServer:
     """A server with the account USER, which has the privileges that the connector needs."""
 
-    def __init__(self, flavor="mariadb", *options, server_id=1):
+    def __init__(self, flavor: str = "mariadb", *options: str, server_id: int = 1) -> None:
         self.is_mariadb = flavor == "mariadb"
         # A short path, because the length of a socket's path is limited.
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="mysql-"))
@@ -43,6 +43,7 @@ class MySQLServer:
             f"--server-id={server_id}", *(["--user=root"] if os.geteuid() == 0 else []), *COMMON,
             *(MARIADB if tree else MYSQL)]
         self.options = list(options)
+        self.monitor = None
         self.initialize(server_id)
         self.start()
         self.sql(f"""SET sql_log_bin = 0; CREATE USER {USER}@'127.0.0.1' IDENTIFIED BY '{PASSWORD}';
@@ -71,21 +72,37 @@ class MySQLServer:
 
         wait_for(is_ready, "database server", 180, interval=0.1)
 
-    def run(self, statements, charset="utf8mb4"):
-        client = self.home / "bin" / ("mariadb" if self.is_mariadb else "mysql")
-        return subprocess.run(
-            [client, "--no-defaults", f"--socket={self.socket}", "--user=root", "--batch", "--skip-column-names",
-             "--comments", "--binary-mode", f"--default-character-set={charset}"],
-            input=statements.encode("utf-8" if charset == "utf8mb4" else charset), env=self.environment,
-            capture_output=True, check=False)
+    def client(self, charset="utf8mb4"):
+        return [
+            self.home / "bin" / ("mariadb" if self.is_mariadb else "mysql"), "--no-defaults", f"--socket={self.socket}",
+            "--user=root", "--batch", "--skip-column-names", "--comments", "--binary-mode",
+            f"--default-character-set={charset}"]
 
-    def sql(self, statements, charset="utf8mb4"):
+    def run(self, statements, charset="utf8mb4"):
+        return subprocess.run(
+            self.client(charset), input=statements.encode("utf-8" if charset == "utf8mb4" else charset),
+            env=self.environment, capture_output=True, check=False)
+
+    def poll(self, statement):
+        """Returns the rows of a statement, or none if it fails. The client stays open, because its start is costly."""
+        self.monitor = self.monitor or subprocess.Popen(
+            [*self.client(), "--force", "--unbuffered"], env=self.environment, stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, encoding="utf-8", errors="replace")
+        assert self.process.poll() is None, "the server has ended"
+        print(f"{statement};\nSELECT 'END';", file=self.monitor.stdin, flush=True)
+        rows = []
+        while (line := self.monitor.stdout.readline()) != "END\n":
+            assert line, "the client has ended"
+            rows.append(line.rstrip("\n").split("\t"))
+        return rows
+
+    def sql(self, statements: str, charset: str = "utf8mb4") -> str:
         """Runs statements as root in one session, and returns their rows as lines."""
         done = self.run(statements, charset)
         assert done.returncode == 0, done.stderr.decode(errors="replace")[-1500:]
         return done.stdout.decode()
 
-    def config(self, prefix, **more):
+    def config(self, prefix: str, **more: object) -> dict[str, object]:
         """Returns the class and the connection keys of a connector."""
         return {
             "connector.class": "io.debezium.connector.mysql.MySqlConnector", "database.hostname": "127.0.0.1",
@@ -95,17 +112,22 @@ class MySQLServer:
 
     def readers(self):
         """Returns the IDs of the sessions that read the binlog."""
-        rows = [line.split("\t") for line in self.sql("SHOW PROCESSLIST").splitlines()]
-        return [row[0] for row in rows if row[4].startswith("Binlog Dump")]
+        rows = self.poll("SELECT id, command FROM information_schema.processlist")
+        assert rows, "the list of sessions is not available"
+        return [session for session, command in rows if command.startswith("Binlog Dump")]
 
-    def disconnect_readers(self):
+    def disconnect_readers(self) -> None:
         """Ends the sessions that read the binlog; the server notices a closed connection only when it writes."""
-        wait_for(lambda: not [self.run(f"KILL {reader}") for reader in self.readers()], "no binlog reader", 120)
+        wait_for(lambda: not [self.poll(f"KILL {reader}") for reader in self.readers()], "no binlog reader", 120)
 
     def kill(self):
         self.process.kill()
         self.process.wait()
+        if self.monitor:
+            self.monitor.kill()
+            self.monitor.communicate()
+            self.monitor = None
 
-    def close(self):
+    def close(self) -> None:
         self.kill()
         shutil.rmtree(self.folder)

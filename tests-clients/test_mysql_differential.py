@@ -7,7 +7,7 @@ import re
 import pytest
 from connect_worker import JSON, ConnectWorker
 from debezium_engine import DebeziumEngine
-from differential import CACHE, RECORDED, TIMEOUT, Comparison, MartletSide, Scenario, differences, normalized
+from differential import CACHE, RECORDED, STOP, TIMEOUT, Comparison, MartletSide, Scenario, differences, normalized
 from martlet_server import wait_for
 from mysql_scenarios import scenario
 from mysql_server import MYSQL_HOME, MySQLServer
@@ -33,7 +33,7 @@ class Database:
 
     def reset(self, scenario):
         self.server.disconnect_readers()
-        has_gtids = not self.server.is_mariadb and self.server.sql("SELECT @@gtid_mode") == "ON\n"
+        has_gtids = not self.server.is_mariadb and self.server.poll("SELECT @@gtid_mode") == [["ON"]]
         self.server.sql(GTIDS_OFF * has_gtids + RESET)
         self.execute(scenario.setup)
 
@@ -42,7 +42,8 @@ class Database:
 
     def execute(self, statements, marker=None):
         ending = f"\nINSERT INTO markers VALUES ({marker});" if marker else ""
-        self.server.sql(f"USE shop; SET sql_mode = '';\n{statements}{ending}")
+        # A fixed time, because a column that is added with DEFAULT CURRENT_TIMESTAMP fills the existing rows.
+        self.server.sql(f"USE shop; SET sql_mode = '', timestamp = 1700000000;\n{statements}{ending}")
 
     def is_streaming(self, _):
         return bool(self.server.readers())
@@ -58,6 +59,8 @@ def without_server_differences(topics, name):
             for key in set(schema) - {"type", "optional", "field"}:
                 del schema[key]
         parameters = schema.get("parameters", {})
+        if parameters.get("__debezium.source.column.type") == "GEOMCOLLECTION":
+            parameters["__debezium.source.column.type"] = "GEOMETRYCOLLECTION"
         if any(word in parameters.get("__debezium.source.column.type", "") for word in ("INT", "YEAR")):
             parameters.pop("__debezium.source.column.length", None)
         for field in schema.get("fields", []):
@@ -84,6 +87,10 @@ def compare(comparison, chosen, reference=None):
         transactions = topics.get(f"{chosen.name}.transaction", [])
         if transactions and transactions[-1]["value"]["payload"]["status"] == "END":
             transactions.pop()
+        # Debezium loses the comments of tables when it reads its history.
+        for record in topics.get(chosen.name, []) if STOP in chosen.steps else []:
+            for change in record["value"]["payload"]["tableChanges"]:
+                (change["table"] or {}).pop("comment", None)
         if comparison.database.server.is_mariadb:
             without_server_differences(topics, chosen.name)
     theirs, ours = sides

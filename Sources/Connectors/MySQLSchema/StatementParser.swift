@@ -121,6 +121,8 @@ struct StatementParser {
         if tokens.take("LIKE") || tokens.take("(", "LIKE") {
             let original = resolve(try tokens.tableName())
             catalog[id] = catalog[original]
+            // As in Debezium, the copy has no comment.
+            catalog[id]?.comment = nil
             return catalog[id].map { [change(.create, id, $0)] } ?? [unknown(original, affects: id)]
         }
         var table = TableDefinition(charset: catalog.charset(of: id.database))
