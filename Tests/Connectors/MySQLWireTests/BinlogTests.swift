@@ -33,6 +33,20 @@ import Testing
         #expect(throws: MySQLError.self) { try decoder.event(event(99, "")) }
     }
 
+    @Test func onlyTheCommitOfATwoPhaseAlterHasItsStatement() throws {
+        var decoder = BinlogDecoder()
+        let cases = [
+            ("29 02", 0), ("29 04", 1), ("29 08", 0), ("29 00", 1), ("2b 0200000000000000 04", 1),
+        ]
+        for (flags, size) in cases {
+            _ = try decoder.event(event(162, "0100000000000000 00000000 " + flags))
+            let decoded = try decoder.event(
+                event(2, "01000000 00000000 00 0000 0000 00 41", flags: 4))
+            guard case .query(let query) = decoded.body else { throw MySQLError.malformed("query") }
+            #expect(query.statement.count == size && query.isThreadSpecific)
+        }
+    }
+
     @Test func positionsContinueBeyond4GiB() throws {
         var decoder = BinlogDecoder()
         _ = try decoder.event(event(16, "", end: 0xffff_fff0))

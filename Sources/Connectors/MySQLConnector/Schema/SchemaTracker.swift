@@ -79,6 +79,16 @@ final class SchemaTracker: Sendable {
             catalog.withLock { $0.serverCharset = name }
         }
         let changes = try apply(statement, database: query.database, dialect: dialect)
+        for change in changes where query.isThreadSpecific && server.isMariaDB {
+            let tables = [change.previous, change.table].compactMap { $0 }
+            guard change.kind == .alter, let table = tables.first(where: config.captures) else {
+                continue
+            }
+            throw RunFailure(
+                "the statement before \(position) may have changed \(table) or a temporary table "
+                    + "with that name; set binlog_format=ROW for all sessions, and take a new "
+                    + "snapshot by resetting the offsets")
+        }
         try await store(changes, at: position, gtid: gtid)
         return changes
     }

@@ -17,7 +17,6 @@ struct ServerStatus: Sendable {
         "version", "log_bin", "binlog_format", "binlog_row_image", "gtid_mode",
         "binlog_row_value_options", "log_slave_updates", "log_replica_updates",
         "lower_case_table_names", "character_set_server", "collation_server",
-        "binlog_alter_two_phase",
     ]
     private let variables: [String: String]
 
@@ -120,12 +119,11 @@ struct ServerStatus: Sendable {
     }
 
     private var settingProblems: [String] {
-        // With binlog_alter_two_phase, MariaDB logs an ALTER TABLE twice, even if it fails.
         let required = [
             ("binlog_format", "ROW"), ("binlog_row_image", "FULL"),
-            ("binlog_row_value_options", ""), ("binlog_alter_two_phase", "OFF"),
+            ("binlog_row_value_options", ""),
         ]
-        return required.filter { (variables[$0.0] ?? $0.1) != $0.1 }.map { name, value in
+        return required.filter { self[$0.0] != $0.1 }.map { name, value in
             let isPersistent = isMySQL(since: [8])
             return "\(name) is \(self[name]). Run: SET \(isPersistent ? "PERSIST" : "GLOBAL") "
                 + "\(name) = '\(value)';"

@@ -7,12 +7,15 @@ package struct BinlogDecoder: Sendable {
     /// The maximum size of a compressed event or transaction after decompression.
     package static let maxDecompressedSize = 1 << 30
     private static let headerSize = 19
+    private static let threadSpecificFlag = 0x4
     private static let artificialFlag = 0x20
     private static let ignorableFlag = 0x80
 
     private var hasChecksums = false
     /// The end of the last event in the current file.
     private var end: Int64 = 0
+    /// Whether the current transaction starts or rolls back a two-phase ALTER of MariaDB.
+    private var isUncommittedAlter = false
 
     package init() {}
 
@@ -41,6 +44,7 @@ package struct BinlogDecoder: Sendable {
             }
             content = content.dropLast(4)
         }
+        if header.type == 162 { isUncommittedAlter = Self.isUncommittedAlter(gtid: content) }
         let body = try body(header, content)
         return BinlogEvent(
             timestamp: header.timestamp, serverID: header.serverID, range: range(header, body),
@@ -99,6 +103,15 @@ package struct BinlogDecoder: Sendable {
         return (end - size)..<end
     }
 
+    /// Returns whether a MariaDB GTID event has the flag START ALTER or ROLLBACK ALTER.
+    private static func isUncommittedAlter(gtid content: ArraySlice<UInt8>) -> Bool {
+        // The extra flags follow the group commit ID. An XA transaction has its XID there.
+        guard let flags = content.dropFirst(12).first, flags & 0xc0 == 0,
+            let extra = content.dropFirst(flags & 2 == 0 ? 13 : 21).first
+        else { return false }
+        return extra & 0x0a != 0
+    }
+
     private static func hasValidChecksum(_ event: ArraySlice<UInt8>) -> Bool {
         var trailer = PacketReader(event.suffix(4))
         // The pointer and count are those of one buffer, and the C code stays within them.
@@ -116,7 +129,11 @@ package struct BinlogDecoder: Sendable {
     ) throws(MySQLError) -> BinlogEvent.Body {
         var reader = PacketReader(content)
         switch header.type {
-        case 2, 165: return .query(try Self.query(&reader, isCompressed: header.type == 165))
+        case 2, 165:
+            var query = try Self.query(&reader, isCompressed: header.type == 165)
+            query.isThreadSpecific = header.flags & Self.threadSpecificFlag != 0
+            if isUncommittedAlter { query.statement = [] }
+            return .query(query)
         case 4:
             let position = Int64(try reader.count(4))
             try reader.skip(4)

@@ -5,8 +5,11 @@ package struct BinlogEvent: Sendable {
         package let thread: Int64
         /// The session's default database, or an empty string.
         package let database: String
-        /// The statement in the character set of `clientCollation`.
-        package let statement: ArraySlice<UInt8>
+        /// The statement in the character set of `clientCollation`. It is empty for the start and
+        /// the rollback of MariaDB's two-phase ALTER, because only its commit has an effect.
+        package var statement: ArraySlice<UInt8>
+        /// Whether the statement depends on its session, as when it uses a temporary table.
+        package var isThreadSpecific = false
         /// The bits of `sql_mode`.
         package var sqlMode: UInt64 = 0
         package var clientCollation: Int?
