@@ -153,6 +153,7 @@ struct PostgresChanges: AsyncSequence {
                 return .done
             }
             let control = try await PostgresConnection.open(settings.address())
+            try await settings.warnOfUnusedMasks(control, changes.log)
             let slot = try await ReplicationSlot.position(settings, control)
             let reader = try await SnapshotReader(changes, snapshot: nil, slotPosition: slot)
             return .snapshot(InitialSnapshot(reader, changes.records), nil)

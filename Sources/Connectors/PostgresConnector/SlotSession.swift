@@ -49,6 +49,7 @@ struct SlotSession {
         {
             throw publication.failure(addedLate: lateTables)
         }
+        try await settings.warnOfUnusedMasks(control, changes.log)
         try await settings.checkSignalTable(control)
         try await publication.checkAtStart()
         if !settings.replicaIdentities.isEmpty {

@@ -140,6 +140,9 @@ package struct ColumnMaskRules: Sendable {
         }
     }
 
+    /// The patterns of all masks.
+    package var patterns: [NamePattern] { rules.flatMap { $0.patterns } }
+
     /// Returns the mask of a column; nil if no rule matches.
     ///
     /// - Parameter lineage: the table, then the partitioned tables above it, whose masks apply too.
