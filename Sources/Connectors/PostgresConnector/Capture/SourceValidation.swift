@@ -22,7 +22,8 @@ struct SourceValidation {
                 database: "database.dbname")
             if let failure = await address.connectionErrors(keys).first {
                 let port = "Check the port \(settings.port): \(failure.error)"
-                return failure.key == keys.server ? [failure, ("database.port", port)] : [failure]
+                let isUnreachable = failure.key == keys.server && !failure.error.contains("TLS")
+                return isUnreachable ? [failure, ("database.port", port)] : [failure]
             }
             address.socketTimeoutSeconds = timeoutSeconds
             let validation = SourceValidation(

@@ -26,7 +26,11 @@ struct SinkColumn: Sendable {
     }
 
     private var missingType: String {
-        "the field \(name) of type \(schema) has no SQL column type; flatten it with a transform"
+        let remedy =
+            schema.name == "io.debezium.data.VariableScaleDecimal"
+            ? "set decimal.handling.mode=string or double in the source"
+            : "flatten it with a transform"
+        return "the field \(name) of type \(schema) has no SQL column type; \(remedy)"
     }
 
     /// Returns the column's definition for CREATE TABLE or ALTER TABLE.
