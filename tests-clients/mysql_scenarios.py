@@ -271,6 +271,9 @@ def scenario(seed):
         # Debezium cannot read its own history after it has dropped the GTIDs from its offset.
         if any("gtid_mode" in statement for statement in setup):
             config.pop("gtid.ignore.on.recovery", None)
+        # After a restart, Debezium emits the DDL of a table that has moved to a database that it should omit.
+        if "database.include.list" in config and "TO `crm-eu`" in steps[0]:
+            config.pop("schema.history.internal.store.only.captured.databases.ddl", None)
     # Avoid two intended differences: Debezium lets type propagation cancel a hash, and does not know the character set
     # of a database that had no tables at the snapshot.
     if "column.propagate.source.type" in config:

@@ -174,6 +174,9 @@ final class BinlogReader {
         do throws(MySQLError) { images = try event.images(mapped.types) } catch {
             return try skip("cannot decode changes of \(table.id): \(error)")
         }
+        // As in Debezium, skipped rows do not affect the `row` of later schema change events.
+        let isSkipped = config.capture.skips(
+            event.operation == .insert ? .create : event.operation == .update ? .update : .delete)
         var offset = cursor.offset
         while !images.isAtEnd {
             let values = try images.next()
@@ -183,7 +186,7 @@ final class BinlogReader {
             let wasEmitted = cursor.wasEmitted(row: row)
             // Rows that were emitted still count towards the transaction metadata.
             if wasEmitted, transactions == nil { continue }
-            cursor.source.row = Int32(clamping: row)
+            if !isSkipped { cursor.source.row = Int32(clamping: row) }
             var records = try records(event.operation, table, values, new)
             for index in records.indices where transactions != nil {
                 transactions?.count(&records[index], in: table.id.description, id: transactionID)
