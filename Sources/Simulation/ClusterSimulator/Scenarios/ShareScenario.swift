@@ -100,7 +100,11 @@ final class ShareScenario: Scenario {
 
     func readAll() {
         transactions?.readAll()
-        let deadline = world.scheduler.now + Self.drainNs
+        readLogs(until: world.scheduler.now + Self.drainNs)
+    }
+
+    private func readLogs(until deadline: Int64) {
+        logs = [:]
         for key in keys {
             CommittedReadWorkload.records(of: key, in: world) { [self] records in
                 logs[key] = records
@@ -109,8 +113,9 @@ final class ShareScenario: Scenario {
         }
     }
 
-    /// Waits until the group has no lag, then checks its history. A lag of 0 is not conclusive
-    /// while a new leader's high watermark is catching up, so violations count only at `deadline`.
+    /// Waits until the group has no lag, then checks its history. Neither a lag of 0 nor the end
+    /// of a log is conclusive while a new leader's high watermark is catching up, so both are read
+    /// again after a violation, which counts only at `deadline`.
     private func awaitGroup(until deadline: Int64) {
         let request = DescribeShareGroupOffsetsRequest(groups: [
             .init(groupID: SharePlan.group, topics: nil)
@@ -128,7 +133,11 @@ final class ShareScenario: Scenario {
                 let violations = keys.flatMap { key in
                     (histories[key]?.check(logs[key] ?? []) ?? []).map { "\(key): \($0)" }
                 }
-                guard isLate || violations.isEmpty else { return retry() }
+                guard isLate || violations.isEmpty else {
+                    return world.scheduler.after(400_000_000) { [self] in
+                        readLogs(until: deadline)
+                    }
+                }
                 if hasLag { world.violation("the share group still has the lags \(lags ?? [])") }
                 for violation in violations.prefix(3) { world.violation(violation) }
                 isDone = true
