@@ -126,6 +126,36 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case shortLoad = "short-load"
     /// A coordinator responds before its records are committed.
     case earlyAnswer = "early-answer"
+    // Share groups
+    /// An acknowledgement succeeds before its state is committed.
+    case shareEarlyAck = "share-early-ack"
+    /// A new leader treats the offsets between stored ranges as finished.
+    case shareSkippedHole = "share-skipped-hole"
+    /// A new leader ignores the stored ranges.
+    case shareIgnoredRanges = "share-ignored-ranges"
+    /// The stored start offset passes records that are still acquired.
+    case shareEagerStart = "share-eager-start"
+    /// Closing a session also releases the records of other members.
+    case shareForeignRelease = "share-foreign-release"
+    /// A record's successor with the same key is freed when the record is released.
+    case shareEarlyKey = "share-early-key"
+    /// A record whose key becomes free is delivered although its delay has not passed.
+    case shareIgnoredDelay = "share-ignored-delay"
+    // Tiered storage
+    /// Local retention deletes segments that are not uploaded.
+    case tierEarlyDeletion = "tier-early-deletion"
+    /// A restart raises the log start offset to the first local segment (KAFKA-16146).
+    case tierRaisedStart = "tier-raised-start"
+    /// After an unclean election, the catalog keeps the old leader's segments (KAFKA-15241).
+    case tierIgnoredLineage = "tier-ignored-lineage"
+    /// A leader trusts its catalog without checking for a later leader's claim.
+    case tierUnconfirmedCatalog = "tier-unconfirmed-catalog"
+    /// The objects of failed uploads are never deleted (KAFKA-17062).
+    case tierUnsweptUpload = "tier-unswept-upload"
+    /// A remote read looks for aborted transactions only in its own segment (KAFKA-17801).
+    case tierUnlistedAbort = "tier-unlisted-abort"
+    /// A replica that starts after the uploaded segments has no producer state.
+    case tierLostProducers = "tier-lost-producers"
     // Connections
     /// Responses are sent in completion order instead of request order.
     case hurriedAnswers = "hurried-answers"

@@ -97,6 +97,11 @@ public struct BrokerConfig: Sendable, ConfigValues {
         // The two keys are synonyms, so each defaults to the other.
         if set["node.id"] == nil { set["node.id"] = set["broker.id"] }
         if set["broker.id"] == nil { set["broker.id"] = set["node.id"] }
+        if set["martlet.remote.storage"]?.isEmpty == false {
+            for key in BrokerConfigs.impliedByRemoteStore where set[key] == nil {
+                set[key] = "true"
+            }
+        }
         let reader = try ConfigReader(set)
         let network = try NetworkConfig(reader)
         staticConfigs = reader.set

@@ -7,10 +7,11 @@ extension TopicConfigs {
     ///   - defaults: The values for keys that are not overridden, by topic key. A missing key gets
     ///     Apache Kafka's default.
     ///   - existing: The overrides before the change; empty for a new topic.
+    ///   - tieringObstacle: Why tiered storage cannot be enabled, with the remedy; `nil` if it can.
     /// - Throws: `ConfigError` for the first invalid key in name order.
     public static func validate(
         _ overrides: [String: String], defaults: [String: ConfigValue] = [:],
-        existing: ConfigSet = [:]
+        existing: ConfigSet = [:], tieringObstacle: String? = nil
     ) throws(ConfigError) {
         var values = defaultValues.merging(defaults) { $1 }
         for name in overrides.keys.sorted() {
@@ -19,14 +20,15 @@ extension TopicConfigs {
             }
             values[name] = try definition.parse(text)
         }
-        try checkConsistency(
+        try checkCompactionLag(KnownValues(values: values))
+        let oldPolicy = existing.value("cleanup.policy") ?? defaults["cleanup.policy"]
+        try checkTiering(
             KnownValues(values: values),
-            wasRemote: existing.value("remote.storage.enable") == .boolean(true))
+            wasRemote: existing.value("remote.storage.enable") == .boolean(true),
+            wasCompacted: oldPolicy?.list?.contains("compact") == true, obstacle: tieringObstacle)
     }
 
-    private static func checkConsistency(
-        _ values: KnownValues, wasRemote: Bool
-    ) throws(ConfigError) {
+    private static func checkCompactionLag(_ values: KnownValues) throws(ConfigError) {
         let minimum = values.number("min.compaction.lag.ms")
         let maximum = values.number("max.compaction.lag.ms")
         if minimum > maximum {
@@ -34,14 +36,22 @@ extension TopicConfigs {
                 "conflict topic config setting min.compaction.lag.ms (\(minimum)) > "
                     + "max.compaction.lag.ms (\(maximum))")
         }
+    }
+
+    private static func checkTiering(
+        _ values: KnownValues, wasRemote: Bool, wasCompacted: Bool, obstacle: String?
+    ) throws(ConfigError) {
         if values.flag("remote.storage.enable") {
-            // Reject enabling tiered storage, unless the topic already has it enabled, so that its
-            // other configs can still be altered.
-            guard wasRemote else {
+            // A topic that already has tiered storage enabled can still be altered.
+            if let obstacle, !wasRemote {
                 throw .conflict(
-                    "Tiered Storage functionality is disabled in the broker: Martlet does not "
-                        + "support remote.storage.enable=true. Remove the config."
-                )
+                    "Tiered Storage functionality is disabled in the broker: \(obstacle)")
+            }
+            if wasRemote, !wasCompacted, values.list("cleanup.policy").contains("compact") {
+                throw .conflict(
+                    "cleanup.policy of a tiered topic cannot change to compact, because compaction "
+                        + "needs the whole log on local disk. Copy the records to a new topic "
+                        + "that has cleanup.policy=compact.")
             }
             try checkRemote(values)
         } else if wasRemote, !values.flag("remote.log.delete.on.disable") {
@@ -54,12 +64,6 @@ extension TopicConfigs {
     }
 
     private static func checkRemote(_ values: KnownValues) throws(ConfigError) {
-        let policies = values.list("cleanup.policy")
-        guard policies.isEmpty || policies == ["delete"] else {
-            throw .conflict(
-                "remote.storage.enable=true requires cleanup.policy to be delete or empty, not "
-                    + "\(policies.joined(separator: ",")).")
-        }
         for unit in ["bytes", "ms"] {
             let total = values.number("retention.\(unit)")
             let local = values.number("local.retention.\(unit)")

@@ -76,9 +76,10 @@ extension BrokerConfigs {
             "replica.selector.class", .string, nil, .any, .medium, .readOnly,
             "Class that selects the replica that a consumer fetches from. Only Kafka's "
                 + "`RackAwareReplicaSelector` has an effect; the default is the leader."),
-        irrelevant(
+        implemented(
             "follower.fetch.last.tiered.offset.enable", .boolean, "false", .any, .medium,
             .clusterWide,
-            "Lets an empty follower start replicating after the last tiered offset (KIP-1023)."),
+            "Lets an empty follower start replicating after the last tiered offset (KIP-1023). "
+                + "Setting `martlet.remote.storage` changes the default to true."),
     ]
 }

@@ -3,7 +3,7 @@ public enum BrokerConfigs {
     /// Every key, including internal and dynamic-only ones.
     public static let all: [ConfigDefinition] =
         node + network + log + replication + groups + shareGroups + transactions + tieredStorage
-        + quotas + security + sasl + martlet
+        + quotas + security + sasl + martlet + remoteStore
 
     private static let byName = ConfigTable(all)
 
@@ -24,7 +24,8 @@ public enum BrokerConfigs {
     /// The keys that can only be set dynamically. They are ignored in a config file.
     public static let dynamicOnly = [
         "leader.replication.throttled.rate", "follower.replication.throttled.rate",
-        "martlet.internal.topics", "replica.alter.log.dirs.io.max.bytes.per.second",
+        "martlet.internal.topics", "martlet.remote.owner",
+        "replica.alter.log.dirs.io.max.bytes.per.second",
     ]
 
     /// Keys of TLS stores that may change dynamically only with a listener prefix.

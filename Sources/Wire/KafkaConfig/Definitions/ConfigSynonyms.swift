@@ -96,6 +96,7 @@ extension TopicConfigs {
         ("local.retention.bytes", "log.local.retention.bytes"),
         ("remote.copy.lag.ms", "log.remote.copy.lag.ms"),
         ("remote.copy.lag.bytes", "log.remote.copy.lag.bytes"),
+        ("martlet.remote.upload.interval.ms", "martlet.remote.upload.interval.ms"),
     ]
 }
 

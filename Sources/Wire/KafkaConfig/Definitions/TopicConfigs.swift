@@ -103,33 +103,33 @@ public enum TopicConfigs {
             "follower.replication.throttled.replicas", .list, "", .throttledReplicas, .medium,
             .resource,
             "Replicas throttled on the follower's side, as partition:broker pairs or `*`."),
-        unsupported(
+        implemented(
             "remote.storage.enable", .boolean, "false", .any, .medium, .resource,
-            "Enables tiered storage for the topic.",
-            instead: "Keep all records on the brokers' disks"),
-        irrelevant(
+            "Enables tiered storage for the topic. A compacted topic is uploaded, but stays whole "
+                + "on local disk."),
+        implemented(
             "local.retention.ms", .long, "-2", .atLeast(-2), .medium, .resource,
             "Age in milliseconds at which uploaded segments are deleted from local disk; -2 uses "
                 + "`retention.ms`."
         ),
-        irrelevant(
+        implemented(
             "local.retention.bytes", .long, "-2", .atLeast(-2), .medium, .resource,
             "Maximum bytes kept on local disk before uploaded segments are deleted from it; -2 "
                 + "uses `retention.bytes`."),
-        irrelevant(
+        implemented(
             "remote.log.copy.disable", .boolean, "false", .any, .medium, .resource,
             "Stops uploads to remote storage and keeps the remote data readable."),
-        irrelevant(
+        implemented(
             "remote.copy.lag.ms", .long, "0", .atLeast(-1), .medium, .resource,
             "Milliseconds after its last record at which a rolled segment may be uploaded; 0 for "
                 + "immediately, -1 to use the local retention (KIP-1241)."
         ),
-        irrelevant(
+        implemented(
             "remote.copy.lag.bytes", .long, "-1", .atLeast(-1), .medium, .resource,
             "Bytes of newer log data after which a rolled segment may be uploaded; 0 for "
                 + "immediately, -1 to use the local retention (KIP-1241)."
         ),
-        irrelevant(
+        implemented(
             "remote.log.delete.on.disable", .boolean, "false", .any, .medium, .resource,
             "Deletes the remote data when tiered storage is turned off for the topic."),
         implemented(
@@ -138,6 +138,16 @@ public enum TopicConfigs {
         implemented(
             "internal.segment.bytes", .int, nil, .any, .medium, .resource,
             "Segment size for tests, exempt from the minimum of `segment.bytes`."
+        ).hidden,
+        implemented(
+            "martlet.remote.upload.interval.ms", .long, "3600000", .atLeast(1), .medium, .resource,
+            "Maximum milliseconds that records of a tiered topic stay in the active segment "
+                + "before it is rolled and uploaded."
+        ).hidden,
+        implemented(
+            "martlet.remote.source.topic", .string, nil, .nonEmptyString, .low, .resource,
+            "Name of the topic in `martlet.remote.source` that this read-only topic serves. It "
+                + "can be set only when the topic is created."
         ).hidden,
     ]
 }

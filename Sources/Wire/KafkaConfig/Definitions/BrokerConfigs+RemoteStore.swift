@@ -1,0 +1,89 @@
+extension BrokerConfigs {
+    /// Kafka's keys that default to true on a node that sets `martlet.remote.storage`.
+    static let impliedByRemoteStore = [
+        "remote.log.storage.system.enable", "follower.fetch.last.tiered.offset.enable",
+    ]
+
+    /// Martlet's own keys of tiered storage.
+    static let remoteStore: [ConfigDefinition] = [
+        implemented(
+            "martlet.remote.storage", .string, nil, .any, .high, .readOnly,
+            "Location of the remote store for tiered storage: `s3://bucket/prefix`, or the path "
+                + "of a directory that all nodes share."),
+        implemented(
+            "martlet.remote.new.topics", .boolean, "false", .any, .medium, .clusterWide,
+            "Whether topics that are created without `remote.storage.enable` are tiered."),
+        implemented(
+            "martlet.remote.upload.interval.ms", .long, "3600000", .atLeast(1), .medium,
+            .clusterWide,
+            "Maximum milliseconds that records of a tiered topic stay in the active segment "
+                + "before it is rolled and uploaded. A topic can override it."),
+        implemented(
+            "martlet.remote.backup.interval.ms", .long, "60000", .atLeast(1), .low, .readOnly,
+            "Minimum milliseconds between uploads of the cluster's metadata, which a restore "
+                + "needs."),
+        implemented(
+            "martlet.remote.delete.delay.ms", .long, "300000", .atLeast(0), .low, .readOnly,
+            "Milliseconds that an object stays in the store after its catalog has dropped it, so "
+                + "that reads in flight can finish."),
+        implemented(
+            "martlet.remote.cache.dir", .string, nil, .nonEmptyString, .low, .readOnly,
+            "Directory of the cache of downloaded records. The default is "
+                + "`remote-log-index-cache` in the first log directory."),
+        implemented(
+            "martlet.remote.cache.bytes", .long, "1073741824", .atLeast(1_048_576), .medium,
+            .readOnly,
+            "Maximum size in bytes of the cache of downloaded records."),
+        implemented(
+            "martlet.remote.read.ahead.bytes", .long, "134217728", .atLeast(0), .low, .readOnly,
+            "Maximum bytes that are downloaded ahead of a consumer that reads a partition in "
+                + "order."),
+        implemented(
+            "martlet.remote.source", .string, nil, .any, .low, .readOnly,
+            "Location of another cluster's remote store, from which this cluster serves read-only "
+                + "topics."),
+        implemented(
+            "martlet.remote.source.poll.ms", .long, "60000", .atLeast(1), .low, .readOnly,
+            "Milliseconds between checks for new records of a read-only partition that is being "
+                + "read."),
+        implemented(
+            "martlet.remote.owner", .string, nil, .any, .low, .clusterWide,
+            "State that the active controller keeps to identify this cluster's objects in the "
+                + "remote store."
+        ).hidden,
+        implemented(
+            "martlet.remote.s3.endpoint", .string, nil, .nonEmptyString, .medium, .readOnly,
+            "URL of an S3-compatible service. The default is Amazon S3."),
+        implemented(
+            "martlet.remote.s3.region", .string, nil, .nonEmptyString, .medium, .readOnly,
+            "Region of the bucket. The default is `AWS_REGION`, or else us-east-1."),
+        implemented(
+            "martlet.remote.s3.path.style.access", .boolean, nil, .any, .low, .readOnly,
+            "Whether the bucket's name is in the URL's path instead of the host name. The default "
+                + "is true if an endpoint is set."),
+        implemented(
+            "martlet.remote.s3.access.key.id", .password, nil, .any, .medium, .readOnly,
+            "Access key ID. Without it, the default chain of AWS credentials applies."),
+        implemented(
+            "martlet.remote.s3.secret.access.key", .password, nil, .any, .medium, .readOnly,
+            "Secret access key for `martlet.remote.s3.access.key.id`."),
+        implemented(
+            "martlet.remote.s3.ca.location", .string, nil, .nonEmptyString, .low, .readOnly,
+            "Path of a PEM file with the certificate authorities of the endpoint. The default is "
+                + "the system's."),
+        implemented(
+            "martlet.remote.s3.sse", .string, "none", .oneOf(["none", "AES256", "aws:kms"]), .low,
+            .readOnly,
+            "Server-side encryption of new objects; `none` leaves it to the bucket's settings."),
+        implemented(
+            "martlet.remote.s3.sse.kms.key.id", .string, nil, .nonEmptyString, .low, .readOnly,
+            "KMS key for `martlet.remote.s3.sse=aws:kms`."),
+        implemented(
+            "martlet.remote.s3.checksum", .string, "crc32c", .oneOf(["crc32c", "md5", "none"]),
+            .low, .readOnly,
+            "Checksum that the store verifies for each upload."),
+        implemented(
+            "martlet.remote.s3.timeout.ms", .long, "30000", .atLeast(1), .low, .readOnly,
+            "Milliseconds without progress after which a request to the store fails."),
+    ]
+}
