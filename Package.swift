@@ -40,6 +40,7 @@ let swiftTargets: [Target] = [
         ["KafkaTLS", "KafkaText", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
     core("Storage/LogStorage", ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
+    core("Storage/RemoteLog", ["HeapModule", "KafkaWire", "LogStorage"]),
     core(
         "Cluster/ClusterController",
         ["KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire"]),
@@ -63,7 +64,7 @@ let swiftTargets: [Target] = [
         [
             "BrokerMetrics", "ClusterController", "Coordinators", "DequeModule", "HeapModule",
             "KafkaConfig", "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
-            "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "Replication",
+            "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "RemoteLog", "Replication",
             "SharePartitions", "ShareStatus",
         ]),
     core("Broker/BrokerMetrics", ["Histogram", "KafkaWire"]),

@@ -56,6 +56,8 @@ public struct LogConfig: Sendable, Equatable {
     public var producerIDExpirationMs: Int64 = 86_400_000
     /// The maximum size of one batch's records when the broker decompresses them.
     public var maxDecompressedBatchBytes = 64 << 20
+    /// How the log uses a remote store; `nil` if it is local only.
+    public var tiering: TieringConfig?
 
     public init() {}
 }

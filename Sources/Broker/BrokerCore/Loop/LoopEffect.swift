@@ -24,6 +24,8 @@ public enum LoopEffect {
     /// Read these file ranges into the page cache on an I/O thread, then resume the waiting fetch
     /// by passing its ticket to `warmed`.
     case warm([FileSlice], WaitTicket)
+    /// Submit a job to the node's `NodeTiering`.
+    indirect case tiering(TieringJob)
     /// Send a request to another node; the outcome is delivered through `peerResponded`.
     indirect case peer(PeerRequest)
     /// Propose an ISR change to the controller.

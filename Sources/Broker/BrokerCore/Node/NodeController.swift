@@ -340,7 +340,10 @@ public final class NodeController {
 
     /// The features in this node's registrations. Clients see only `supportedFeatures`.
     var registeredFeatures: [(name: String, min: Int16, max: Int16)] {
-        supportedFeatures + [(SupportedFeatures.shareExtensions, 0, 1)]
+        var names = [SupportedFeatures.shareExtensions]
+        if environment.stores.own != nil { names.append(SupportedFeatures.tieredStorage) }
+        if environment.stores.source != nil { names.append(SupportedFeatures.remoteSource) }
+        return supportedFeatures + names.map { ($0, 0, 1) }
     }
 
     /// Returns the effects accumulated since the last call.

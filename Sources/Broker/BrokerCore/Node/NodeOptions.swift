@@ -101,6 +101,8 @@ public struct NodeEnvironment: Sendable {
     public let logLevels: LogLevels
     /// Receives authorization decisions. May be called from any thread.
     public var audit: (@Sendable (AuditEvent) -> Void)?
+    /// The node's remote stores.
+    package var stores = RemoteStores()
 
     public init(
         fileSystem: any FileSystem, makeLock: @escaping @Sendable () -> any PartitionLock,

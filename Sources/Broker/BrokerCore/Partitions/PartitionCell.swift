@@ -24,8 +24,8 @@ extension PartitionLock {
 /// `enter` returns the replica. The caller must call `leave` on the same thread and must not wait
 /// for anything in between.
 public final class PartitionCell: @unchecked Sendable {
-    // Sendable: `replica` and `traffic` are accessed only between `enter` and `leave`, and
-    // `directory` only with `directoryLock` held.
+    // Sendable: `replica`, `traffic` and `remote` are accessed only between `enter` and `leave`,
+    // and `directory` only with `directoryLock` held.
     public let topicPartition: TopicPartition
     public let topicID: KafkaUUID
     /// Whether the partition belongs to one of Kafka's internal topics.
@@ -40,6 +40,8 @@ public final class PartitionCell: @unchecked Sendable {
     private let replica: PartitionReplica
     /// The partition's traffic counters, protected by the cell's lock.
     var traffic = Traffic()
+    /// The partition's remote segments, protected by the cell's lock; `nil` until they are known.
+    var remote: RemoteTier?
 
     public init(
         replica: PartitionReplica, topicID: KafkaUUID, logDirectory: String,

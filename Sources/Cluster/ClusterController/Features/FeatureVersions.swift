@@ -57,6 +57,10 @@ public enum SupportedFeatures {
     /// The feature that Martlet nodes add to their registrations, with the levels 0 to 1, to show
     /// that they apply the `martlet.share.` group configs. It is never finalized.
     public static let shareExtensions = "martlet.share.extensions"
+    /// Registered by the Martlet brokers that have a remote store of their own. Never finalized.
+    public static let tieredStorage = "martlet.tiered.storage"
+    /// Registered by the Martlet brokers that have `martlet.remote.source`. Never finalized.
+    public static let remoteSource = "martlet.remote.source"
 
     /// Returns the ranges that this build registers, by feature name.
     ///

@@ -232,6 +232,7 @@ final class NodeProcess {
                 }
                 complete(job.ticket, result.message)
             }
+        case .tiering: break
         case .warm(let slices, let ticket):
             after(us: 50...20_000) { [self] in
                 // A read error surfaces when the loop retries.

@@ -5,10 +5,7 @@ import KafkaWire
 ///
 /// Both epochs and start offsets are strictly increasing.
 package struct LeaderEpochCache: Equatable, Sendable {
-    package struct Entry: Equatable, Sendable {
-        package var epoch: LeaderEpoch
-        package var startOffset: Offset
-    }
+    package typealias Entry = EpochStart
     package private(set) var entries: [Entry] = []
 
     static let fileName = "leader-epoch-checkpoint"

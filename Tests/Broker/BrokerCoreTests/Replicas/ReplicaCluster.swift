@@ -333,7 +333,7 @@ final class ReplicaCluster {
         case .brokerDisconnected: break
         case .directoryFailed(let path, let error): Issue.record("\(path): \(error)")
         case .controller, .complete, .reloadCoordinator, .report, .pauseReading, .resumeReading,
-            .holding, .loggedIn, .checkCredentials:
+            .holding, .loggedIn, .checkCredentials, .tiering:
             break
         }
     }

@@ -351,7 +351,7 @@ final class TestNode {
         case .pauseReading(let id, _): paused.insert(id)
         case .resumeReading(let id, _): paused.remove(id)
         case .holding(let id, let bytes): held[id] = bytes
-        case .loggedIn, .checkCredentials: break
+        case .loggedIn, .checkCredentials, .tiering: break
         }
     }
 

@@ -1,0 +1,99 @@
+import BrokerMetrics
+import KafkaWire
+import RemoteLog
+import Replication
+
+/// A node's work with remote stores: uploads, expiry, downloads and the backup of the metadata.
+///
+/// It exists only on a node that has a store, and runs on one thread. Producing and local reads
+/// never wait for it.
+package final class NodeTiering {
+    /// The actions that the shell must perform after a call.
+    package struct Effects {
+        /// Store requests and background jobs.
+        package var work: [StoreScheduler.Effect] = []
+        /// Wakes, flushes, file deletions and failed directories.
+        package var outcome = NodeMaintenance.Outcome()
+        /// Work for the event loops, by index.
+        package var loopJobs: [(loop: Int32, run: @Sendable (BrokerLoop, ClockReading) -> Void)] =
+            []
+        /// Work for the controller thread.
+        package var controllerJobs: [@Sendable (NodeController) -> Void] = []
+    }
+
+    let context: TieringContext
+    let ownership: StoreOwnership
+    let tiers: PartitionTiers
+    let downloads: Downloads
+    let sources: SourceTopics
+
+    /// Creates the core. The shell calls `published` next.
+    package init(view: BrokerView, environment: NodeEnvironment, seed: UInt64, now: ClockReading) {
+        context = TieringContext(view: view, environment: environment, seed: seed, now: now)
+        ownership = StoreOwnership(context)
+        tiers = PartitionTiers(context, ownership: ownership)
+        downloads = Downloads(context)
+        sources = SourceTopics(context)
+    }
+
+    /// Handles a new view. A shell may skip views that a later one has replaced.
+    package func published(_ view: BrokerView, now: ClockReading) {
+        setTime(now)
+        context.view = view
+        ownership.viewChanged()
+        tiers.viewChanged()
+        downloads.viewChanged()
+        sources.viewChanged()
+    }
+
+    /// Runs a job from an event loop.
+    package func submit(_ job: TieringJob, now: ClockReading) {
+        setTime(now)
+        job.run(self)
+    }
+
+    /// Handles the outcome of a store request.
+    package func completed(
+        _ ticket: StoreScheduler.Ticket, _ outcome: StoreOutcome, now: ClockReading
+    ) {
+        setTime(now)
+        context.scheduler.completed(ticket, outcome)
+    }
+
+    /// Handles the result of a background job.
+    package func finished(
+        _ ticket: StoreScheduler.Ticket, _ result: any Sendable, now: ClockReading
+    ) {
+        setTime(now)
+        context.scheduler.finished(ticket, result)
+    }
+
+    /// Runs the timers that are due.
+    package func timersDue(now: ClockReading) {
+        setTime(now)
+        context.scheduler.advance()
+    }
+
+    /// When `timersDue` must be called, in monotonic ms; `nil` if no timer is pending.
+    package var nextDeadline: Int64? { context.scheduler.nextDeadline }
+
+    /// Returns the effects accumulated since the last call.
+    package func takeEffects() -> Effects {
+        var effects = context.effects
+        context.effects = Effects()
+        effects.work = context.scheduler.takeEffects()
+        return effects
+    }
+
+    /// Abandons all work in flight. The shell makes no further calls.
+    package func stop() { context.scheduler.stop() }
+
+    private func setTime(_ now: ClockReading) {
+        context.scheduler.setTime(monotonicMs: now.monotonicMs, wallMs: now.wallMs)
+    }
+}
+
+/// Work that an event loop submits to the node's `NodeTiering`.
+public struct TieringJob: Sendable {
+    let run: @Sendable (NodeTiering) -> Void
+}

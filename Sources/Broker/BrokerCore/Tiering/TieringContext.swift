@@ -1,0 +1,40 @@
+import BrokerMetrics
+import KafkaWire
+import RemoteLog
+
+/// The state and services that the parts of `NodeTiering` share.
+final class TieringContext {
+    /// The latest view.
+    var view: BrokerView
+    let environment: NodeEnvironment
+    let scheduler: StoreScheduler
+    var random: SplitMix64
+    /// The effects that the shell has not taken yet, except the scheduler's.
+    var effects = NodeTiering.Effects()
+
+    init(view: BrokerView, environment: NodeEnvironment, seed: UInt64, now: ClockReading) {
+        self.view = view
+        self.environment = environment
+        scheduler = StoreScheduler(monotonicMs: now.monotonicMs, wallMs: now.wallMs)
+        random = SplitMix64(seed: seed)
+    }
+
+    /// Returns the current value of a numeric broker config.
+    func number(_ key: String) -> Int64 { view.controller.brokerConfigs.number(key) }
+
+    /// Runs `work` on an event loop.
+    func onLoop(_ index: Int32, _ work: @escaping @Sendable (BrokerLoop, ClockReading) -> Void) {
+        effects.loopJobs.append((index, work))
+    }
+
+    /// Returns the delay in ms before a retry, after `failures` consecutive failures.
+    func backoffMs(afterFailures failures: Int) -> Int64 {
+        let key = "remote.log.manager.task.retry."
+        let factor = Int64(1) << min(max(0, failures - 1), 20)
+        let delay = min(
+            number(key + "backoff.ms").saturatingProduct(factor), number(key + "backoff.max.ms"),
+            Int64(Int32.max))
+        let jitter = view.controller.brokerConfigs.real(key + "jitter")
+        return max(1, Int64(Double(delay) * (1 + .random(in: -jitter...jitter, using: &random))))
+    }
+}

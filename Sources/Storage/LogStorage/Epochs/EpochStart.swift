@@ -1,0 +1,11 @@
+import KafkaWire
+
+/// The first offset of a leader epoch.
+package struct EpochStart: Hashable, Sendable {
+    package var epoch: LeaderEpoch
+    package var startOffset: Offset
+
+    package init(epoch: LeaderEpoch, startOffset: Offset) {
+        (self.epoch, self.startOffset) = (epoch, startOffset)
+    }
+}
