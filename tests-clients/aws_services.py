@@ -131,7 +131,7 @@ class MinIO(Bucket):  # type: ignore[misc]
             aws_secret_access_key=self.password,
             config=botocore.config.Config(retries={"total_max_attempts": 1}),
         )
-        settings = {
+        self.settings = {
             "MINIO_ROOT_USER": self.user,
             "MINIO_ROOT_PASSWORD": self.password,
             "MINIO_BROWSER": "off",
@@ -139,11 +139,20 @@ class MinIO(Bucket):  # type: ignore[misc]
             "HOME": str(folder),
         }
         (folder / "data").mkdir(parents=True)
-        command = [ROOT / ".build/minio/bin/minio", "server", "--address", address, folder / "data"]
-        with open(folder / "minio.out", "wb") as output:
+        self.folder, self.address = folder, address
+        self.spawn()
+
+    def spawn(self) -> None:
+        command = [ROOT / ".build/minio/bin/minio", "server", "--address", self.address, self.folder / "data"]
+        with open(self.folder / "minio.out", "ab") as output:
             self.process = subprocess.Popen(
-                command, env=os.environ | settings, stdout=output, stderr=output
+                command, env=os.environ | self.settings, stdout=output, stderr=output
             )
+
+    def start(self) -> None:
+        """Starts the store again after `close`."""
+        self.spawn()
+        self.wait()
 
     def wait(self) -> None:
         wait_for(self.creates_bucket, "response of MinIO", 120, interval=0.2)
@@ -151,7 +160,7 @@ class MinIO(Bucket):  # type: ignore[misc]
     def creates_bucket(self) -> bool:
         assert self.process.poll() is None, "MinIO has ended"
         try:
-            return bool(self.client.create_bucket(Bucket=self.bucket))
+            return bool(self.client.list_buckets()["Buckets"] or self.client.create_bucket(Bucket=self.bucket))
         except (botocore.exceptions.BotoCoreError, botocore.exceptions.ClientError):
             return False
 

@@ -17,10 +17,12 @@ HOP_HEADERS = {"connection", "transfer-encoding", "content-length", "server", "d
 
 class Bucket:
     bucket = "lake"
+    user, password = "a", "b"
 
     def __init__(self, url, **options):
         self.client = boto3.client(
-            "s3", endpoint_url=url, region_name="us-east-1", aws_access_key_id="a", aws_secret_access_key="b", **options)
+            "s3", endpoint_url=url, region_name="us-east-1", aws_access_key_id=self.user,
+            aws_secret_access_key=self.password, **options)
 
     def objects(self, prefix=""):
         """Contents by key."""
