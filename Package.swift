@@ -217,7 +217,7 @@ let swiftTargets: [Target] = [
         [
             "BrokerCore", "ClientCore", "ClusterController", "HeapModule", "KafkaConfig",
             "KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "MetadataQuorum",
-            "Replication", "SharePartitions", "StreamsCore",
+            "Replication", "StreamsCore",
         ]),
     core(
         "Simulation/FuzzTargets",
@@ -276,7 +276,7 @@ let swiftTargets: [Target] = [
             "ToolSupport",
         ]),
     executable("Tools/protocolgen", []),
-    executable("Tools/simulate", ["ClusterSimulator", "KafkaWire", "SharePartitions"]),
+    executable("Tools/simulate", ["ClusterSimulator", "KafkaWire"]),
 ]
 
 let cTargets: [Target] = [
@@ -471,9 +471,7 @@ let testTargets: [Target] = [
             "TestSupport",
         ]),
     tests("Gateway/SchemaRegistry", ["KafkaText", "SchemaLanguages", "SchemaRegistry"]),
-    tests(
-        "Simulation/ClusterSimulator", ["ClusterSimulator", "KafkaWire", "SharePartitions"],
-        data: ["Transcripts"]),
+    tests("Simulation/ClusterSimulator", ["ClusterSimulator", "KafkaWire"], data: ["Transcripts"]),
     tests(
         "Simulation/FuzzTargets",
         [

@@ -46,8 +46,8 @@ public struct SharePartition {
         self.settings = settings
         var window = RecordWindow(startOffset: startOffset)
         let nowMs = now.monotonicMs
-        for range in stored where !PlantedShareBug.shareIgnoredRanges.isPlanted {
-            if PlantedShareBug.shareSkippedHole.isPlanted {
+        for range in stored where !PlantedBug.shareIgnoredRanges.isPlanted {
+            if PlantedBug.shareSkippedHole.isPlanted {
                 let hole =
                     min(window.endOffset, range.offsets.lowerBound)..<range.offsets.lowerBound
                 window.finish(hole, in: .all, nowMs: nowMs)
@@ -350,12 +350,12 @@ public struct SharePartition {
                 count += run.count
                 lockedAtMs = min(lockedAtMs, run.timeMs - settings.lockDurationMs)
             }
-            if PlantedShareBug.shareEarlyKey.isPlanted {
+            if PlantedBug.shareEarlyKey.isPlanted {
                 window.freeKeys(of: item.offsets, nowMs: nowMs)
             }
         }
         shares.recordWork(count: count, heldMs: nowMs - lockedAtMs)
-        return count > 0 && !PlantedShareBug.shareEarlyAck.isPlanted
+        return count > 0 && !PlantedBug.shareEarlyAck.isPlanted
     }
 
     /// Returns the next write for the share coordinator, unless one is in flight or none is due.

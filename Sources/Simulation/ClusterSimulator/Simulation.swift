@@ -1,5 +1,4 @@
 import KafkaWire
-import SharePartitions
 
 /// Runs one seed: injects faults, heals the cluster, rereads all data and checks it.
 public struct Simulation {
@@ -41,13 +40,6 @@ public struct Simulation {
             _ options: SimulationOptions, planted bug: PlantedBug, print: ((String) -> Void)? = nil
         ) -> Outcome {
             PlantedBug.$active.withValue(bug) { run(options, print: print) }
-        }
-
-        /// Runs one simulation with a deliberate bug in the share-partitions.
-        package static func run(
-            _ options: SimulationOptions, planted bug: PlantedShareBug
-        ) -> Outcome {
-            PlantedShareBug.$active.withValue(bug) { run(options) }
         }
     #endif
 

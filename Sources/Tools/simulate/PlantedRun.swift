@@ -1,7 +1,6 @@
 import ClusterSimulator
 import Foundation
 import KafkaWire
-import SharePartitions
 
 /// Implements `simulate --planted NAME`: enables a deliberately planted bug, and reports whether
 /// the simulator detects it, and after how many seeds.
@@ -23,27 +22,11 @@ struct PlantedRun {
             return isFound
         }
 
-        /// A planted bug, with the settings of the simulations that search for it.
-        private struct Bug {
-            let name: String
-            let way: Way
-            let run: (SimulationOptions) -> Simulation.Outcome
-        }
-
-        private func bugs(_ names: String) throws -> [Bug] {
-            var shares = way
-            shares.shape = .shares
-            let all =
-                PlantedBug.allCases.map { bug in
-                    Bug(name: bug.rawValue, way: way(of: bug)) { Simulation.run($0, planted: bug) }
-                }
-                + PlantedShareBug.allCases.map { bug in
-                    Bug(name: bug.rawValue, way: shares) { Simulation.run($0, planted: bug) }
-                }
-            if names == "all" { return all }
+        private func bugs(_ names: String) throws -> [PlantedBug] {
+            if names == "all" { return PlantedBug.allCases }
             return try names.split(separator: ",").map { name in
-                guard let bug = all.first(where: { $0.name == name }) else {
-                    let known = all.map(\.name).joined(separator: ", ")
+                guard let bug = PlantedBug(rawValue: String(name)) else {
+                    let known = PlantedBug.allCases.map(\.rawValue).joined(separator: ", ")
                     throw UsageError("unknown planted bug '\(name)'; valid names are \(known)")
                 }
                 return bug
@@ -52,8 +35,9 @@ struct PlantedRun {
 
         /// Returns the scenario that exposes the bug, unless the command line specifies one.
         private func way(of bug: PlantedBug) -> Way {
-            guard way.shape == .any, !way.hasOperators else { return way }
             var way = way
+            if let shape = SimulatedShape(exposing: bug) { way.shape = shape }
+            guard way.shape == .any, !way.hasOperators else { return way }
             switch bug {
             case .joinedHole, .uncheckedRecovery, .droppedMarker:
                 way.shape = .alone
@@ -71,16 +55,16 @@ struct PlantedRun {
 
         /// Searches for the bug, and prints the median and maximum number of seeds needed to find
         /// it.
-        private func find(_ bug: Bug) -> Bool {
+        private func find(_ bug: PlantedBug) -> Bool {
             let start = Date()
-            let way = bug.way
+            let way = way(of: bug)
             var tries: [Int] = []
             var total = 0
             var first = ""
             for seed in seeds {
                 if let minutes, Date().timeIntervalSince(start) > Double(minutes) * 60 { break }
                 total += 1
-                let outcome = bug.run(way.options(seed))
+                let outcome = Simulation.run(way.options(seed), planted: bug)
                 // Ignore a seed that also fails without the planted bug.
                 guard let violation = outcome.violations.first,
                     Simulation.run(way.options(seed)).violations.isEmpty
@@ -90,12 +74,12 @@ struct PlantedRun {
                 if tries.count == times { break }
             }
             guard let maximum = tries.max() else {
-                printLine("\(bug.name): NOT FOUND in \(total) seeds")
+                printLine("\(bug.rawValue): NOT FOUND in \(total) seeds")
                 return false
             }
             let median = tries.sorted()[tries.count / 2]
             printLine(
-                "\(bug.name): found \(tries.count) times in \(total) seeds; seeds needed: "
+                "\(bug.rawValue): found \(tries.count) times in \(total) seeds; seeds needed: "
                     + "median \(median), maximum \(maximum); \(first)")
             return true
         }

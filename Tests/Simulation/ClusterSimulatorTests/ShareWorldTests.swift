@@ -1,5 +1,5 @@
 import ClusterSimulator
-import SharePartitions
+import KafkaWire
 import Testing
 
 /// Share groups on three brokers, with faults.
@@ -14,8 +14,8 @@ import Testing
     }
 
     #if DEBUG || PLANTED_BUGS
-        @Test(arguments: PlantedShareBug.allCases) func findsPlantedBug(bug: PlantedShareBug) throws
-        {
+        @Test(arguments: PlantedBug.allCases.filter { SimulatedShape(exposing: $0) == .shares })
+        func findsPlantedBug(bug: PlantedBug) throws {
             let failing = (UInt64(1)...200).lazy.map { SimulationOptions(seed: $0, shape: .shares) }
                 .first { !Simulation.run($0, planted: bug).violations.isEmpty }
             #expect(Simulation.run(try #require(failing)).violations == [])

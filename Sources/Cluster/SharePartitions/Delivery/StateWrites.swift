@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// A range of a share-partition's state in the share coordinator.
 public struct StoredRange: Equatable, Sendable {
     /// The states that are stored, with their values on the wire.
@@ -88,7 +90,7 @@ struct StateWrites {
     mutating func take(_ window: RecordWindow, joinsFinished: Bool, nowMs: Int64) -> StateWrite? {
         guard let retryMs, retryMs <= nowMs else { return nil }
         let start =
-            PlantedShareBug.shareEagerStart.isPlanted ? window.endOffset : window.startOffset
+            PlantedBug.shareEagerStart.isPlanted ? window.endOffset : window.startOffset
         var write = StateWrite(startOffset: start, finishedCount: window.finishedCount, ranges: [])
         write.ranges.reserveCapacity(queued.count)
         queued.sort { $0.range.offsets.lowerBound < $1.range.offsets.lowerBound }

@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// The states of a share-partition's records, from the start offset on, and their order by key.
 struct RecordWindow {
     private(set) var runs: RunTable
@@ -83,7 +85,7 @@ struct RecordWindow {
     private mutating func unblock(_ offsets: [Int64], nowMs: Int64) {
         for offset in offsets {
             runs.update(offset..<offset + 1, in: .only(.blocked)) {
-                let isDue = $0.timeMs <= nowMs || PlantedShareBug.shareIgnoredDelay.isPlanted
+                let isDue = $0.timeMs <= nowMs || PlantedBug.shareIgnoredDelay.isPlanted
                 $0.makeAvailable(from: isDue ? 0 : $0.timeMs)
             }
         }
@@ -117,7 +119,7 @@ struct RecordWindow {
     func offsets(heldBy member: ShareMemberID) -> [Range<Int64>] {
         var held: [Range<Int64>] = []
         runs.visit(.only(.acquired)) {
-            if $0.holder == member || PlantedShareBug.shareForeignRelease.isPlanted {
+            if $0.holder == member || PlantedBug.shareForeignRelease.isPlanted {
                 held.append($0.offsets)
             }
             return true

@@ -18,6 +18,12 @@ public enum SimulatedShape: Sendable {
     /// The minimum numbers of client operations and faults in every `short` simulation.
     public static let minOperations = 500
     public static let minFaults = 10
+
+    /// Creates the only shape that runs the code with `bug`; `nil` if most shapes run it.
+    package init?(exposing bug: PlantedBug) {
+        guard bug.rawValue.hasPrefix("share-") else { return nil }
+        self = .shares
+    }
 }
 
 /// The parameters of one simulation, derived from its seed: the cluster, the workloads and the
