@@ -40,7 +40,8 @@ let swiftTargets: [Target] = [
         ["KafkaTLS", "KafkaText", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
     core("Storage/LogStorage", ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
-    core("Storage/RemoteLog", ["HeapModule", "KafkaWire", "LogStorage"]),
+    core(
+        "Storage/RemoteLog", ["HeapModule", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
     core(
         "Cluster/ClusterController",
         ["KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire"]),

@@ -1,0 +1,125 @@
+import KafkaWire
+import LogStorage
+
+/// Builds catalogs of one partition from the segments that Apache Kafka uploaded with Aiven's
+/// plug-in. It only reads the store.
+///
+/// Each scan lists the partition's objects, and downloads the manifests that the previous scan of
+/// this instance did not have. Segments that Martlet uploaded are never adopted.
+package final class AdoptionScan {
+    /// The version of a catalog that was built by a scan. Every stored catalog is greater.
+    package static let version = CatalogVersion(generation: 0, epoch: .none, sequence: 0)
+
+    private let client: StoreClient
+    private let topic: String
+    private let topicID: KafkaUUID
+    private let partition: Int32
+    private var previous = KafkaSegments()
+
+    package init(_ client: StoreClient, topic: String, topicID: KafkaUUID, partition: Int32) {
+        (self.client, self.topic, self.topicID) = (client, topic, topicID)
+        self.partition = partition
+    }
+
+    /// Returns the catalog of the segments that belong to a replica's log. It has no segments if
+    /// Kafka uploaded none.
+    ///
+    /// The catalog starts above the replica's log start if the oldest segments no longer exist: a
+    /// Kafka leader deletes expired segments before its followers have learned the new start.
+    ///
+    /// - Parameter base: a catalog, already cut to `lineage`, that the scan continues.
+    /// - Parameter then: receives `corrupt`, with the offsets and the cause, if the result would
+    ///   not reach the local start. The caller must then neither write a catalog nor delete objects.
+    package func catalog(
+        for lineage: Lineage, after base: Catalog? = nil, then: @escaping StoreClient.Then<Catalog>
+    ) {
+        list(skipping: base) { [self] result in
+            switch result {
+            case .failure(let error): then(.failure(error))
+            case .success(let found): build(found, lineage, after: base, then: then)
+            }
+        }
+    }
+
+    /// Returns the catalog of a Kafka leader's log below `offset`, for a follower that has no
+    /// history of its own.
+    ///
+    /// The history is that of the segment which holds the preceding offset in the highest epoch up
+    /// to `epoch`. The leader verifies that epoch with the follower's first fetch.
+    ///
+    /// - Parameter epoch: the leader's epoch at `offset`, as ListOffsets returns it.
+    package func catalog(
+        from logStartOffset: Offset, before offset: Offset, epoch: LeaderEpoch,
+        then: @escaping StoreClient.Then<Catalog>
+    ) {
+        list(skipping: nil) { [self] result in
+            let found: KafkaSegments
+            let last: RemoteSegment
+            do throws(StoreError) {
+                found = try result.get()
+                last = try found.segment(before: offset, upTo: epoch)
+            } catch {
+                return then(.failure(error))
+            }
+            client.get(last.indexesKey, range: last.indexes.leaderEpoch) { [self] result in
+                do throws(StoreError) {
+                    let epochs = try Self.epochs(in: result.get(), key: last.indexesKey)
+                    let lineage = Lineage(
+                        logStartOffset: logStartOffset, localStartOffset: offset,
+                        endOffset: offset, epochs: epochs)
+                    build(found, lineage, after: nil, then: then)
+                } catch {
+                    then(.failure(error))
+                }
+            }
+        }
+    }
+
+    private static func epochs(in bytes: [UInt8], key: String) throws(StoreError) -> [EpochStart] {
+        do throws(LogDirectoryError) {
+            return try LeaderEpochCache(parsing: bytes, path: key).entries
+        } catch {
+            throw StoreError(.corrupt, error.description)
+        }
+    }
+
+    private func list(skipping base: Catalog?, then: @escaping StoreClient.Then<KafkaSegments>) {
+        let folder = "\(topic)-\(topicID)/\(partition)/"
+        let cataloged = Set(base?.segments.map(\.key) ?? [])
+        KafkaSegments.load(folder, skipping: cataloged, reusing: previous, from: client) {
+            [self] result in
+            if case .success(let found) = result { previous = found }
+            then(result)
+        }
+    }
+
+    private func build(
+        _ found: KafkaSegments, _ lineage: Lineage, after base: Catalog?,
+        then: @escaping StoreClient.Then<Catalog>
+    ) {
+        let (topic, topicID, partition) = (topic, topicID, partition)
+        let nowMs = client.scheduler.wallMs
+        let work: @Sendable () -> Result<Catalog, StoreError> = {
+            do throws(StoreError) {
+                var lineage = lineage
+                if let base {
+                    lineage.logStartOffset = max(lineage.logStartOffset, base.logStartOffset)
+                }
+                let kept = base?.segments.filter { $0.used.upperBound > lineage.logStartOffset }
+                let segments = try found.cover(lineage, after: kept ?? [])
+                let start = max(lineage.logStartOffset, segments.first?.used.lowerBound ?? .zero)
+                let end = segments.last?.used.upperBound ?? start
+                return .success(
+                    Catalog(
+                        topic: topic, topicID: topicID, partition: partition,
+                        version: base?.version ?? Self.version, writtenMs: nowMs,
+                        logStartOffset: start,
+                        epochs: Lineage.epochs(lineage.epochs, within: start..<end),
+                        segments: segments))
+            } catch {
+                return .failure(error)
+            }
+        }
+        client.scheduler.inBackground(work, then: then)
+    }
+}

@@ -1,0 +1,134 @@
+import KafkaWire
+import LogStorage
+
+/// The segments that Apache Kafka left in one partition's part of a store.
+///
+/// A manifest does not say whether Kafka considers its segment valid, so these include failed,
+/// overlapping and half-deleted copies, and those of leaders that lost an unclean election.
+struct KafkaSegments: Sendable {
+    /// A segment that cannot be read.
+    struct Unusable: Sendable {
+        let baseOffset: Offset
+        let reason: String
+        /// Whether an object is missing, as after an interrupted upload or deletion.
+        let isIncomplete: Bool
+    }
+
+    /// The prefix of the partition's objects.
+    var folder = ""
+    /// The segments whose objects are complete, sorted by key.
+    var manifests: [SegmentManifest] = []
+    /// The other segments, sorted by base offset.
+    var unusable: [Unusable] = []
+
+    /// Returns contiguous segments that continue `base`, or start the log, and reach at least the
+    /// local start. Where copies overlap, the one that reaches furthest is used.
+    func cover(
+        _ lineage: Lineage, after base: [RemoteSegment]
+    ) throws(StoreError) -> [RemoteSegment] {
+        var candidates: [RemoteSegment] = []
+        for manifest in manifests {
+            guard let shared = lineage.offsets(sharedWith: manifest) else { continue }
+            candidates.append(manifest.segment)
+            candidates[candidates.count - 1].used = shared
+        }
+        candidates.sort { $0.used.lowerBound < $1.used.lowerBound }
+        var position = base.last?.used.upperBound ?? start(of: candidates, lineage)
+        var (segments, rest) = (base, candidates[...])
+        while true {
+            let reached = rest.prefix { $0.used.lowerBound <= position }
+            rest = rest.dropFirst(reached.count)
+            guard var best = reached.max(by: { Self.rank($0) < Self.rank($1) }),
+                best.used.upperBound > position
+            else { break }
+            best.used = position..<best.used.upperBound
+            position = best.used.upperBound
+            segments.append(best)
+        }
+        guard position >= lineage.localStartOffset else {
+            let end = min(rest.first?.used.lowerBound ?? Offset(.max), lineage.localStartOffset)
+            throw gap(position..<end)
+        }
+        return segments
+    }
+
+    /// Returns the segment that holds the offset before `offset` in the highest epoch up to `limit`.
+    func segment(
+        before offset: Offset, upTo limit: LeaderEpoch
+    ) throws(StoreError) -> RemoteSegment {
+        let last = Offset(max(offset.rawValue, 1) - 1)
+        var best: (epoch: LeaderEpoch, segment: RemoteSegment)?
+        for manifest in manifests where manifest.segment.offsets.contains(last) {
+            guard let epoch = manifest.epochs.last(where: { $0.startOffset <= last })?.epoch,
+                epoch <= limit || limit == .none, epoch > best?.epoch ?? LeaderEpoch.none
+            else { continue }
+            best = (epoch, manifest.segment)
+        }
+        guard let best else { throw gap(last..<last + 1) }
+        return best.segment
+    }
+
+    /// Orders copies by their reach. A copy that is valid to its end wins a tie, because only its
+    /// producer snapshot can be used.
+    private static func rank(_ segment: RemoteSegment) -> (Offset, Int) {
+        (segment.used.upperBound, segment.used.upperBound == segment.offsets.upperBound ? 1 : 0)
+    }
+
+    /// Returns the log start, or the start of the first segment if expiry explains the difference.
+    ///
+    /// It does not if the store has no segment of this log, which suggests the wrong store, or if a
+    /// segment in between exists but cannot be read.
+    private func start(of candidates: [RemoteSegment], _ lineage: Lineage) -> Offset {
+        guard let first = candidates.first?.used.lowerBound, first <= lineage.localStartOffset,
+            lineage.logStartOffset < lineage.localStartOffset,
+            !unusable.contains(where: { !$0.isIncomplete && $0.baseOffset < first })
+        else { return lineage.logStartOffset }
+        return first
+    }
+
+    /// Returns the error for offsets that no usable segment holds.
+    private func gap(_ offsets: Range<Offset>) -> StoreError {
+        let first = offsets.lowerBound
+        let before = manifests.last { $0.segment.offsets.upperBound <= first }?.segment.offsets
+        let suspects = unusable.filter {
+            $0.baseOffset < offsets.upperBound && $0.baseOffset >= before?.lowerBound ?? .zero
+        }
+        let cause: String
+        if let suspect = suspects.last(where: { $0.baseOffset <= first }) ?? suspects.first {
+            cause = suspect.reason
+        } else if let other = manifests.first(where: { $0.segment.offsets.contains(first) }) {
+            cause = "the leader epochs of \(other.segment.manifestKey) differ from the replica's"
+        } else if manifests.isEmpty {
+            cause = "the store has no complete segment under \(folder)"
+        } else {
+            cause = "no segment under \(folder) holds them"
+        }
+        let last = offsets.upperBound.rawValue - 1
+        return StoreError(.corrupt, "offsets \(first) to \(last) cannot be adopted: \(cause)")
+    }
+}
+
+extension KafkaSegments {
+    /// Lists a partition's objects and reads the manifests that `previous` does not have.
+    ///
+    /// - Parameter cataloged: the keys of segments to ignore.
+    static func load(
+        _ folder: String, skipping cataloged: Set<String>, reusing previous: KafkaSegments,
+        from client: StoreClient, then: @escaping StoreClient.Then<KafkaSegments>
+    ) {
+        client.list(folder) { result in
+            switch result {
+            case .failure(let error): then(.failure(error))
+            case .success(let objects):
+                let work: @Sendable () -> [ListedSegment] = {
+                    ListedSegment.all(in: objects, folder: folder).filter {
+                        !cataloged.contains($0.key)
+                    }
+                }
+                client.scheduler.inBackground(work) { listed in
+                    ManifestLoad(folder, listed, previous.manifests, client, then).proceed()
+                }
+            }
+        }
+    }
+}
