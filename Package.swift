@@ -42,6 +42,7 @@ let swiftTargets: [Target] = [
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
     core(
         "Storage/RemoteLog", ["HeapModule", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
+    core("Storage/TierStatus", ["KafkaText", "KafkaWire"]),
     core(
         "Cluster/ClusterController",
         ["KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire"]),
@@ -94,6 +95,7 @@ let swiftTargets: [Target] = [
         [
             "BlockingAdmin", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
             "MartletClient", "NIOCore", "NIOPosix", "NIOSSL", "ShareStatus", "SimpleHTTP",
+            "TierQueries", "TierStatus",
         ]),
     shell(
         "Client/MartletClient",
@@ -105,6 +107,7 @@ let swiftTargets: [Target] = [
     shell("Client/Rebalancing", ["KafkaWire", "MartletClient"]),
     shell("Client/RecordDecoding", ["BlockingAdmin", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Client/SharedFetching", ["KafkaWire", "Logging", "MartletClient"]),
+    shell("Client/TierQueries", ["KafkaProtocol", "KafkaWire", "MartletClient", "TierStatus"]),
     shell("Streams/DiskStates", ["CLMDB", "StreamsCore"]),
     shell(
         "Streams/MartletStreams",
@@ -194,7 +197,7 @@ let swiftTargets: [Target] = [
             "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
             "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "RecordDecoding",
             "RegistryService", "SchemaLanguages", "SchemaRegistry", "ShareStatus", "SharedFetching",
-            "SimpleHTTP",
+            "SimpleHTTP", "TierQueries",
         ]),
     shell(
         "Gateway/MartletGateway",
@@ -235,7 +238,7 @@ let swiftTargets: [Target] = [
         [
             "ClusterController", "Coordinators", "KafkaProtocol", "KafkaSecurity", "KafkaText",
             "KafkaWire", "LogStorage", "MartletClient", "PosixFiles", "Rebalancing", "ShareStatus",
-            "ToolSupport",
+            "TierQueries", "ToolSupport",
         ]),
     shell(
         "Tools/ContainerImages",
@@ -383,7 +386,7 @@ let testTargets: [Target] = [
         ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire"]),
     tests(
         "Client/ClusterDiagnosis",
-        ["BlockingAdmin", "ClusterDiagnosis", "KafkaWire", "ShareStatus"]),
+        ["BlockingAdmin", "ClusterDiagnosis", "KafkaWire", "ShareStatus", "TierStatus"]),
     tests(
         "Client/MartletClient",
         [

@@ -18,6 +18,11 @@ package struct LayoutPartition: Equatable, Sendable {
     package var size: Int64 = 0
     /// Whether a rebalance plan may change this partition's replicas.
     package var isMovable = true
+    /// The bytes that a new replica of a tiered partition copies; `nil` if it is not tiered.
+    package var tailBytes: Int64?
+
+    /// The number of bytes that a new replica copies.
+    var copyBytes: Int64 { tailBytes ?? size }
 }
 
 /// The current replica placement, which is the input of a rebalance.
@@ -56,7 +61,7 @@ package struct RebalancePlan: Equatable, Sendable {
         package var partition: TopicPartition
         package var from: [Int32]
         package var to: [Int32]
-        /// The size of one replica in bytes.
+        /// The number of bytes that each new replica copies.
         package var size: Int64
 
         /// The brokers that must copy the partition.

@@ -7,10 +7,12 @@ extension ClusterLayout {
     /// - Parameters:
     ///   - nodes: all registered brokers, including offline ones.
     ///   - disks: the log directories of the online brokers, by path.
+    ///   - tails: the bytes that a new replica of each tiered partition copies.
     ///   - isMovable: which topics a plan may change.
     package init(
         _ nodes: [ClusterDescription.Node], disks: [BrokerID: [String: LogDirDescription]],
-        topics: some Sequence<TopicDescription>, isMovable: (String) -> Bool = { _ in true }
+        topics: some Sequence<TopicDescription>, tails: [TopicPartition: Int64] = [:],
+        isMovable: (String) -> Bool = { _ in true }
     ) {
         var sizes: [TopicPartition: Int64] = [:]
         let brokers = nodes.map { node in
@@ -24,7 +26,7 @@ extension ClusterLayout {
                 let id = TopicPartition(topic: topic.name, partition: partition.partition)
                 return LayoutPartition(
                     id: id, replicas: partition.replicas.map(\.rawValue), size: sizes[id] ?? 0,
-                    isMovable: isMovable(topic.name))
+                    isMovable: isMovable(topic.name), tailBytes: tails[id])
             }
         }
         self.init(brokers: brokers, partitions: partitions.sorted { $0.id < $1.id })

@@ -164,9 +164,9 @@ package struct RebalancePlanner {
         return nil
     }
 
-    /// Selects the replica to move between two brokers: the smallest that brings both into the
-    /// balanced range; otherwise the largest that takes neither past the mean; otherwise the
-    /// smallest that helps. When balancing replica counts, it is always the smallest that helps.
+    /// Selects the replica to move between two brokers: the cheapest to copy that brings both into
+    /// the balanced range; otherwise the largest that takes neither past the mean; otherwise the
+    /// cheapest that helps. When balancing replica counts, it is always the cheapest that helps.
     private func replica(
         from source: Int, to target: Int, _ measure: LoadDimension, keeping bytes: LoadDimension?
     ) -> Int? {
@@ -177,7 +177,7 @@ package struct RebalancePlanner {
                     ?? true
                 && state.mayMove(partition, from: source, to: target)
         }
-        if measure.kind == .replicas { return hosted.last(where: helps) }
+        if measure.kind == .replicas { return cheapest(hosted[...], where: helps) }
         let excess = measure.load(of: source, state) - measure.upper
         let surplus = measure.load(of: source, state) - measure.mean
         let shortage = measure.lower - measure.load(of: target, state)
@@ -192,8 +192,34 @@ package struct RebalancePlanner {
             measure.load(of: partition, on: source, state) >= excess
                 && measure.load(of: partition, on: target, state) >= shortage
         }
-        return hosted[min(fitting, enough)..<enough].last(where: helps)
-            ?? hosted[max(fitting, enough)...].first(where: helps)
-            ?? hosted[..<fitting].last(where: helps)
+        return cheapest(hosted[min(fitting, enough)..<enough], where: helps)
+            ?? largest(hosted[max(fitting, enough)...], where: helps)
+            ?? cheapest(hosted[..<fitting], where: helps)
+    }
+
+    /// Returns the partition that helps and has the most local bytes that need not be copied; among
+    /// equals, the largest.
+    private func largest(_ candidates: ArraySlice<Int>, where helps: (Int) -> Bool) -> Int? {
+        guard state.hasTails else { return candidates.first(where: helps) }
+        var best: (partition: Int, saved: Int64)?
+        for partition in candidates {
+            let saved = state.partitions[partition].size - state.partitions[partition].copyBytes
+            if let best, best.saved >= saved { continue }
+            if helps(partition) { best = (partition, saved) }
+        }
+        return best?.partition
+    }
+
+    /// Returns the partition that helps and copies the fewest bytes. `candidates` are sorted
+    /// largest first.
+    private func cheapest(_ candidates: ArraySlice<Int>, where helps: (Int) -> Bool) -> Int? {
+        guard state.hasTails else { return candidates.last(where: helps) }
+        var best: (partition: Int, bytes: Int64)?
+        for partition in candidates.reversed() {
+            let bytes = state.partitions[partition].copyBytes
+            if let best, best.bytes <= bytes { continue }
+            if helps(partition) { best = (partition, bytes) }
+        }
+        return best?.partition
     }
 }

@@ -22,6 +22,8 @@ struct ReplicaDistribution {
     /// Each broker's relative share of the data. The participants' weights average 1.
     private(set) var weights: [Double]
 
+    /// Whether some partition is tiered, so that the smallest is not always the cheapest to move.
+    let hasTails: Bool
     /// Whether each broker is being drained.
     let isDrained: [Bool]
     /// The brokers whose load is balanced and counts for the mean: those that can accept replicas
@@ -40,6 +42,7 @@ struct ReplicaDistribution {
             (layout.brokers + gone.map { LayoutBroker(id: $0, takesReplicas: false) })
             .sorted { $0.id < $1.id }
         partitions = layout.partitions.sorted { ($1.size, $0.id) < ($0.size, $1.id) }
+        hasTails = layout.partitions.contains { $0.tailBytes != nil }
         let layouts = Dictionary(uniqueKeysWithValues: brokers.enumerated().map { ($1.id, $0) })
         replicas = partitions.map { $0.replicas.compactMap { layouts[$0] } }
         hosted = Array(repeating: [], count: brokers.count)
@@ -160,7 +163,7 @@ struct ReplicaDistribution {
             guard target != partitions[index].replicas else { return nil }
             return RebalancePlan.Change(
                 partition: partitions[index].id, from: partitions[index].replicas, to: target,
-                size: partitions[index].size)
+                size: partitions[index].copyBytes)
         }.sorted { $0.partition < $1.partition }
     }
 }

@@ -204,7 +204,9 @@ import Testing
             ]
         },
     ]
-    static let plants = replicaPlants + machinePlants + loadPlants + ShareChecksTests.plants
+    static let plants =
+        replicaPlants + machinePlants + loadPlants + ShareChecksTests.plants
+        + TierChecksTests.plants
 
     private static let limits = [
         Plant("out-of-sync") {

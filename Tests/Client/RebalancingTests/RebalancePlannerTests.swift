@@ -32,6 +32,16 @@ import Testing
                 == RebalancePlan())
     }
 
+    @Test func tieredPartitionsMoveFirstAndCostOnlyTheirTails() {
+        var partitions = (0..<4).map { partition($0, [1], size: 100 << 20) }
+        (partitions[0].tailBytes, partitions[1].tailBytes) = (1000, 3000)
+        let layout = ClusterLayout(brokers: brokers(1, 2), partitions: partitions)
+        let plan = RebalancePlanner.plan(layout, RebalanceGoals(filled: [2]))
+        #expect(plan.changes.map(\.movedBytes) == [1000, 3000])
+        // The new replicas grow to the size of the old ones.
+        #expect(layout.applying(plan).holdings[2]?.bytes == 200 << 20)
+    }
+
     @Test func drainMovesOnlyTheDrainedBrokersReplicas() {
         let layout = ClusterLayout(
             brokers: brokers(1, 2, 3, 4),

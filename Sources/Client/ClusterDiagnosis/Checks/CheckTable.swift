@@ -48,6 +48,10 @@ extension Check {
             needs: .directories
         ) { $0.fullDisks() },
         Check(
+            "upload-lag", "a tiered partition whose uploads are overdue by five minutes or more",
+            needs: .settings
+        ) { $0.laggingUploads() },
+        Check(
             "shared-disk", "two log directories on one disk", needs: .metrics
         ) { $0.sharedDisks() },
         Check(

@@ -1,4 +1,5 @@
 import KafkaWire
+import TierStatus
 
 /// A snapshot of a cluster as seen by a client, and the only input of the checks. Times are
 /// milliseconds since 1970 on the local clock.
@@ -11,6 +12,8 @@ struct ClusterSnapshot {
     var topics: [String: Topic] = [:]
     /// The offsets that correspond to certain record ages, for partitions in which a group has lag.
     var ages: [TopicPartition: Ages] = [:]
+    /// The status of the tiered partitions.
+    var tiers: [TopicPartition: PartitionTierStatus] = [:]
     var transactions: [HangingTransactionInfo] = []
     var certificates: [Certificate] = []
     /// The configured controller addresses that do not accept connections from this machine. They

@@ -1,5 +1,7 @@
 import MartletClient
 import BlockingAdmin
+import TierQueries
+import TierStatus
 
 /// Collects the `ClusterSnapshot` that the checks inspect.
 struct SnapshotQueries {
@@ -35,6 +37,7 @@ struct SnapshotQueries {
             snapshot.now = try samples.takeSample(&snapshot.brokers)
         }
         snapshot.ages = ages(snapshot)
+        snapshot.tiers = tiers(snapshot)
         snapshot.transactions = transactions(snapshot)
         fetchMetrics(&snapshot.brokers)
         snapshot.certificates = CertificateQueries(session: session, usesTLS: usesTLS)
@@ -132,6 +135,20 @@ struct SnapshotQueries {
         let results = session.call(.offsets) { try await $0.listOffsets(specs) }
         return session.found(.offsets, results, { "partition \($0)" })
             .mapValues { $0.offset?.rawValue }
+    }
+
+    /// Returns the status of the tiered partitions that the reachable brokers lead.
+    private func tiers(_ snapshot: ClusterSnapshot) -> [TopicPartition: PartitionTierStatus] {
+        let ids = snapshot.reachableBrokers
+            .filter { $0.settings["remote.log.storage.system.enable"] == "true" }
+            .map { BrokerID($0.id) }
+        guard !ids.isEmpty,
+            let found = session.call(.settings, "", { await $0.tierStatus(of: ids) })
+        else { return [:] }
+        for (broker, error) in found.errors.sorted(by: { $0.key < $1.key }) {
+            session.recordGap(.settings, "broker \(broker)", error.cause)
+        }
+        return found.statuses
     }
 
     // MARK: Transactions and metrics

@@ -16,6 +16,12 @@ export function bytes(value) {
     return `${unit && size < 9.95 ? size.toFixed(1) : Math.round(size)} ${units[unit]}`;
 }
 
+/** The size of a topic or partition, with its size in the remote store if it is tiered. */
+export function sizes(row) {
+    if (row.remoteBytes === null) return bytes(row.bytes);
+    return `${bytes(row.bytes)} local, ${bytes(row.remoteBytes)} remote`;
+}
+
 export function rate(value) {
     if (value === null || value === undefined) return unknown;
     return `${value > 0 && value < 9.95 ? value.toFixed(1) : numbers.format(Math.round(value))}/s`;

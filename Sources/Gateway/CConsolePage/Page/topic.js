@@ -13,7 +13,7 @@ import { produce } from './produce.js';
 import { health } from './topics.js';
 import { tabs } from './tabs.js';
 import { at, go } from './router.js';
-import { bytes, count, counted, rate } from './format.js';
+import { count, counted, rate, sizes } from './format.js';
 
 /** One topic: its records, charts, partitions, consumers, configuration and ACLs. */
 export async function topic(page) {
@@ -36,7 +36,7 @@ export async function topic(page) {
                 counted(found.partitions, 'partition') +
                     `, ${counted(found.replicas, 'replica')} each`,
                 `${count(found.records)} records`,
-                bytes(found.bytes),
+                sizes(found),
                 found.rate !== null && `${rate(found.rate)} written`,
             ]
                 .filter(Boolean)
@@ -136,7 +136,7 @@ function partitions(page, found) {
                 rank: 3,
                 cell: (row) => count(row.records),
             },
-            { title: 'Size', sort: 'bytes', number: true, cell: (row) => bytes(row.bytes) },
+            { title: 'Size', sort: 'bytes', number: true, cell: sizes },
             {
                 title: 'Write rate',
                 sort: 'rate',

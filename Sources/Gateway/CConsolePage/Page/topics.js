@@ -6,7 +6,7 @@ import { command } from './commands.js';
 import { empty } from './layout.js';
 import { fromUnits } from './units.js';
 import { at, go } from './router.js';
-import { bytes, count, counted, rate } from './format.js';
+import { count, counted, rate, sizes } from './format.js';
 
 /** All topics, with what matters at a glance. */
 export async function topics(page) {
@@ -52,7 +52,7 @@ export async function topics(page) {
                 rank: 2,
                 cell: (row) => count(row.records),
             },
-            { title: 'Size', sort: 'bytes', number: true, cell: (row) => bytes(row.bytes) },
+            { title: 'Size', sort: 'bytes', number: true, cell: sizes },
             { title: 'Write rate', sort: 'rate', number: true, cell: (row) => rate(row.rate) },
         ],
         empty: () =>

@@ -1,6 +1,7 @@
 import KafkaText
 import Hummingbird
 import MartletClient
+import TierQueries
 
 /// Routes for brokers, their log directories and partition reassignments.
 extension ConsoleAPI {
@@ -81,6 +82,7 @@ extension ConsoleAPI {
         let ids = Array(try page.cut(found, ["partition": { $0 < $1 }]))
         let brokers = Set(ids.flatMap { moves[$0]?.replicas ?? [] })
         var sizes: [TopicPartition: [BrokerID: Int64]] = [:]
+        async let queriedTails = admin.tailBytes(of: Array(brokers))
         if !ids.isEmpty {
             for (broker, result) in try await admin.describeLogDirs(of: Array(brokers), ids) {
                 // An offline broker cannot report its progress.
@@ -90,6 +92,7 @@ extension ConsoleAPI {
                 }
             }
         }
+        let tails = await queriedTails
         return .object(
             page.responseBody(ids, of: found.count) { id in
                 let move = moves[id]
@@ -97,7 +100,7 @@ extension ConsoleAPI {
                     .array((brokers ?? []).map { .integer($0.rawValue) })
                 }
                 let adding = move?.adding ?? []
-                let whole = sizes[id]?.filter { !adding.contains($0.key) }.values.max()
+                let whole = tails[id] ?? sizes[id]?.filter { !adding.contains($0.key) }.values.max()
                 let copied = adding.reduce(0) { $0 + min(sizes[id]?[$1] ?? 0, whole ?? 0) }
                 return .object([
                     "topic": .string(id.topic), "partition": .integer(id.partition),

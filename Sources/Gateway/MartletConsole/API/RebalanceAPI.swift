@@ -2,6 +2,7 @@ import KafkaText
 import Hummingbird
 import MartletClient
 import Rebalancing
+import TierQueries
 
 /// Routes that plan, run and monitor a rebalance of the brokers' load.
 extension ConsoleAPI {
@@ -52,11 +53,13 @@ extension ConsoleAPI {
 
     private func layout() async throws -> ClusterLayout {
         let nodes = try await admin.describeCluster(includingFenced: true).nodes
-        let disks = try await admin.describeLogDirs(of: nodes.filter { !$0.isFenced }.map(\.id))
+        let online = nodes.filter { !$0.isFenced }.map(\.id)
+        let disks = try await admin.describeLogDirs(of: online)
+        let tails = await admin.tailBytes(of: online)
         let topics = try await admin.describeTopics(nil)
         return ClusterLayout(
             nodes, disks: try disks.mapValues { try $0.get() },
-            topics: try topics.values.map { try $0.get() })
+            topics: try topics.values.map { try $0.get() }, tails: tails)
     }
 
     private static func row(_ holding: ClusterLayout.Holding?) -> JSONValue {

@@ -56,6 +56,7 @@ extension ConsoleAPI {
             "partitions": .integer(topic.partitions.count),
             "replicas": .integer(topic.partitions.map(\.replicas.count).max() ?? 0),
             "records": .integer(topic.records), "bytes": .integer(topic.bytes),
+            "remoteBytes": .integer(topic.remoteBytes),
             "rate": topic.rate.map { .double($0) } ?? .null,
             "underReplicated": .integer(topic.underReplicated),
             "withoutLeader": .integer(topic.withoutLeader), "problem": .stringOrNull(topic.problem),
@@ -103,6 +104,7 @@ extension ConsoleAPI {
                     "inSync": .array(part.inSync.map { .integer($0.rawValue) }),
                     "start": .integer(part.start), "end": .integer(part.end),
                     "records": .integer(part.records), "bytes": .integer(part.bytes),
+                    "remoteBytes": .integer(part.remoteBytes),
                     "rate": part.rate.map { .double($0) } ?? .null,
                 ])
             })

@@ -1,4 +1,5 @@
 import MartletClient
+import TierQueries
 
 /// A snapshot of the cluster's topics, partitions, offsets and sizes.
 struct ClusterSnapshot: Sendable {
@@ -14,6 +15,8 @@ struct ClusterSnapshot: Sendable {
         var rate: Double?
         /// The size of the leader's log; nil if the broker did not report it.
         var bytes: Int64?
+        /// The size of its segments in the remote store; nil if it is not tiered, or unknown.
+        var remoteBytes: Int64?
 
         var isUnderReplicated: Bool { inSync.count < replicas.count }
         var records: Int64? {
@@ -35,6 +38,7 @@ struct ClusterSnapshot: Sendable {
         private(set) var records: Int64?
         private(set) var rate: Double?
         private(set) var bytes: Int64?
+        private(set) var remoteBytes: Int64?
         /// The reason why a leader did not report its offsets, which leaves `records` unknown.
         private(set) var problem: String?
         let underReplicated: Int
@@ -63,6 +67,7 @@ struct ClusterSnapshot: Sendable {
             }
             records = problem == nil ? Self.sum(partitions, \.records) : nil
             bytes = Self.sum(partitions, \.bytes)
+            remoteBytes = Self.sum(partitions, \.remoteBytes)
             let rates = partitions.compactMap(\.rate)
             rate = rates.isEmpty || problem != nil ? nil : rates.reduce(0, +)
         }
@@ -125,9 +130,11 @@ extension ClusterSnapshot {
         }
         let time = ContinuousClock.now
         async let directories = sizes(admin)
+        async let statuses = admin.tierStatus(of: cluster.nodes.filter { !$0.isFenced }.map(\.id))
         async let earliest = admin.availableOffsets(ids, .earliest)
         let ends = await admin.availableOffsets(ids, .latest)
         let (starts, sizes) = await (earliest, directories)
+        let tiers = await statuses.statuses
         let seconds = mark.map { (time - $0.time) / .seconds(1) } ?? 0
         var snapshot = self
         (snapshot.disks, snapshot.bytes, snapshot.measuredAt) = (sizes.disks, sizes.brokers, time)
@@ -137,6 +144,7 @@ extension ClusterSnapshot {
                 let id = TopicPartition(topic: topic.name, partition: part.number)
                 (part.start, part.end) = (starts.found[id], ends.found[id])
                 part.bytes = part.leader.flatMap { sizes.logs[Sizes.Replica(id: id, broker: $0)] }
+                part.remoteBytes = tiers[id]?.remoteBytes
                 if seconds > 0, index < before.count, let old = before[index], let end = part.end {
                     part.rate = Double(max(0, end - old.end)) / seconds
                 }
@@ -164,7 +172,7 @@ extension ClusterSnapshot {
                 guard index < known.partitions.count else { return nil }
                 let old = known.partitions[index]
                 (part.start, part.end) = (old.start, old.end)
-                (part.rate, part.bytes) = (old.rate, old.bytes)
+                (part.rate, part.bytes, part.remoteBytes) = (old.rate, old.bytes, old.remoteBytes)
                 return known.problem
             }
         }

@@ -8,6 +8,8 @@ struct RebalanceDisplay {
     private let console: Console
     /// The largest size seen so far for each partition, in bytes.
     private var sizes: [TopicPartition: Int64] = [:]
+    /// The bytes that a new replica of each tiered partition copies, as of the start.
+    private let tails: [TopicPartition: Int64]
     /// The brokers that are copying each partition.
     private var copies: [TopicPartition: [Int32]] = [:]
     private var lastLine = ""
@@ -16,7 +18,8 @@ struct RebalanceDisplay {
     /// milliseconds.
     private static let pauseMilliseconds: Int64 = 5000
 
-    init(_ plan: ReassignmentPlan, _ console: Console) {
+    init(_ plan: ReassignmentPlan, _ console: Console, tails: [TopicPartition: Int64] = [:]) {
+        self.tails = tails
         self.plan = plan
         self.console = console
     }
@@ -45,7 +48,7 @@ struct RebalanceDisplay {
             }
         }
         for (partition, brokers) in copies {
-            let all = (sizes[partition] ?? 0) * Int64(brokers.count)
+            let all = (tails[partition] ?? sizes[partition] ?? 0) * Int64(brokers.count)
             whole += all
             if progress.done.contains(partition) { copied += all }
         }

@@ -100,7 +100,8 @@ struct RebalanceExecution {
             console.print("Partition \(partition) no longer exists; skipping it.")
         }
         try limit(progress, settings)
-        var display = RebalanceDisplay(plan, console)
+        let tails = try retrying(settings) { try rebalancing.tailBytes() }
+        var display = RebalanceDisplay(plan, console, tails: tails)
         Interruption.watch()
         while progress.done.count < plan.targets.count {
             guard !Interruption.isRequested else { return false }

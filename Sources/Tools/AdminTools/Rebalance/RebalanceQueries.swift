@@ -1,5 +1,6 @@
 import MartletClient
 import Rebalancing
+import TierQueries
 import ToolSupport
 
 /// The cluster requests that `rebalance` needs in addition to those of `reassign-partitions`.
@@ -21,7 +22,17 @@ struct RebalanceQueries {
         let topics = try cluster.call { try await $0.describeTopics(nil) }.unwrapped {
             "Topic '\($0)'"
         }
-        return ClusterLayout(nodes, disks: disks, topics: topics.values, isMovable: isMovable)
+        return ClusterLayout(
+            nodes, disks: disks, topics: topics.values, tails: try tailBytes(), isMovable: isMovable
+        )
+    }
+
+    /// Returns the bytes that a new replica of each tiered partition would copy.
+    func tailBytes() throws -> [TopicPartition: Int64] {
+        try cluster.call { admin in
+            let brokers = try await admin.describeCluster().nodes.map(\.id)
+            return await admin.tailBytes(of: brokers)
+        }
     }
 
     /// Elects the preferred leader of each partition where needed. Returns a message for each

@@ -1,0 +1,37 @@
+import BlockingAdmin
+import KafkaWire
+import TierStatus
+
+/// Checks of tiered storage.
+extension ClusterSnapshot {
+    /// The upload lag in ms from which a partition is reported.
+    static let maxUploadLagMs: Int64 = 300_000
+
+    /// Returns a finding for each broker that leads partitions whose uploads are overdue.
+    func laggingUploads() -> [Finding] {
+        let late = tiers.values.filter { $0.lagMs >= Self.maxUploadLagMs }
+            .sorted { ($1.lagMs, $0.partition) < ($0.lagMs, $1.partition) }
+        let byLeader = Dictionary(grouping: late) { now.partitions[$0.partition]?.leader }
+        return brokers.compactMap { broker in
+            guard let statuses = byLeader[broker.id], let worst = statuses.first else { return nil }
+            let bytes = statuses.reduce(Int64(0)) { $0.saturatingSum($1.lagBytes) }
+            return Finding(
+                subject: "broker \(broker.id)",
+                cause: "\(Formatting.bytes(bytes)) of "
+                    + "\(Formatting.count(statuses.count, "partition")) are not uploaded to the "
+                    + "remote store; \(worst.partition) has waited for "
+                    + Formatting.duration(worst.lagMs),
+                effect: "local retention cannot delete these records, so the disks fill up, and a "
+                    + "restore would not include them",
+                remedy: uploadQuota(of: broker).map {
+                    "check the broker's log for errors of the remote store, or raise "
+                        + "remote.log.manager.copy.max.bytes.per.second from \($0)"
+                } ?? "check the broker's log for errors of the remote store")
+        }
+    }
+
+    private func uploadQuota(of broker: Broker) -> Int64? {
+        broker.settings["remote.log.manager.copy.max.bytes.per.second"].flatMap { Int64($0) }
+            .flatMap { $0 == .max ? nil : $0 }
+    }
+}

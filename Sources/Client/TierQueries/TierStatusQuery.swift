@@ -1,0 +1,63 @@
+import KafkaProtocol
+import KafkaWire
+import MartletClient
+import TierStatus
+
+extension Admin {
+    /// The status of tiered partitions, and the errors of the brokers that could not be queried.
+    package typealias TierStatuses = (
+        statuses: [TopicPartition: PartitionTierStatus], errors: [BrokerID: ClientError]
+    )
+
+    /// Returns the status of the tiered partitions that `brokers` lead. Apache Kafka reports none.
+    /// It requires DESCRIBE_CONFIGS on the cluster, and omits topics that the user may not
+    /// describe.
+    package func tierStatus(of brokers: [BrokerID]) async -> TierStatuses {
+        typealias Response = (broker: BrokerID, result: Result<[PartitionTierStatus], ClientError>)
+        return await withTaskGroup(of: Response.self) { group in
+            for broker in brokers {
+                group.addTask { (broker, await self.tierStatus(at: broker)) }
+            }
+            var found: TierStatuses = ([:], [:])
+            for await (broker, result) in group {
+                switch result {
+                case .success(let all):
+                    for status in all { found.statuses[status.partition] = status }
+                case .failure(let error): found.errors[broker] = error
+                }
+            }
+            return found
+        }
+    }
+
+    /// Returns the bytes that a new replica would copy, for the tiered partitions that `brokers`
+    /// lead. Other partitions, and those of a broker that cannot be queried, count as copied whole.
+    package func tailBytes(of brokers: [BrokerID]) async -> [TopicPartition: Int64] {
+        await tierStatus(of: brokers).statuses.mapValues(\.copyBytes)
+    }
+
+    private func tierStatus(
+        at broker: BrokerID
+    ) async -> Result<[PartitionTierStatus], ClientError> {
+        let request = DescribeConfigsRequest(resources: [
+            .init(
+                resourceType: ConfigResource.Kind.broker.rawValue,
+                resourceName: "\(broker.rawValue)",
+                configurationKeys: [PartitionTierStatus.configKey])
+        ])
+        let response: DescribeConfigsResponse
+        do throws(ClientError) {
+            response = try await send(request, to: .broker(broker)).response
+        } catch {
+            return .failure(error)
+        }
+        guard let result = response.results.first else {
+            return .failure(.malformedResponse("the DescribeConfigs response contains no resource"))
+        }
+        guard result.errorCode == 0 else {
+            return .failure(
+                .broker(KafkaError(code: result.errorCode), message: result.errorMessage))
+        }
+        return .success(result.configs.compactMap { $0.value.flatMap(PartitionTierStatus.init) })
+    }
+}

@@ -1,0 +1,46 @@
+import KafkaWire
+import Testing
+import TierStatus
+
+@testable import ClusterDiagnosis
+
+/// Tests the check of upload lag, and the status that it reads.
+@Suite struct TierChecksTests {
+    static let plants = [DoctorChecksTests.Plant("upload-lag") { delay(&$0, 0, byMs: 300_000) }]
+
+    private static func delay(_ snapshot: inout ClusterSnapshot, _ number: Int32, byMs lag: Int64) {
+        var status = PartitionTierStatus(TopicPartition(topic: "orders", partition: number))
+        (status.lagBytes, status.lagMs) = (1_000_000, lag)
+        snapshot.tiers[status.partition] = status
+    }
+
+    @Test func shorterLagIsNotReported() {
+        var snapshot = DoctorChecksTests.healthy
+        Self.delay(&snapshot, 0, byMs: 299_999)
+        #expect(snapshot.laggingUploads().isEmpty)
+    }
+
+    @Test func eachLeaderHasOneFindingThatNamesItsWorstPartition() throws {
+        var snapshot = DoctorChecksTests.healthy
+        Self.delay(&snapshot, 0, byMs: 400_000)
+        Self.delay(&snapshot, 3, byMs: 900_000)
+        Self.delay(&snapshot, 1, byMs: 400_000)
+        snapshot.brokers[1].settings["remote.log.manager.copy.max.bytes.per.second"] = "1000"
+        let findings = snapshot.laggingUploads()
+        try #require(findings.map(\.subject) == ["broker 1", "broker 2"])
+        #expect(
+            findings[0].cause.contains("2 partitions") && findings[0].cause.contains("orders-3"))
+        #expect(findings.map { $0.remedy.contains("from 1000") } == [false, true])
+    }
+
+    @Test func statusSurvivesItsEncoding() {
+        var status = PartitionTierStatus(TopicPartition(topic: "orders", partition: 7))
+        #expect(PartitionTierStatus(json: status.json) == status)
+        (status.remoteBytes, status.copyBytes, status.lagBytes, status.lagMs) = (1 << 50, 2, 3, 4)
+        #expect(PartitionTierStatus(json: status.json) == status)
+        status.copyBytes = 1 << 50 + 1
+        for text in [status.json, "", "[]", #"{"topic":"t","partition":-1,"copyBytes":0}"#] {
+            #expect(PartitionTierStatus(json: text) == nil)
+        }
+    }
+}
