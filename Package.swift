@@ -368,8 +368,9 @@ let testTargets: [Target] = [
         "Broker/BrokerCore",
         [
             "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "Coordinators",
-            "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
-            "KafkaWire", "LogStorage", "MetadataQuorum", "Replication", "ShareStatus",
+            "KafkaConfig", "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
+            "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "RemoteLog", "Replication",
+            "ShareStatus",
         ], data: ["Cluster/Golden"]),
     tests("Broker/BrokerMetrics", ["BrokerMetrics", "KafkaWire"]),
     tests(

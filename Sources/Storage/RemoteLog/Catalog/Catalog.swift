@@ -15,48 +15,72 @@ package final class Catalog: Sendable {
     package let epochs: [EpochStart]
     /// The segments in use, ascending. Their `used` ranges are contiguous.
     package let segments: [RemoteSegment]
+    /// The segments that unclean elections removed from the log. They are kept until they expire.
+    package let abandoned: [CatalogBranch]
+    /// Whether the segments are a copy of a log that stays whole on local disk.
+    package let isBackup: Bool
+    /// The objects that hold the older entries; empty unless the catalog was loaded or encoded.
+    package let pages: [CatalogPage]
 
     package init(
         topic: String, topicID: KafkaUUID, partition: Int32, version: CatalogVersion,
-        writtenMs: Int64, logStartOffset: Offset, epochs: [EpochStart], segments: [RemoteSegment]
+        writtenMs: Int64, logStartOffset: Offset, epochs: [EpochStart], segments: [RemoteSegment],
+        abandoned: [CatalogBranch] = [], isBackup: Bool = false, pages: [CatalogPage] = []
     ) {
         (self.topic, self.topicID, self.partition) = (topic, topicID, partition)
         (self.version, self.writtenMs) = (version, writtenMs)
         (self.logStartOffset, self.epochs, self.segments) = (logStartOffset, epochs, segments)
+        (self.abandoned, self.isBackup, self.pages) = (abandoned, isBackup, pages)
+    }
+
+    /// The keys of the partition's objects.
+    package var layout: BucketLayout { BucketLayout(topicID: topicID, partition: partition) }
+
+    /// The keys of this catalog, its pages and all objects of its segments, abandoned or not.
+    package var referencedKeys: Set<String> {
+        var keys = Set(pages.map(\.key))
+        keys.insert(layout.catalogKey(version))
+        for segment in segments + abandoned.flatMap(\.segments) {
+            keys.formUnion(segment.objectKeys)
+        }
+        return keys
     }
 
     /// The offset after the last uploaded record; the log start offset if there are no segments.
     package var endOffset: Offset { segments.last?.used.upperBound ?? logStartOffset }
 
     /// Returns the index of the segment that is used for `offset`, or `nil` if there is none.
-    package func segmentIndex(of offset: Offset) -> Int? {
-        var (low, high) = (0, segments.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if segments[middle].used.upperBound <= offset {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        return low < segments.count && segments[low].used.contains(offset) ? low : nil
+    package func segmentIndex(of offset: Offset) -> Int? { segments.index(holding: offset) }
+}
+
+/// Segments of a history that an unclean election replaced.
+package struct CatalogBranch: Equatable, Sendable {
+    /// When the segments left the log, in ms since 1970.
+    package var sinceMs: Int64
+    /// The leader epochs of the segments' offsets.
+    package var epochs: [EpochStart]
+    /// The segments, ascending. Their `used` ranges are contiguous.
+    package var segments: [RemoteSegment]
+
+    package init(sinceMs: Int64, epochs: [EpochStart], segments: [RemoteSegment]) {
+        (self.sinceMs, self.epochs, self.segments) = (sinceMs, epochs, segments)
     }
 }
 
-/// Orders a partition's catalogs. The greatest one in the store is current.
-package struct CatalogVersion: Hashable, Comparable, Sendable {
-    /// The number of times that the cluster was restored from the store.
-    package var generation: Int32
-    /// The epoch of the leader that wrote the catalog.
-    package var epoch: LeaderEpoch
-    /// Increases with each catalog that a leader writes.
-    package var sequence: Int64
+/// An immutable object with consecutive entries, which successive catalogs share.
+package struct CatalogPage: Equatable, Sendable {
+    package let key: String
+    package let segments: [RemoteSegment]
+}
 
-    package init(generation: Int32, epoch: LeaderEpoch, sequence: Int64) {
-        (self.generation, self.epoch, self.sequence) = (generation, epoch, sequence)
-    }
-
-    package static func < (a: Self, b: Self) -> Bool {
-        (a.generation, a.epoch, a.sequence) < (b.generation, b.epoch, b.sequence)
+extension [RemoteSegment] {
+    /// Returns the index of the segment that is used for `offset`. The segments must be ascending.
+    func index(holding offset: Offset) -> Int? {
+        var (low, high) = (0, count)
+        while low < high {
+            let middle = (low + high) / 2
+            if self[middle].used.upperBound <= offset { low = middle + 1 } else { high = middle }
+        }
+        return low < count && self[low].used.contains(offset) ? low : nil
     }
 }

@@ -35,6 +35,8 @@ package struct RemoteSegment: Hashable, Sendable {
     package var indexes: Indexes
     /// Whether the `.log` object consists of Zstandard chunks, which its manifest locates.
     package var isCompressed: Bool
+    /// In a backup, the CRC-32C of the batch headers; `nil` if the segment must be uploaded again.
+    package var fingerprint: UInt32?
 
     package init(
         key: String, offsets: Range<Offset>, used: Range<Offset>, size: Int, maxTimestamp: Int64,
@@ -50,4 +52,6 @@ package struct RemoteSegment: Hashable, Sendable {
     package var indexesKey: String { key + ".indexes" }
     /// The key of the manifest, which is written last.
     package var manifestKey: String { key + ".rsm-manifest" }
+    /// The keys of all three objects.
+    package var objectKeys: [String] { [manifestKey, indexesKey, logKey] }
 }

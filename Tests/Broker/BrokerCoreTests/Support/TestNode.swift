@@ -3,6 +3,7 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
 import LogStorage
+import RemoteLog
 import Replication
 import Synchronization
 
@@ -79,20 +80,28 @@ final class TestNode {
     /// controller.
     private(set) var peerRequests: [(loop: Int32?, request: PeerRequest)] = []
     private var nextConnection: UInt64 = 1
+    /// The node's remote stores; `nil` if it has none.
+    let stores: TestStores?
+    private(set) var tiering: NodeTiering?
 
     init(
         on fileSystem: MemoryFileSystem = MemoryFileSystem(), clock: VirtualClock = VirtualClock(),
         directories: [String] = ["/data"], loops count: Int32 = 1,
         limits: LoopLimits = LoopLimits(), seed: UInt64 = 1, holdsJobs: Bool = false,
         authorization: Authorizer.Settings? = nil, tokens: DelegationTokenSettings? = nil,
-        customize: (inout NodeOptions) -> Void = { _ in }
+        stores: TestStores? = nil, customize: (inout NodeOptions) -> Void = { _ in }
     ) throws {
         let reports = Reports()
         var options = NodeOptions(
             nodeID: BrokerID(1), logDirectories: directories,
             listeners: [.init(name: "PLAINTEXT", host: "localhost", port: 9092)],
             controllerListener: .init(name: "CONTROLLER", host: "localhost", port: 9093))
+        stores?.configure(&options)
         customize(&options)
+        var environment = NodeEnvironment(
+            fileSystem: fileSystem, makeLock: { TestLock() },
+            report: { reports.add($0.words.text) })
+        if let stores { environment.stores = stores.locations }
         let staticConfigs = options.staticConfigs
         fileSystem.setTime(clock.now.wallMs)
         let controller = try NodeStart.start(
@@ -104,10 +113,7 @@ final class TestNode {
                 settings.delegationTokens = tokens
                 return settings
             },
-            environment: NodeEnvironment(
-                fileSystem: fileSystem, makeLock: { TestLock() },
-                report: { reports.add($0.words.text) }),
-            seed: seed, clock: { clock.now })
+            environment: environment, seed: seed, clock: { clock.now })
         let view = controller.currentView
         self.holdsJobs = holdsJobs
         self.fileSystem = fileSystem
@@ -117,13 +123,22 @@ final class TestNode {
         self.options = options
         self.controller = controller
         self.view = view
+        self.stores = stores
         loops = (0..<count).map {
             BrokerLoop(
                 index: $0, view: view, limits: limits, random: SplitMix64(seed: UInt64($0)))
         }
+        if let stores {
+            stores.abandonHeld()
+            tiering = NodeTiering(
+                view: view, environment: controller.environment, seed: seed, now: clock.now)
+            tiering?.published(view, now: clock.now)
+        }
         carryOut(controller.takeEffects())
         settle()
     }
+
+    deinit { tiering?.stop() }
 
     var clusterID: String { view.settings.clusterID }
 
@@ -150,7 +165,7 @@ final class TestNode {
     private func again(on fileSystem: MemoryFileSystem) throws -> TestNode {
         let options = self.options
         return try TestNode(
-            on: fileSystem, clock: clock, loops: Int32(loops.count), seed: seed + 1
+            on: fileSystem, clock: clock, loops: Int32(loops.count), seed: seed + 1, stores: stores
         ) {
             $0 = options
         }
@@ -230,10 +245,31 @@ final class TestNode {
         runTimers()
     }
 
+    /// Advances the clock in steps, so that timers that start other timers run too.
+    func run(ms: Int64, step: Int64 = 100) {
+        for _ in 0..<max(1, ms / step) { advance(ms: step) }
+    }
+
+    /// Performs the store requests that `TestStores.holds` deferred.
+    func releaseHeld() {
+        guard let stores else { return }
+        for (ticket, role, request) in stores.takeHeld() {
+            tiering?.completed(ticket, stores.perform(request, on: role), now: clock.now)
+        }
+        settle()
+    }
+
+    /// Runs `body` on the tiering thread, and then its effects.
+    func onTiering(_ body: (NodeTiering) -> Void) {
+        if let tiering { body(tiering) }
+        settle()
+    }
+
     /// Runs the timers that are due.
     func runTimers() {
         fileSystem.setTime(clock.now.wallMs)
         for loop in loops { loop.timersDue(now: clock.now) }
+        tiering?.timersDue(now: clock.now)
         if let due = controller.nextDeadline, due <= clock.now.monotonicMs {
             controller.timersDue()
             carryOut(controller.takeEffects())
@@ -284,6 +320,11 @@ final class TestNode {
     }
 
     func carryOut(_ outcome: NodeMaintenance.Outcome) {
+        apply(outcome)
+        settle()
+    }
+
+    private func apply(_ outcome: NodeMaintenance.Outcome) {
         wake(outcome.wakes)
         for (directory, error) in outcome.failures {
             controller.fail(directory: directory, reason: error.description)
@@ -294,7 +335,6 @@ final class TestNode {
         controller.removeLater(directories: outcome.directories)
         controller.propose(outcome.proposals)
         carryOut(controller.takeEffects())
-        settle()
     }
 
     // MARK: Effects
@@ -309,7 +349,33 @@ final class TestNode {
                     carryOut(effect, of: loop)
                 }
             }
+            if carryOutTiering() { isQuiet = false }
         }
+    }
+
+    /// Performs the effects of `tiering`. Returns whether they may have caused others.
+    private func carryOutTiering() -> Bool {
+        guard let tiering, let stores else { return false }
+        let effects = tiering.takeEffects()
+        apply(effects.outcome)
+        for (loop, run) in effects.loopJobs { run(loops[Int(loop)], clock.now) }
+        for job in effects.controllerJobs {
+            job(controller)
+            carryOut(controller.takeEffects())
+        }
+        for work in effects.work {
+            switch work {
+            case .job(let ticket, let run): tiering.finished(ticket, run(), now: clock.now)
+            case .request(let ticket, let role, let request):
+                guard let outcome = stores.receive(ticket, role, request) else { continue }
+                tiering.completed(ticket, outcome, now: clock.now)
+            }
+        }
+        let counts = [
+            effects.work.count, effects.loopJobs.count, effects.controllerJobs.count,
+            effects.outcome.wakes.count, effects.outcome.flushes.count,
+        ]
+        return counts.contains { $0 > 0 }
     }
 
     private func carryOut(_ effect: LoopEffect, of loop: BrokerLoop) {
@@ -351,7 +417,8 @@ final class TestNode {
         case .pauseReading(let id, _): paused.insert(id)
         case .resumeReading(let id, _): paused.remove(id)
         case .holding(let id, let bytes): held[id] = bytes
-        case .loggedIn, .checkCredentials, .tiering: break
+        case .tiering(let job): tiering?.submit(job, now: clock.now)
+        case .loggedIn, .checkCredentials: break
         }
     }
 
@@ -359,6 +426,7 @@ final class TestNode {
         if let view = effects.view {
             self.view = view
             for loop in loops { loop.published(view) }
+            tiering?.published(view, now: clock.now)
         }
         wake(effects.wakes)
         for (ticket, message) in effects.completions { complete(ticket, message) }
