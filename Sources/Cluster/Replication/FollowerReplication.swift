@@ -125,8 +125,15 @@ extension PartitionReplica {
         truncated()
     }
 
+    /// Deletes all local records and restarts the log after records that are in the remote store,
+    /// which are committed. See `PartitionLog.restart`.
+    package func restart(_ state: LogRestart, now: Int64) throws(LogError) {
+        try log.restart(state, now: now)
+        truncated()
+    }
+
     private func truncated() {
-        highWatermark = min(max(highWatermark, log.logStartOffset), log.logEndOffset)
+        highWatermark = min(max(highWatermark, log.localStartOffset), log.logEndOffset)
     }
 }
 

@@ -43,7 +43,7 @@ public final class PartitionReplica {
     public init(log: PartitionLog, role: Role, highWatermark: Offset) {
         self.log = log
         self.role = role
-        self.highWatermark = min(max(highWatermark, log.logStartOffset), log.logEndOffset)
+        self.highWatermark = min(max(highWatermark, log.localStartOffset), log.logEndOffset)
     }
 
     /// Switches to an identical copy of the log in another log directory.

@@ -12,6 +12,17 @@ public enum LogError: Error, Sendable, Equatable {
     case failed(FileError)
 }
 
+extension LogError {
+    /// Converts the failure to read one of a partition's checkpoint files.
+    init(_ error: LogDirectoryError) {
+        if case .io(let cause) = error {
+            self = .io(cause)
+        } else {
+            self = .corrupt(error.description)
+        }
+    }
+}
+
 extension LogError: CustomStringConvertible {
     public var description: String {
         switch self {

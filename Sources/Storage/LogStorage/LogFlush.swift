@@ -14,6 +14,7 @@ public final class FlushTicket: Sendable {
     let nameCount: Int
     let files: [any StorageFile]
     let epochs: (path: String, text: String)?
+    let start: RemoteStartFile.Change?
     let directories: [String]
     let fileSystem: any FileSystem
     /// The error that occurred before the flush could run: the log had failed, or its files could
@@ -23,7 +24,8 @@ public final class FlushTicket: Sendable {
     init(
         endOffset: Offset, of log: LogIdentity, files: [any StorageFile],
         unsynced: PartitionLog.Unsynced, epochs: (path: String, text: String)?,
-        directories: [String], fileSystem: any FileSystem, failure: FileError? = nil
+        start: RemoteStartFile.Change?, directories: [String], fileSystem: any FileSystem,
+        failure: FileError? = nil
     ) {
         self.failure = failure
         self.log = log
@@ -34,6 +36,7 @@ public final class FlushTicket: Sendable {
         nameCount = unsynced.nameCount
         self.files = files
         self.epochs = epochs
+        self.start = start
         self.directories = directories
         self.fileSystem = fileSystem
     }
@@ -64,6 +67,7 @@ public final class FlushTicket: Sendable {
         if let failure { throw failure }
         if PlantedBug.unsyncedAck.isPlanted { return }
         for file in files { try file.sync() }
+        try start?.apply(fileSystem)
         if let epochs { try fileSystem.replaceFile(epochs.path, with: Array(epochs.text.utf8)) }
         if PlantedBug.unsyncedNames.isPlanted { return }
         for directory in directories { try fileSystem.syncDirectory(directory) }
@@ -90,7 +94,7 @@ extension PartitionLog {
         let isClean =
             logEndOffset == .zero
             || flushedOffset >= logEndOffset && unsynced.segments.isEmpty && !unsynced.epochs
-                && !unsynced.names && !unsynced.directory
+                && !unsynced.names && !unsynced.directory && !unsynced.start
         if isClean && failure == nil { return nil }
         if let failure { return ticket([], failure) }
         do throws(FileError) {
@@ -102,9 +106,10 @@ extension PartitionLog {
     }
 
     private func ticket(_ files: [any StorageFile], _ failure: FileError?) -> FlushTicket {
-        FlushTicket(
+        let start = unsynced.start ? beginStartChange() : nil
+        return FlushTicket(
             endOffset: logEndOffset, of: identity, files: files, unsynced: unsynced,
-            epochs: unsynced.epochs ? (epochPath, epochs.text) : nil,
+            epochs: unsynced.epochs ? (epochPath, epochs.text) : nil, start: start,
             directories: directoriesToSync, fileSystem: fileSystem, failure: failure)
     }
 
@@ -142,7 +147,9 @@ extension PartitionLog {
 
     private var directoriesToSync: [String] {
         var directories: [String] = []
-        if unsynced.names || unsynced.epochs || unsynced.directory { directories.append(directory) }
+        if unsynced.names || unsynced.epochs || unsynced.start || unsynced.directory {
+            directories.append(directory)
+        }
         if unsynced.directory, let slash = directory.lastIndex(of: "/") {
             directories.append(String(directory[..<slash]))
         }
@@ -159,6 +166,9 @@ extension PartitionLog {
             throw error
         }
         let ticket = result.ticket
+        if let start = ticket.start {
+            completeStartChange(start, isCurrent: ticket.generation == unsynced.generation)
+        }
         // Ignore a flush that started before a truncation: records below its end offset may have
         // been replaced.
         guard ticket.generation == unsynced.generation else {

@@ -54,13 +54,13 @@ extension PartitionLog {
     /// The first batch may start below `offset`. With `atLeastOneBatch`, it is returned regardless
     /// of its size. With `cachedOnly`, the call never waits for the disk: uncached data is returned
     /// in `cold`, for the caller to prefetch without the lock.
-    /// - Throws: `offsetOutOfRange` below the log start offset or above the log end offset.
+    /// - Throws: `offsetOutOfRange` below the local start offset or above the log end offset.
     public func read(
         from offset: Offset, maxBytes: Int, upTo: Offset, atLeastOneBatch: Bool,
         listingAborted: Bool = false, cachedOnly: Bool = false
     ) throws(LogError) -> LogRead {
-        guard offset >= logStartOffset, offset <= logEndOffset else {
-            throw .offsetOutOfRange(requested: offset, start: logStartOffset, end: logEndOffset)
+        guard offset >= localStartOffset, offset <= logEndOffset else {
+            throw .offsetOutOfRange(requested: offset, start: localStartOffset, end: logEndOffset)
         }
         let end = min(upTo, logEndOffset)
         func lookUp() throws(LogError) -> LogRead {

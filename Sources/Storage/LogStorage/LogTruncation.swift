@@ -10,7 +10,8 @@ extension PartitionLog {
     /// (`prepareTruncation`), because recovery trusts everything below it.
     ///
     /// Truncating to the log end offset only removes an epoch that started there and has no
-    /// records.
+    /// records. Truncating into the remote head loses the producer state, which only `restart` can
+    /// supply.
     public func truncate(to offset: Offset) throws(LogError) {
         guard offset < logEndOffset else {
             guard epochs.truncate(fromEnd: offset) else { return }
@@ -19,7 +20,11 @@ extension PartitionLog {
             return
         }
         guard offset >= segments[0].baseOffset else {
-            return try truncateFullyAndStart(at: offset)
+            guard offset > logStartOffset else { return try truncateFullyAndStart(at: offset) }
+            let state = LogRestart(
+                offset: offset, logStartOffset: logStartOffset, epochs: epochs.entries,
+                producerSnapshot: nil)
+            return try restart(state, now: now)
         }
         try failingLog { () throws(FileError) in
             sometimes(.logTruncated)
@@ -82,12 +87,14 @@ extension PartitionLog {
 
     /// Lowers the offset below which recovery accepts gaps between segments to `end`, because the
     /// records written from there have none.
-    private func lowerGapLimit(to end: Offset) throws(FileError) {
+    func lowerGapLimit(to end: Offset) throws(FileError) {
         if let gapLimit, gapLimit > end { try setGapLimit(end) }
     }
 
-    /// Invalidates the flush, move and cleaner state for offsets at or above `end`.
-    private func changedBelowEnd(_ end: Offset) {
+    /// Invalidates the flush, move, upload and cleaner state for offsets at or above `end`.
+    func changedBelowEnd(_ end: Offset) {
+        forgetUploads()
+        updateUnsyncedStart()
         lowestTruncation = min(lowestTruncation ?? end, end)
         flushedOffset = min(flushedOffset, end)
         moving?.truncated(to: end)
@@ -102,6 +109,12 @@ extension PartitionLog {
 
     /// Deletes all records and restarts the log, empty, at `offset`.
     public func truncateFullyAndStart(at offset: Offset) throws(LogError) {
+        // After a crash, recovery would mistake the removed part of a tiered log for a remote head.
+        if keepsRemoteHead, hasRemoteHead || !hasNoBatches || offset > logEndOffset {
+            let state = LogRestart(
+                offset: offset, logStartOffset: offset, epochs: [], producerSnapshot: nil)
+            return try restart(state, now: now)
+        }
         try failingLog { () throws(FileError) in
             sometimes(.logBegunAnew)
             try lowerGapLimit(to: offset)
@@ -132,8 +145,15 @@ extension PartitionLog {
         guard offset <= logEndOffset else {
             throw .offsetOutOfRange(requested: offset, start: logStartOffset, end: logEndOffset)
         }
+        raiseStart(to: offset)
+    }
+
+    /// Advances the log start offset to `offset`, which must not be above the log end offset.
+    func raiseStart(to offset: Offset) {
+        guard offset > logStartOffset else { return }
         sometimes(.recordsDeleted)
         logStartOffset = offset
+        updateUnsyncedStart()
         producers.forgetEnded(below: offset)
         if epochs.truncate(fromStart: offset) { unsynced.epochs = true }
     }

@@ -6,7 +6,8 @@ public import KafkaWire
 /// Not thread-safe: the owner holds one lock per log. Only `FlushTicket.run()` and reads of a
 /// `FileSlice` run without the lock.
 ///
-/// Invariants: `logStartOffset` ≤ `logEndOffset`, and `flushedOffset` ≤ `logEndOffset`. A power
+/// Invariants: `logStartOffset` ≤ `localStartOffset` ≤ `logEndOffset`, and
+/// `flushedOffset` ≤ `logEndOffset`. A power
 /// failure loses nothing below `flushedOffset`. After a failed sync, or a failed write that could
 /// not be rolled back, the log rejects all reads and writes until it is reopened and recovered.
 public final class PartitionLog {
@@ -15,9 +16,17 @@ public final class PartitionLog {
     public internal(set) var topicID: KafkaUUID?
     public internal(set) var directory: String
     /// The log's configuration. Changes take effect with the next call.
-    public var config: LogConfig { didSet { appendConfig = AppendConfig(config) } }
+    public var config: LogConfig {
+        didSet {
+            // A changed default of `cleanup.policy` cannot bring remote records back to disk.
+            if hasRemoteHead, config.tiering?.mode == .backup { config.tiering?.mode = .tiered }
+            appendConfig = AppendConfig(config)
+            if config.tiering == nil, oldValue.tiering != nil { dropRemoteHead() }
+            updateUnsyncedStart()
+        }
+    }
     private(set) var appendConfig: AppendConfig
-    /// The earliest offset that can be read.
+    /// The earliest offset that clients can read, from either tier (`localStartOffset`).
     public internal(set) var logStartOffset: Offset
     /// The offset of the next record to be appended.
     public internal(set) var logEndOffset: Offset
@@ -51,6 +60,7 @@ public final class PartitionLog {
     var snapshots: [Offset]
     var epochs: LeaderEpochCache
     var unsynced: Unsynced
+    var tier = TierState()
 
     /// The state that the next flush must make durable, in addition to the active segment.
     struct Unsynced {
@@ -59,6 +69,8 @@ public final class PartitionLog {
         var snapshots: [Offset] = []
         /// Whether the leader epoch cache has changed since `leader-epoch-checkpoint` was written.
         var epochs = false
+        /// Whether `RemoteStartFile` must be written or removed.
+        var start = false
         /// The number of changes to the partition directory's entries, and how many of them are
         /// durable.
         var nameCount = 0

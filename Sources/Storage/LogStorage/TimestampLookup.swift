@@ -16,7 +16,7 @@ public struct TimestampedOffset: Equatable, Sendable {
 }
 
 extension PartitionLog {
-    /// The base offset of the first segment, which is at or below `logStartOffset`.
+    /// The base offset of the first segment, which is at or below `localStartOffset`.
     public var firstSegmentOffset: Offset { segments.first?.baseOffset ?? logStartOffset }
 
     /// Returns the first record below `end` whose timestamp is at least `timestamp` (KIP-79).

@@ -42,6 +42,8 @@ public final class BrokerView: Sendable {
     let coordinators: CoordinatorCells
     /// The node's share sessions and share-partitions; `nil` if it serves none.
     let shares: ShareRegistry?
+    /// The metrics of tiered storage; `nil` if the node has no remote store.
+    let tieringMetrics: TieringMetrics?
     /// The cluster metadata and settings used by group coordinators.
     let groupEnvironment: GroupEnvironment
     /// The transaction coordinator's configs and the `transaction.version` feature level.
@@ -61,6 +63,7 @@ public final class BrokerView: Sendable {
         audit: (@Sendable (AuditEvent) -> Void)? = nil,
         coordinators: CoordinatorCells = CoordinatorCells(),
         shares: ShareRegistry? = nil,
+        tieringMetrics: TieringMetrics? = nil,
         topicChanges: GroupTopicChanges = GroupTopicChanges(since: .max),
         coordination: CoordinationSettings? = nil
     ) {
@@ -81,6 +84,7 @@ public final class BrokerView: Sendable {
         self.clientQuotas = controller.image.quotas.isEmpty ? nil : clientQuotas
         self.coordinators = coordinators
         self.shares = shares
+        self.tieringMetrics = tieringMetrics
         let coordination = coordination ?? CoordinationSettings(controller)
         transactionSettings = coordination.transactions
         groupEnvironment = GroupEnvironment(

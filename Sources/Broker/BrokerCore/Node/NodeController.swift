@@ -303,7 +303,8 @@ public final class NodeController {
             hasOfflineDirectories: directories.all.contains { !$0.isOnline },
             fetchers: table.fetchers, quotas: table.quotas, clientQuotas: clientQuotas,
             authorizer: currentAuthorizer(), audit: environment.audit,
-            coordinators: coordinators.cells, shares: shares, topicChanges: topicChanges,
+            coordinators: coordinators.cells, shares: shares, tieringMetrics: table.tieringMetrics,
+            topicChanges: topicChanges,
             coordination: settings.coordination)
     }
 

@@ -41,7 +41,13 @@ public final class PartitionCell: @unchecked Sendable {
     /// The partition's traffic counters, protected by the cell's lock.
     var traffic = Traffic()
     /// The partition's remote segments, protected by the cell's lock; `nil` until they are known.
-    var remote: RemoteTier?
+    /// A truncation of the log, or turning tiering off, resets it.
+    var remote: RemoteTier? {
+        get { remoteTruncationCount == replica.log.truncationCount ? storedRemote : nil }
+        set { (storedRemote, remoteTruncationCount) = (newValue, replica.log.truncationCount) }
+    }
+    private var storedRemote: RemoteTier?
+    private var remoteTruncationCount = 0
 
     public init(
         replica: PartitionReplica, topicID: KafkaUUID, logDirectory: String,

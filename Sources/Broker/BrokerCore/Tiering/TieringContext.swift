@@ -8,6 +8,7 @@ final class TieringContext {
     var view: BrokerView
     let environment: NodeEnvironment
     let scheduler: StoreScheduler
+    let metrics: TieringMetrics
     var random: SplitMix64
     /// The effects that the shell has not taken yet, except the scheduler's.
     var effects = NodeTiering.Effects()
@@ -15,6 +16,7 @@ final class TieringContext {
     init(view: BrokerView, environment: NodeEnvironment, seed: UInt64, now: ClockReading) {
         self.view = view
         self.environment = environment
+        metrics = view.tieringMetrics ?? TieringMetrics(lock: environment.makeLock())
         scheduler = StoreScheduler(monotonicMs: now.monotonicMs, wallMs: now.wallMs)
         random = SplitMix64(seed: seed)
     }

@@ -12,6 +12,12 @@ public enum TopicName {
     public static let transactionState = "__transaction_state"
     /// The internal topic that stores the delivery state of share groups.
     public static let shareGroupState = "__share_group_state"
+    /// The topic in which Apache Kafka tracks remote segments.
+    package static let remoteLogMetadata = "__remote_log_metadata"
+    /// The topics that a node with a remote store always uploads, because a restore needs them.
+    package static let backedUp = [consumerOffsets, shareGroupState, "_schemas"]
+    /// The topics that are never uploaded.
+    package static let neverTiered = [transactionState, remoteLogMetadata]
 
     /// Returns whether the topic is reported to clients as internal.
     public static func isInternal(_ name: String) -> Bool { internalTopics.contains(name) }

@@ -57,12 +57,15 @@ extension PartitionLog {
     /// Writes a snapshot of the producer state at `offset`, without syncing it.
     func writeSnapshot(at offset: Offset) throws(FileError) {
         guard offset > snapshots.last ?? logStartOffset else { return }
+        try writeSnapshot(ProducerSnapshot.encode(producers.sorted), at: offset)
+    }
+
+    func writeSnapshot(_ bytes: [UInt8], at offset: Offset) throws(FileError) {
         let file = try fileSystem.open(snapshotPath(offset), .create)
-        let bytes = ProducerSnapshot.encode(producers.sorted)
         try file.truncate(to: 0)
         // Bytes have no padding.
         try unsafe file.write(bytes.span.bytes, at: 0)
-        snapshots.append(offset)
+        snapshots.insert(offset, at: snapshots.lastIndex { $0 < offset }.map { $0 + 1 } ?? 0)
         unsynced.snapshots.append(offset)
         unsynced.names = true
     }

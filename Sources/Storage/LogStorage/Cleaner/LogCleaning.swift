@@ -74,7 +74,7 @@ extension PartitionLog {
     public func swap(_ work: CleanerWork, now: Int64) throws(CleanerError) -> [String] {
         let ready = work.readySegment
         let first = segments.firstIndex { $0.baseOffset == ready.replaced.first?.baseOffset }
-        guard let first, failure == nil, moving == nil,
+        guard let first, failure == nil, moving == nil, allowsCleaning,
             work.input.directory == directory,
             work.input.generation == unsynced.generation,
             matches(ready.replaced, at: first)
@@ -114,6 +114,8 @@ extension PartitionLog {
         let segment = writer.replacement(
             modified: replaced[replaced.count - 1].modified, now: now)
         try segment.rename(to: .live)
+        tier.cleaningCount += 1
+        segment.revision = tier.cleaningCount
         segments.replaceSubrange(range, with: [segment])
         unsynced.segments.removeAll { old in replaced.contains { $0 === old } }
         unsynced.names = true

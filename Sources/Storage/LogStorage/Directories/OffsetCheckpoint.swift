@@ -11,7 +11,8 @@ public struct OffsetCheckpoint: Sendable {
         case recoveryPoint = "recovery-point-offset-checkpoint"
         /// The high watermark when it was last written.
         case highWatermark = "replication-offset-checkpoint"
-        /// Log start offsets that lie above the first segment's base offset (`DeleteRecords`).
+        /// Log start offsets that lie above the first segment's base offset (`DeleteRecords`), and
+        /// those of tiered logs.
         case logStartOffset = "log-start-offset-checkpoint"
         /// The first offset that the cleaner has not compacted yet.
         case cleaner = "cleaner-offset-checkpoint"

@@ -103,8 +103,7 @@ extension LeaderEpochCache {
             }
             return try LeaderEpochCache(parsing: bytes, path: path)
         } catch {
-            if case .io(let error) = error { throw .io(error) }
-            throw .corrupt(error.description)
+            throw LogError(error)
         }
     }
 }

@@ -51,13 +51,14 @@ extension PartitionLog {
             throw .corrupt(
                 "\(directory) belongs to topic ID \(found), but \(topicID) is expected")
         }
-        let loader = SegmentLoader(
+        var loader = SegmentLoader(
             directory: directory, config: config, fileSystem: fileSystem,
             recoveryPoint: recoveryPoint, logStartOffset: logStartOffset,
             cleanedOffset: cleanedOffset, gapLimit: gapLimit, cleanShutdown: cleanShutdown,
             epochs: try LeaderEpochCache.read(directory, fileSystem), now: now)
+        let names = try loader.prepare()
         do throws(FileError) {
-            var loaded = try loader.load()
+            var loaded = try loader.load(names)
             if isNew || !cleanShutdown || loaded.logEndOffset == .zero {
                 // An empty log is created without syncing, and after a crash it is unknown which
                 // directory entries are durable. The first flush syncs them.
@@ -69,6 +70,10 @@ extension PartitionLog {
                 topicPartition: topicPartition, topicID: found, directory: directory,
                 config: config, fileSystem: fileSystem, loaded: loaded, now: now)
             log.gapLimit = gapLimit
+            log.tier.mayHaveStartFile = loader.remoteStart != nil
+            // After a crash, the file may not be durable until the directory is synced again.
+            if cleanShutdown { log.tier.storedStart = loader.remoteStart }
+            log.updateUnsyncedStart()
             if config.compact, gapLimit == nil, log.hasNoBatches {
                 _ = try fileSystem.open(GapLimit.path(in: directory), .create)
                 log.gapLimit = .zero

@@ -58,7 +58,8 @@ struct ProducerReplay {
             guard next > table.endOffset, segment.baseOffset < end, segment.size > 0 else {
                 continue
             }
-            try replay(segment, from: table.endOffset, upTo: end, &table)
+            guard let batch = try segment.batch(holding: table.endOffset) else { continue }
+            try Self.replay(segment, at: batch.position, from: table.endOffset, upTo: end, &table)
         }
         table.endOffset = end
         return table
@@ -79,12 +80,13 @@ struct ProducerReplay {
         do throws(WireError) { return try ProducerSnapshot.decode(bytes) } catch { return nil }
     }
 
-    private func replay(
-        _ segment: LogSegment, from start: Offset, upTo end: Offset, _ table: inout ProducerTable
+    /// Applies the batches from `start` to `end` to `table`, scanning from position `first`.
+    static func replay(
+        _ segment: LogSegment, at first: Int, from start: Offset, upTo end: Offset,
+        _ table: inout ProducerTable
     ) throws(FileError) {
-        guard let first = try segment.batch(holding: start) else { return }
         var changed = table
-        try segment.walk(from: first.position, to: segment.size) {
+        try segment.walk(from: first, to: segment.size) {
             header, position throws(FileError) in
             guard header.baseOffset < end else { return false }
             if header.hasProducerID, header.nextOffset > start {

@@ -6,17 +6,59 @@ struct SegmentLoader {
     let config: LogConfig
     let fileSystem: any FileSystem
     let recoveryPoint: Offset
-    let logStartOffset: Offset
+    /// The stored log start offset.
+    var logStartOffset: Offset
     let cleanedOffset: Offset
     /// The offset below which compaction may have left gaps between segments; `nil` if unknown.
     let gapLimit: Offset?
     let cleanShutdown: Bool
     /// The contents of the leader epoch checkpoint.
-    let epochs: LeaderEpochCache
+    var epochs: LeaderEpochCache
     let now: Int64
+    /// The contents of `RemoteStartFile`.
+    var remoteStart: Offset?
 
-    func load() throws(FileError) -> LoadedLog {
-        let files = try settledFiles()
+    /// Completes an interrupted restart and reads `RemoteStartFile`. Returns the names of the files
+    /// in the directory, for `load`.
+    mutating func prepare() throws(LogError) -> [String] {
+        var names: [String]
+        let restart: RestartCommit?
+        do throws(FileError) {
+            names = try fileSystem.list(directory)
+            restart = names.lazy.compactMap { RestartCommit($0) }.first
+            if let restart {
+                try restart.complete(in: directory, config, fileSystem, now: now)
+                names = try fileSystem.list(directory)
+            }
+        } catch {
+            throw .io(error)
+        }
+        if restart != nil { epochs = try LeaderEpochCache.read(directory, fileSystem) }
+        guard names.contains(RemoteStartFile.name) else { return names }
+        do throws(LogDirectoryError) {
+            remoteStart = try RemoteStartFile.read(in: directory, fileSystem)
+        } catch {
+            throw LogError(error)
+        }
+        logStartOffset = max(logStartOffset, remoteStart ?? .zero)
+        return names
+    }
+
+    /// Returns the log start offset, given the first segment's base offset.
+    ///
+    /// Apache Kafka does not write `RemoteStartFile`, and its checkpoint may be out of date. It
+    /// keeps the leader epochs of remote records, so they show how far the log extends.
+    private func logStart(firstSegment: Offset) -> Offset {
+        if PlantedBug.tierRaisedStart.isPlanted { return max(logStartOffset, firstSegment) }
+        if remoteStart != nil { return logStartOffset }
+        guard config.tiering?.mode == .tiered, let earliest = epochs.entries.first else {
+            return max(logStartOffset, firstSegment)
+        }
+        return max(logStartOffset, min(earliest.startOffset, firstSegment))
+    }
+
+    func load(_ names: [String]) throws(FileError) -> LoadedLog {
+        let files = try settledFiles(names)
         var segments = try openSegments(files)
         var snapshots = files.filter { $0.kind == .producerSnapshot }.map(\.baseOffset).sorted()
         var unsynced = PartitionLog.Unsynced()
@@ -60,7 +102,8 @@ struct SegmentLoader {
             unsynced.names = true
         }
         let logEnd = end ?? logStartOffset
-        let logStart = max(logStartOffset, segments[0].baseOffset)
+        let logStart = self.logStart(firstSegment: segments[0].baseOffset)
+        let localStart = max(logStart, segments[0].baseOffset)
         // Truncate the leader epochs from the start first, so that an empty log ends up with no
         // epoch, as it would at the next start.
         var changed = epochs.truncate(fromStart: logStart)
@@ -76,7 +119,7 @@ struct SegmentLoader {
         for segment in segments { segment.closeFiles() }
         return LoadedLog(
             logStartOffset: logStart, logEndOffset: logEnd,
-            flushedOffset: cleanShutdown ? logEnd : max(min(recoveryPoint, logEnd), logStart),
+            flushedOffset: cleanShutdown ? logEnd : max(min(recoveryPoint, logEnd), localStart),
             segments: segments, producers: table, snapshots: snapshots, epochs: epochs,
             unsynced: unsynced, setAside: setAside)
     }
@@ -87,9 +130,9 @@ struct SegmentLoader {
     ///
     /// Incomplete cleaner output (`.cleaned`) is deleted and complete output (`.swap`) is
     /// installed. `.deleted` files and indexes without a log file are deleted.
-    private func settledFiles() throws(FileError) -> [SegmentFileName] {
+    private func settledFiles(_ names: [String]) throws(FileError) -> [SegmentFileName] {
         var files: [SegmentFileName] = []
-        for name in try fileSystem.list(directory) {
+        for name in names {
             guard let file = SegmentFileName(name), file != GapLimit.name else { continue }
             if file.state == .deleted {
                 sometimes(.deletedFilesRemoved)

@@ -43,7 +43,7 @@ public final class LogMove {
         case done
         /// Too much data was appended in the meantime. Continue with `next`.
         case again
-        /// The original was truncated, or its log start offset advanced. Call `retreat`.
+        /// The original was truncated, or a start offset advanced too far. Call `retreat`.
         case superseded
     }
 
@@ -63,6 +63,8 @@ public final class LogMove {
     /// The offset that the copy must be truncated to before copying continues.
     private var cut: Offset?
     private var handover: PartitionLog.Handover?
+    /// The state for the `restart` action, if the original has a remote head.
+    private var remoteHead: LogRestart?
     private var warmed = 0
     /// The cached first offset of the copy, and the original's log start offset that it was
     /// computed for.
@@ -85,7 +87,7 @@ public final class LogMove {
     private static func hasSameBatch(
         _ source: PartitionLog, _ copy: PartitionLog, before end: Offset
     ) -> Bool {
-        let start = max(source.logStartOffset, copy.logStartOffset)
+        let start = max(source.localStartOffset, copy.localStartOffset)
         guard end > start else { return true }
         do throws(LogError) {
             let last = try copy.header(at: end + -1)
@@ -120,10 +122,17 @@ public final class LogMove {
         precondition(stage == .copying || stage == .placed, "the move is not in its copying stage")
         copy.config = source.config
         applyTruncation(source)
-        if let cut { return .truncate(to: cut) }
+        if let cut {
+            // The copy has no producer state for an offset in its remote head.
+            let isRemote = copy.hasRemoteHead && cut < copy.localStartOffset
+            return .truncate(to: isRemote ? min(cut, copy.logStartOffset) : cut)
+        }
         logStartOffset = source.logStartOffset
         let first = try firstOffset(source)
-        if copy.logEndOffset < first || copy.hasNoBatches && copy.logEndOffset != first {
+        if copy.logEndOffset < first || copy.hasNoBatches && copy.logEndOffset != first
+            || source.hasRemoteHead && copy.logStartOffset > logStartOffset
+        {
+            remoteHead = try restartState(of: source)
             return .restart(at: first)
         }
         let read = try read(source)
@@ -149,8 +158,20 @@ public final class LogMove {
         source.moving?.truncatedTo = nil
     }
 
-    /// Returns the base offset of the batch that contains the original's log start offset.
+    private func restartState(of source: PartitionLog) throws(LogMoveError) -> LogRestart? {
+        guard source.hasRemoteHead else { return nil }
+        let start = source.localStartOffset
+        let snapshot = try reading { () throws(FileError) in
+            try source.snapshotSource(at: start).read()
+        }
+        return LogRestart(
+            offset: start, logStartOffset: logStartOffset, epochs: source.epochHistory,
+            producerSnapshot: snapshot)
+    }
+
+    /// Returns the base offset of the batch that contains the original's local start offset.
     private func firstOffset(_ source: PartitionLog) throws(LogMoveError) -> Offset {
+        if source.hasRemoteHead { return source.localStartOffset }
         if let first, first.of == logStartOffset { return first.offset }
         var offset = logStartOffset
         do throws(LogError) {
@@ -168,7 +189,7 @@ public final class LogMove {
     private func read(_ source: PartitionLog) throws(LogMoveError) -> LogRead {
         do throws(LogError) {
             return try source.read(
-                from: max(copy.logEndOffset, source.logStartOffset), maxBytes: Self.chunkBytes,
+                from: max(copy.logEndOffset, source.localStartOffset), maxBytes: Self.chunkBytes,
                 upTo: source.logEndOffset,
                 atLeastOneBatch: true, cachedOnly: warmed < Self.warmings)
         } catch {
@@ -204,7 +225,9 @@ public final class LogMove {
         _ source: PartitionLog, movingItTo aside: String, now: Int64
     ) throws(LogMoveError) -> Replacement {
         precondition(stage == .closed, "the copy is not complete")
-        guard source.moving?.truncatedTo == nil, source.logStartOffset == logStartOffset else {
+        guard source.moving?.truncatedTo == nil, source.logStartOffset == logStartOffset,
+            copy.logEndOffset >= source.firstSegmentOffset
+        else {
             return .superseded
         }
         guard try copyRest(source) else {
@@ -217,6 +240,7 @@ public final class LogMove {
         }
         do throws(LogError) { try source.rename(to: aside) } catch { throw .original(error) }
         copy.config = source.config
+        copy.inheritUploads(from: source)
         copy.moving = MovingState()
         copy.holdFlushes()
         source.closeIdleFiles()
@@ -253,7 +277,10 @@ public final class LogMove {
             try writing { () throws(LogError) in try copy.truncate(to: end) }
             cut = nil
         case .restart(let start):
-            try writing { () throws(LogError) in try copy.truncateFullyAndStart(at: start) }
+            try writing { () throws(LogError) in
+                guard let remoteHead else { return try copy.truncateFullyAndStart(at: start) }
+                try copy.restart(remoteHead, now: now)
+            }
         case .settle(let slice):
             try finish(slice, rolls: true, now)
             stage = .settled

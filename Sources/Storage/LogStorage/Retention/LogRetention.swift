@@ -14,6 +14,7 @@ public struct RetentionResult: Sendable, Equatable {
 extension PartitionLog {
     /// Deletes the oldest segments as required by time, size and the log start offset, and advances
     /// the log start offset. Also closes the files that readers opened in closed segments.
+    /// A tiered log applies local retention instead, and keeps its log start offset.
     ///
     /// Under the lock, this only changes directory entries and reads each segment's largest
     /// timestamp from its indexes.
@@ -22,10 +23,20 @@ extension PartitionLog {
         -> RetentionResult
     {
         self.now = max(self.now, now)
+        if config.tiering?.mode == .tiered {
+            return try applyLocalRetention(now: now, highWatermark: highWatermark)
+        }
         let plan = try retentionPlan(now: now, highWatermark: highWatermark)
         for segment in segments.dropLast() { segment.closeFiles() }
         guard plan.count > 0 else { return RetentionResult() }
-        let result = try failingLog { () throws(FileError) in
+        let result = try deleteSegments(plan, now: now)
+        raiseStart(to: segments[0].baseOffset)
+        return result
+    }
+
+    /// Renames the planned segments for deletion. The log start offset does not change.
+    func deleteSegments(_ plan: RetentionPlan, now: Int64) throws(LogError) -> RetentionResult {
+        try failingLog { () throws(FileError) in
             if plan.rollsActiveSegment {
                 sometimes(.retentionRollsSegment)
                 try rollSegment(at: logEndOffset, now: now)
@@ -45,14 +56,21 @@ extension PartitionLog {
             snapshots.removeAll { $0 < start }
             return result
         }
-        try deleteRecords(before: segments[0].baseOffset)
-        return result
     }
 
     /// Returns the segments that `applyRetention` would delete now.
     public func retentionPlan(
         now: Int64, highWatermark: Offset
     ) throws(LogError) -> RetentionPlan {
+        switch config.tiering?.mode {
+        case .tiered: try localRetentionPlan(now: now, highWatermark: highWatermark)
+        case .readOnly: try plan(config, now: now, upTo: .zero)
+        case .backup, nil: try plan(config, now: now, upTo: highWatermark)
+        }
+    }
+
+    /// Returns the segments below `end` that exceed the retention limits of `config`.
+    func plan(_ config: LogConfig, now: Int64, upTo end: Offset) throws(LogError) -> RetentionPlan {
         let limit = config.delete && config.retentionMs >= 0 ? config.retentionMs : nil
         let summaries = try reading { () throws(FileError) in
             var isExpired = limit != nil
@@ -71,7 +89,7 @@ extension PartitionLog {
         }
         return RetentionPlan(
             segments: summaries, config: config, logStartOffset: logStartOffset,
-            logEndOffset: logEndOffset, highWatermark: highWatermark, now: now)
+            logEndOffset: logEndOffset, highWatermark: end, now: now)
     }
 
     /// Renames the files of an obsolete segment to `.deleted`. Returns their new paths.

@@ -40,6 +40,8 @@ final class LogSegment {
     var access = ReadAccess() { didSet { forEachIndexFile { $0.access = access } } }
     private var maxTimestampSoFar: TimestampEntry?
     private var rollingTimestamp: Int64?
+    /// The log's `cleaningCount` when the cleaner wrote this segment.
+    var revision = 0
 
     /// The segment's offset and time indexes. A class, so that each lookup retains one reference
     /// instead of two.
@@ -476,6 +478,13 @@ final class LogSegment {
     }
 
     // MARK: Rolling
+
+    /// Returns when the segment was created or, if it was opened later, when it had last changed.
+    func startMs(now: Int64) -> Int64 {
+        // A follower derives the time from record timestamps, which may lie in the future.
+        created = min(created, now)
+        return min(created, modified)
+    }
 
     /// Returns whether the next append of `byteCount` bytes requires a new segment.
     func shouldRoll(

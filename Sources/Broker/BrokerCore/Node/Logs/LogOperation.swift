@@ -165,7 +165,7 @@ public struct DiskJob: Sendable {
             cleanedOffset: load.cleanedOffset, cleanShutdown: load.cleanShutdown, now: now)
         // Data that recovery read from the page cache may not be on disk yet, and must be before it
         // is served.
-        if log.flushedOffset < log.logEndOffset { try log.flush() }
+        if log.flushedOffset < log.logEndOffset || log.needsFlushForTiering { try log.flush() }
         try log.recordGapLimit()
         return OpenedPartition(
             log: log, highWatermark: load.highWatermark, directory: plan.directory)

@@ -93,6 +93,9 @@ extension NodeController {
         if let found = opened.log.setAside { environment.report(NodeEvent(found)) }
         guard directories.isOnline(plan.directory) else { return }
         opened.log.config = config(of: plan.topic.name)
+        if opened.log.hasRemoteHead, controller.tieringMode(of: plan.topic.name) == nil {
+            opened.log.dropRemoteHead()
+        }
         // The checkpoint is beyond the log end if the node crashed right after a truncation.
         let cleaned = min(plan.load.cleanedOffset, opened.log.logEndOffset)
         table.adopt(opened, of: plan.topic)
@@ -134,7 +137,7 @@ extension NodeController {
     /// Returns a topic's log configuration, cached for the duration of one image change or job.
     func config(of topic: String) -> LogConfig {
         if let known = knownConfigs[topic] { return known }
-        let config = controller.logConfig(of: topic)
+        let config = controller.logConfig(of: topic, stores: environment.stores)
         knownConfigs[topic] = config
         return config
     }

@@ -189,7 +189,8 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         case .highWatermark: return replica.highWatermark
         case .logStartOffset:
             let start = replica.log.logStartOffset
-            return start > replica.log.firstSegmentOffset ? start : nil
+            let isStored = start > replica.log.firstSegmentOffset || replica.log.keepsRemoteHead
+            return isStored ? start : nil
         case .cleaner: return cleanedOffset(of: replica.log.topicPartition, in: directory)
         }
     }

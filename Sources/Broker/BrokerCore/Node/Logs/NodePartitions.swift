@@ -45,10 +45,10 @@ extension NodeController {
     private func applyConfig(_ resource: ConfigResource) {
         switch resource.type {
         case .topic:
-            table.setConfig(controller.logConfig(of: resource.name), of: resource.name)
+            table.setConfig(config(of: resource.name), of: resource.name)
         case .broker:
             for name in table.idsByName.keys.sorted() {
-                table.setConfig(controller.logConfig(of: name), of: name)
+                table.setConfig(config(of: name), of: name)
             }
             cordonDirectories()
         default: break

@@ -14,6 +14,8 @@ final class PartitionTable {
     /// The partitions that this node follows.
     private(set) var fetchers: FetcherPlans
     let quotas: ReplicationQuotas
+    /// `nil` if the node has no remote store.
+    let tieringMetrics: TieringMetrics?
     private var failedDirectories: Set<String> = []
     private let nodeID: Int32
     private let durability: Durability
@@ -25,6 +27,8 @@ final class PartitionTable {
     ) {
         fetchers = FetcherPlans(fetchersPerLeader: fetchersPerLeader)
         quotas = ReplicationQuotas(makeLock: environment.makeLock)
+        tieringMetrics =
+            environment.stores.isEmpty ? nil : TieringMetrics(lock: environment.makeLock())
         self.nodeID = nodeID.rawValue
         self.durability = durability
         self.environment = environment
@@ -93,6 +97,7 @@ final class PartitionTable {
     func remove(_ topic: TopicImage) -> (cells: [PartitionCell], wakes: [WaitTicket]) {
         guard let known = topics.removeValue(forKey: topic.id) else { return ([], []) }
         if idsByName[topic.name] == topic.id { idsByName[topic.name] = nil }
+        tieringMetrics?.remove(topic: topic.name)
         let cells = known.partitions.compactMap { $0 }
         return (cells, cells.flatMap(retire))
     }

@@ -308,7 +308,9 @@ extension BrokerView {
     func compactedCells(in directory: String) -> [PartitionCell] {
         allCells.filter { cell in
             cell.logDirectory == directory
-                && cell.locked { $0.log.config.compact && !$0.log.isMoving }
+                && cell.locked {
+                    $0.log.config.compact && !$0.log.isMoving && $0.log.allowsCleaning
+                }
         }
     }
 }

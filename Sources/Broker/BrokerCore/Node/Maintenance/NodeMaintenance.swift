@@ -57,32 +57,82 @@ public struct NodeMaintenance: Sendable {
     /// - Parameter now: milliseconds since 1970.
     public func applyRetention(now: Int64) -> Outcome {
         var outcome = Outcome()
-        for cell in view.allCells {
-            do throws(LogError) {
-                // Compute the retention plan and discard it. This loads the segments' timestamps
-                // into their caches without holding the partition's lock during disk reads.
-                _ = try cell.lookUp { replica throws(LogError) -> RetentionPlan? in
-                    guard replica.currentEpoch != nil else { return nil }
-                    return try replica.log.retentionPlan(
-                        now: now, highWatermark: replica.highWatermark)
-                }
-                let replica = cell.enter()
-                defer { cell.leave() }
-                guard replica.currentEpoch != nil else { continue }
-                replica.log.expireProducers(now: now)
-                let result = try replica.log.applyRetention(
-                    now: now, highWatermark: replica.highWatermark)
-                replica.logStartOffsetMoved()
-                let delay = replica.log.config.fileDeleteDelayMs
-                outcome.deletions += result.files.map { ($0, delay) }
-            } catch {
-                if case .io(let cause) = error {
-                    outcome.failures.append((cell.logDirectory, cause))
-                }
-                environment.report(.log(.retentionFailed(cell.topicPartition, reason: "\(error)")))
-            }
-        }
+        for cell in view.allCells { applyRetention(to: cell, now: now, &outcome) }
         return outcome
+    }
+
+    /// Applies retention to one partition: for a tiered one, local retention. Blocks on the disk.
+    package func applyRetention(to cell: PartitionCell, now: Int64, _ outcome: inout Outcome) {
+        do throws(LogError) {
+            if !environment.stores.isEmpty { try prepareLocalRetention(cell, now, &outcome) }
+            // A tiered log that has rolled or advanced its start must be flushed to continue.
+            guard try deleteSegments(of: cell, now, &outcome) else { return }
+            try prepareLocalRetention(cell, now, &outcome)
+            try deleteSegments(of: cell, now, &outcome)
+        } catch {
+            if case .io(let cause) = error { outcome.failures.append((cell.logDirectory, cause)) }
+            environment.report(.log(.retentionFailed(cell.topicPartition, reason: "\(error)")))
+        }
+    }
+
+    /// Returns whether tiering is waiting for a flush of the log.
+    @discardableResult
+    private func deleteSegments(
+        of cell: PartitionCell, _ now: Int64, _ outcome: inout Outcome
+    ) throws(LogError) -> Bool {
+        // Compute the retention plan and discard it. This loads the segments' timestamps into their
+        // caches without holding the partition's lock during disk reads.
+        _ = try cell.lookUp { replica throws(LogError) -> RetentionPlan? in
+            guard replica.currentEpoch != nil else { return nil }
+            return try replica.log.retentionPlan(now: now, highWatermark: replica.highWatermark)
+        }
+        let replica = cell.enter()
+        defer { cell.leave() }
+        guard replica.currentEpoch != nil else { return false }
+        replica.log.expireProducers(now: now)
+        let result = try replica.log.applyRetention(now: now, highWatermark: replica.highWatermark)
+        replica.logStartOffsetMoved()
+        let delay = replica.log.config.fileDeleteDelayMs
+        outcome.deletions += result.files.map { ($0, delay) }
+        return replica.log.needsFlushForTiering
+    }
+
+    /// Makes the state durable that recovery needs once local retention has deleted segments.
+    private func prepareLocalRetention(
+        _ cell: PartitionCell, _ now: Int64, _ outcome: inout Outcome
+    ) throws(LogError) {
+        try flushForTiering(cell, &outcome)
+        let source = try cell.lookUp { replica throws(LogError) -> SnapshotSource? in
+            guard replica.currentEpoch != nil else { return nil }
+            return try replica.log.snapshotAwaitedByRetention(
+                now: now, highWatermark: replica.highWatermark)
+        }
+        guard let source else { return }
+        let snapshot: [UInt8]
+        do throws(FileError) {
+            snapshot = try source.read()
+        } catch {
+            // The log was truncated, moved or deleted meanwhile.
+            if error.isNotFound { return }
+            throw .io(error)
+        }
+        do {
+            let replica = cell.enter()
+            defer { cell.leave() }
+            guard replica.currentEpoch != nil else { return }
+            try replica.log.storeSnapshot(snapshot, from: source)
+        }
+        try flushForTiering(cell, &outcome)
+    }
+
+    private func flushForTiering(_ cell: PartitionCell, _ outcome: inout Outcome) throws(LogError) {
+        do throws(FileError) {
+            outcome.wakes += try cell.flush(view.settings.durability) {
+                $0.currentEpoch != nil && $0.log.needsFlushForTiering
+            }
+        } catch {
+            throw .io(error)
+        }
     }
 
     /// Whether the cluster has more than one broker; otherwise there is no follower lag to check.

@@ -56,7 +56,8 @@ struct TieredTopics {
 extension NodeController {
     /// Whether `topic` may have remote segments according to the committed metadata.
     func isTiered(_ topic: String) -> Bool {
-        tieredTopics.contains(topic) { controller.image.configs[.topic($0)] }
+        environment.stores.own == nil
+            && tieredTopics.contains(topic) { controller.image.configs[.topic($0)] }
     }
 
     /// Takes this node's replica of a tiered partition offline, or leaves it uncreated, and reports
@@ -83,7 +84,9 @@ extension NodeController {
             ? controller.image.topics.sorted.map(\.name)
             : delta.sortedConfigs.filter { $0.type == .topic }.map(\.name)
         for name in names {
-            let wasTiered = tieredTopics.contains(name) { before.configs[.topic($0)] }
+            let wasTiered =
+                environment.stores.own == nil
+                && tieredTopics.contains(name) { before.configs[.topic($0)] }
             guard wasTiered != isTiered(name), let topic = controller.image.topics[name],
                 !delta.createdTopics.contains(topic.id)
             else { continue }

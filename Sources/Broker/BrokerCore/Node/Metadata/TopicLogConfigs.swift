@@ -5,10 +5,43 @@ import LogStorage
 
 extension Controller {
     /// Returns the configuration of a topic's logs, derived from its effective configs.
-    func logConfig(of topic: String) -> LogConfig {
-        LogConfig(
-            topicConfigs(of: topic),
-            producerIDExpirationMs: brokerConfigs.number("producer.id.expiration.ms"))
+    func logConfig(of topic: String, stores: RemoteStores = RemoteStores()) -> LogConfig {
+        let configs = topicConfigs(of: topic)
+        var config = LogConfig(
+            configs, producerIDExpirationMs: brokerConfigs.number("producer.id.expiration.ms"))
+        guard !stores.isEmpty, let mode = tieringMode(of: topic) else { return config }
+        let store = if case .readOnly = mode { stores.source } else { stores.own }
+        if store != nil { config.tiering = TieringConfig(mode, configs) }
+        return config
+    }
+
+    /// Returns how a topic uses tiered storage on a node that has the store; `nil` if it does not.
+    package func tieringMode(of topic: String) -> TieringConfig.Mode? {
+        if TopicName.backedUp.contains(topic) { return .backup }
+        if TopicName.neverTiered.contains(topic) { return nil }
+        let configs = topicConfigs(of: topic)
+        if let source = configs.text("martlet.remote.source.topic") {
+            return .readOnly(sourceTopic: source)
+        }
+        guard configs.flag("remote.storage.enable") else { return nil }
+        return configs.list("cleanup.policy").contains("compact") ? .backup : .tiered
+    }
+}
+
+extension TieringConfig {
+    fileprivate init(_ mode: Mode, _ configs: EffectiveTopicConfigs) {
+        self.init()
+        func local(_ unit: String) -> Int64 {
+            let limit = configs.number("local.retention.\(unit)")
+            return limit == -2 ? configs.number("retention.\(unit)") : limit
+        }
+        self.mode = mode
+        localRetentionMs = local("ms")
+        localRetentionBytes = Int(local("bytes"))
+        copyLagMs = configs.number("remote.copy.lag.ms")
+        copyLagBytes = Int(configs.number("remote.copy.lag.bytes"))
+        isCopyDisabled = configs.flag("remote.log.copy.disable")
+        uploadIntervalMs = configs.number("martlet.remote.upload.interval.ms")
     }
 }
 

@@ -1,0 +1,85 @@
+import KafkaWire
+
+/// Local retention (KIP-405): deletes segments that the remote store holds, without advancing the
+/// log start offset.
+///
+/// A segment is deleted only once recovery no longer needs it: the log start offset, the leader
+/// epochs and the producer snapshot at its end must be durable. The caller therefore flushes the
+/// log while `needsFlushForTiering`, and applies retention again.
+extension PartitionLog {
+    /// Returns whether a closed segment is past local retention, but is not known to be uploaded.
+    package func isRetentionAwaitingUpload(now: Int64, highWatermark: Offset) throws(LogError)
+        -> Bool
+    {
+        guard config.tiering?.mode == .tiered else { return false }
+        let count = try localPlan(now: now, upTo: min(highWatermark, active.baseOffset)).count
+        return count > 0 && segments[count].baseOffset > max(uploadedEnd ?? .zero, logStartOffset)
+    }
+
+    /// Returns the snapshot that local retention is waiting for, if recovery has deleted it. Pass
+    /// its contents to `storeSnapshot`.
+    package func snapshotAwaitedByRetention(now: Int64, highWatermark: Offset) throws(LogError)
+        -> SnapshotSource?
+    {
+        guard config.tiering?.mode == .tiered else { return nil }
+        let count = try localPlan(now: now, upTo: min(highWatermark, deletableEnd)).count
+        let start = segments[count].baseOffset
+        guard count > 0, start > logStartOffset, !snapshots.contains(start) else { return nil }
+        return snapshotSource(at: start)
+    }
+
+    /// Returns the segments that local retention can delete now. They exclude the active one.
+    func localRetentionPlan(now: Int64, highWatermark: Offset) throws(LogError) -> RetentionPlan {
+        var plan = try localPlan(now: now, upTo: min(highWatermark, deletableEnd))
+        while plan.count > 0, !canStartLocally(at: segments[plan.count].baseOffset) {
+            plan.reasons.removeLast()
+        }
+        return plan
+    }
+
+    func applyLocalRetention(now: Int64, highWatermark: Offset) throws(LogError) -> RetentionResult
+    {
+        if config.tiering?.isCopyDisabled == true { try expireWithoutUploads(now, highWatermark) }
+        let plan = try localRetentionPlan(now: now, highWatermark: highWatermark)
+        for segment in segments.dropLast() { segment.closeFiles() }
+        let result = plan.count > 0 ? try deleteSegments(plan, now: now) : RetentionResult()
+        // Roll an expired active segment so that it can be uploaded (KAFKA-15047). While earlier
+        // segments wait for the store, that would only create more small ones.
+        if segments.count == 1, try localPlan(now: now, upTo: highWatermark).rollsActiveSegment {
+            try rollActiveSegment(olderThanMs: .min, now: now)
+        }
+        return result
+    }
+
+    /// Advances the log start offset past the local segments that exceed total retention. With
+    /// `remote.log.copy.disable=true`, they would otherwise wait for an upload indefinitely.
+    private func expireWithoutUploads(_ now: Int64, _ highWatermark: Offset) throws(LogError) {
+        let plan = try self.plan(config, now: now, upTo: highWatermark)
+        guard plan.count > 0 else { return }
+        if plan.rollsActiveSegment { try rollActiveSegment(olderThanMs: .min, now: now) }
+        raiseStart(to: segments[plan.count].baseOffset)
+    }
+
+    /// The offset below which closed segments are uploaded, or durably below the log start offset.
+    private var deletableEnd: Offset {
+        guard let stored = tier.storedStart else { return .zero }
+        if PlantedBug.tierEarlyDeletion.isPlanted { return syncedClosedEnd }
+        return min(syncedClosedEnd, max(uploadedEnd ?? .zero, min(stored, logStartOffset)))
+    }
+
+    /// Returns whether recovery can rebuild the producer state without the records below `offset`.
+    private func canStartLocally(at offset: Offset) -> Bool {
+        offset <= logStartOffset
+            || snapshots.contains(offset) && !unsynced.snapshots.contains(offset)
+    }
+
+    /// Returns the segments below `end` that are past local retention. As in Kafka, it also
+    /// applies if `cleanup.policy` is empty.
+    private func localPlan(now: Int64, upTo end: Offset) throws(LogError) -> RetentionPlan {
+        var limits = config
+        limits.delete = true
+        limits.retentionMs = config.tiering?.localRetentionMs ?? -1
+        limits.retentionBytes = config.tiering?.localRetentionBytes ?? -1
+        return try plan(limits, now: now, upTo: end)
+    }
+}
