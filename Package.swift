@@ -230,7 +230,7 @@ let swiftTargets: [Target] = [
             "ClusterController", "ConnectCore", "ConsoleCore", "Coordinators", "KafkaConfig",
             "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire",
             "LogStorage", "MetadataQuorum", "MySQLSchema", "MySQLWire", "ObjectStoreCore",
-            "RESTCore", "Replication", "SchemaLanguages", "StreamsCore",
+            "RESTCore", "RemoteLog", "Replication", "SchemaLanguages", "StreamsCore",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(
@@ -343,6 +343,10 @@ let testTargets: [Target] = [
     tests(
         "Storage/LogStorage",
         ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "PosixFiles"]),
+    tests(
+        "Storage/RemoteLog",
+        ["KafkaRecords", "KafkaText", "KafkaWire", "LogStorage", "RemoteLog", "TestSupport"],
+        data: ["Aiven/Golden"]),
     tests(
         "Cluster/ClusterController",
         [

@@ -29,7 +29,9 @@ enum Seeds {
         all["peer-connection"] = peerSeeds
         all["amqp-frames"] = amqpFrames
         all["amqp-message"] = amqpMessages
-        for name in ["certificate", "key-store"] { all[name] = try Corpus.inputs(of: name) }
+        for name in ["certificate", "key-store", "segment-manifest"] {
+            all[name] = try Corpus.inputs(of: name)
+        }
         for name in ["aws-response", "aws-profiles", "mysql-packets", "mysql-binlog", "mysql-ddl"] {
             all[name] = try Corpus.inputs(of: name)
         }

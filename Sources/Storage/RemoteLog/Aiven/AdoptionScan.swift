@@ -29,7 +29,7 @@ package final class AdoptionScan {
     ///
     /// - Parameter base: a catalog, already cut to `lineage`, that the scan continues.
     /// - Parameter then: receives `corrupt`, with the offsets and the cause, if the result would
-    ///   not reach the local start. The caller must then neither write a catalog nor delete objects.
+    ///   not reach the local start. The caller must then not write a catalog or delete objects.
     package func catalog(
         for lineage: Lineage, after base: Catalog? = nil, then: @escaping StoreClient.Then<Catalog>
     ) {
@@ -106,8 +106,7 @@ package final class AdoptionScan {
                     lineage.logStartOffset = max(lineage.logStartOffset, base.logStartOffset)
                 }
                 let kept = base?.segments.filter { $0.used.upperBound > lineage.logStartOffset }
-                let segments = try found.cover(lineage, after: kept ?? [])
-                let start = max(lineage.logStartOffset, segments.first?.used.lowerBound ?? .zero)
+                let (start, segments) = try found.cover(lineage, after: kept ?? [])
                 let end = segments.last?.used.upperBound ?? start
                 return .success(
                     Catalog(

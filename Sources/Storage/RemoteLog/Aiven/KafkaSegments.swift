@@ -21,11 +21,11 @@ struct KafkaSegments: Sendable {
     /// The other segments, sorted by base offset.
     var unusable: [Unusable] = []
 
-    /// Returns contiguous segments that continue `base`, or start the log, and reach at least the
-    /// local start. Where copies overlap, the one that reaches furthest is used.
+    /// Returns the log start, and contiguous segments that continue `base`, or start the log, and
+    /// reach at least the local start. Among overlapping copies, the furthest-reaching is used.
     func cover(
         _ lineage: Lineage, after base: [RemoteSegment]
-    ) throws(StoreError) -> [RemoteSegment] {
+    ) throws(StoreError) -> (start: Offset, segments: [RemoteSegment]) {
         var candidates: [RemoteSegment] = []
         for manifest in manifests {
             guard let shared = lineage.offsets(sharedWith: manifest) else { continue }
@@ -33,7 +33,8 @@ struct KafkaSegments: Sendable {
             candidates[candidates.count - 1].used = shared
         }
         candidates.sort { $0.used.lowerBound < $1.used.lowerBound }
-        var position = base.last?.used.upperBound ?? start(of: candidates, lineage)
+        let start = base.isEmpty ? logStart(of: candidates, lineage) : lineage.logStartOffset
+        var position = base.last?.used.upperBound ?? start
         var (segments, rest) = (base, candidates[...])
         while true {
             let reached = rest.prefix { $0.used.lowerBound <= position }
@@ -49,10 +50,10 @@ struct KafkaSegments: Sendable {
             let end = min(rest.first?.used.lowerBound ?? Offset(.max), lineage.localStartOffset)
             throw gap(position..<end)
         }
-        return segments
+        return (start, segments)
     }
 
-    /// Returns the segment that holds the offset before `offset` in the highest epoch up to `limit`.
+    /// Returns the segment that holds the preceding offset in the highest epoch up to `limit`.
     func segment(
         before offset: Offset, upTo limit: LeaderEpoch
     ) throws(StoreError) -> RemoteSegment {
@@ -74,16 +75,16 @@ struct KafkaSegments: Sendable {
         (segment.used.upperBound, segment.used.upperBound == segment.offsets.upperBound ? 1 : 0)
     }
 
-    /// Returns the log start, or the start of the first segment if expiry explains the difference.
+    /// Returns the log start, or the first offset in either tier if expiry explains the difference.
     ///
     /// It does not if the store has no segment of this log, which suggests the wrong store, or if a
     /// segment in between exists but cannot be read.
-    private func start(of candidates: [RemoteSegment], _ lineage: Lineage) -> Offset {
-        guard let first = candidates.first?.used.lowerBound, first <= lineage.localStartOffset,
+    private func logStart(of candidates: [RemoteSegment], _ lineage: Lineage) -> Offset {
+        guard let first = candidates.first?.used.lowerBound,
             lineage.logStartOffset < lineage.localStartOffset,
             !unusable.contains(where: { !$0.isIncomplete && $0.baseOffset < first })
         else { return lineage.logStartOffset }
-        return first
+        return min(first, lineage.localStartOffset)
     }
 
     /// Returns the error for offsets that no usable segment holds.

@@ -8,8 +8,6 @@ import LogStorage
 package struct SegmentManifest: Equatable, Sendable {
     /// The maximum size of a manifest in bytes.
     package static let maxBytes = 16 << 20
-    /// The chunk size that Martlet declares. The plug-in reads and caches whole chunks.
-    static let plainChunkBytes = 4 << 20
 
     package var topic: String
     package var topicID: KafkaUUID
@@ -26,6 +24,8 @@ package struct SegmentManifest: Equatable, Sendable {
     package var segment: RemoteSegment
     /// The positions of the compressed chunks; `nil` if the segment is not compressed.
     package private(set) var chunks: ChunkIndex?
+    /// The chunk size that `bytes` declares. The plug-in reads and caches whole chunks.
+    var plainChunkBytes = 4 << 20
 
     /// Describes an uncompressed segment. `epochs` may be the log's whole history.
     package init(
@@ -69,7 +69,7 @@ extension SegmentManifest {
     /// The content of the object for an uncompressed segment.
     package var bytes: [UInt8] {
         precondition(!segment.isCompressed, "Martlet does not upload compressed segments")
-        let (size, chunk) = (segment.size, Self.plainChunkBytes)
+        let (size, chunk) = (segment.size, plainChunkBytes)
         let chunkIndex: JSONValue = [
             "type": "fixed", "originalChunkSize": .integer(chunk),
             "originalFileSize": .integer(size), "transformedChunkSize": .integer(chunk),
@@ -107,6 +107,7 @@ extension SegmentManifest {
             "endOffset": .integer(last), "maxTimestampMs": .integer(segment.maxTimestamp),
             "brokerId": .integer(broker.rawValue), "eventTimestampMs": .integer(writtenMs),
             "segmentLeaderEpochs": .object(JSONObject(starts)),
+            "txnIdxEmpty": .boolean(segment.indexes.transaction.isEmpty),
         ]
     }
 }
@@ -133,8 +134,6 @@ extension SegmentManifest {
         let metadata = root["remoteLogSegmentMetadata"]
         let owner = metadata["remoteLogSegmentId"]["topicIdPartition"]
         let start = try metadata["startOffset"].integer(in: 0...Int64.max - 1)
-        // An index stores offsets relative to the start in 32 bits, but compaction can empty any
-        // number of offsets at the end.
         let last = try metadata["endOffset"].integer(in: start...Int64.max - 1)
         let offsets = Offset(start)..<Offset(last + 1)
         let isCompressed = try root["compression"].boolean()
