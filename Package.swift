@@ -30,7 +30,11 @@ let swiftTargets: [Target] = [
     shell(
         "Network/KafkaTLS", ["CertificateFormats", "KafkaText", "NIOCore", "NIOPosix", "NIOSSL"]),
     shell(
-        "Network/ObjectStore", ["Crypto", "KafkaText", "NIOCore", "ObjectStoreCore", "SimpleHTTP"]),
+        "Network/ObjectStore",
+        [
+            "Crypto", "DequeModule", "KafkaTLS", "KafkaText", "NIOCore", "NIOHTTP1", "NIOPosix",
+            "NIOSSL", "ObjectStoreCore", "SimpleHTTP",
+        ]),
     core("Network/ObjectStoreCore", ["Crypto", "KafkaText"]),
     shell(
         "Network/PooledHTTP", ["AsyncHTTPClient", "NIOCore", "NIOHTTP1", "NIOSSL", "SimpleHTTP"]),
@@ -42,6 +46,13 @@ let swiftTargets: [Target] = [
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
     core(
         "Storage/RemoteLog", ["HeapModule", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
+    shell(
+        "Storage/StoreBackends",
+        [
+            "Crypto", "DequeModule", "KafkaConfig", "KafkaCredentials", "KafkaRecords", "KafkaSASL",
+            "KafkaTLS", "KafkaText", "LogStorage", "NIOCore", "NIOSSL", "ObjectStore", "PosixFiles",
+            "RemoteLog", "SimpleHTTP",
+        ]),
     core("Storage/TierStatus", ["KafkaText", "KafkaWire"]),
     core(
         "Cluster/ClusterController",
@@ -78,7 +89,7 @@ let swiftTargets: [Target] = [
             "KafkaConfig", "KafkaCredentials", "KafkaProtocol", "KafkaSecurity", "KafkaTLS",
             "KafkaText", "KafkaWire", "LogStorage", "Logging", "MetadataQuorum",
             "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "PosixFiles",
-            "Replication", "SimpleHTTP",
+            "RemoteLog", "Replication", "SimpleHTTP", "StoreBackends",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
     shell(

@@ -258,7 +258,7 @@ final class LoopShell: @unchecked Sendable {
         case .flush(let cell, let urgency): node.flush(cell, urgency)
         case .controller(let job): node.submit(job)
         case .background(let job): node.submit(job)
-        case .tiering: break
+        case .tiering(let job): node.submit(job)
         case .warm(let slices, let ticket): node.warm(slices, ticket)
         case .peer(let request): peers.submit(request)
         case .brokerDisconnected(let id, let epoch):

@@ -27,6 +27,8 @@ final class NodeShell: @unchecked Sendable {
     private(set) var loops: [LoopShell] = []
     private var flushers: [String: FlushThread] = [:]
     private var controllerThread: ControllerThread?
+    /// `nil` on a node without a remote store.
+    private var tiering: TieringThread?
     private var controllerPeers: PeerShell?
     private var limits = LoopLimits()
     let memory: MemoryGate
@@ -96,8 +98,9 @@ final class NodeShell: @unchecked Sendable {
         }
     }
 
-    /// Starts the flush threads and the controller's thread.
-    func start(controller: sending NodeController, directories: [String]) {
+    /// Starts the flush threads, the controller's thread and, if there are stores, the tiering
+    /// thread.
+    func start(controller: sending NodeController, directories: [String], stores: NodeStores?) {
         // Capture the log directories weakly to avoid a reference cycle: they own the logs, which
         // own the file system that stores this closure.
         files.nodeStarted { [weak logs = controller.directories] in logs?.closeIdleFiles() }
@@ -107,7 +110,11 @@ final class NodeShell: @unchecked Sendable {
                 wake: { [self] in wake($0, except: nil) },
                 failed: { [self] cell, error in directoryFailed(cell.logDirectory, error) })
         }
+        tiering = stores.map { stores in
+            TieringThread(view: view, stores: stores, pool: pool) { [self] in carryOut($0) }
+        }
         controllerThread = ControllerThread(controller) { [self] in carryOut($0) }
+        tiering?.start(environment)
         // Execute the effects left from startup: loading coordinators and accepting clients.
         onController { _ in }
     }
@@ -145,6 +152,7 @@ final class NodeShell: @unchecked Sendable {
     func leave() {
         files.nodeStopping()
         controllerThread?.leave()
+        tiering?.stop()
     }
 
     /// Stops submitting work to the event loops, which are about to shut down.
@@ -190,6 +198,8 @@ final class NodeShell: @unchecked Sendable {
     }
 
     func submit(_ job: ControllerJob) { controllerThread?.submit { $0.submit(job) } }
+
+    func submit(_ job: TieringJob) { tiering?.submit { $0.submit(job, now: $1) } }
 
     func submit(_ job: BackgroundJob) {
         pool.submit { [self] state in
@@ -257,6 +267,13 @@ final class NodeShell: @unchecked Sendable {
         }
     }
 
+    /// Executes the effects of the tiering thread that concern other threads.
+    private func carryOut(_ effects: NodeTiering.Effects) {
+        carryOut(effects.outcome)
+        for job in effects.loopJobs { loops[Int(job.loop)].submit(job.run) }
+        for job in effects.controllerJobs { onController(job) }
+    }
+
     private func carryOut(_ effects: NodeController.Effects) {
         // Apply dynamic TLS and SASL configs before the new metadata is published to the event
         // loops, so that the configs that it describes are already in effect.
@@ -264,6 +281,8 @@ final class NodeShell: @unchecked Sendable {
         if let view = effects.view {
             lock.withLock { latestView = view }
             pool.resize(to: Int(view.controller.brokerConfigs.number("num.io.threads")))
+            // Before the loops, so that none of their jobs reaches it ahead of this view.
+            tiering?.publish(view)
             for loop in loops { loop.submit { core, _ in core.published(view) } }
         }
         if effects.serves, isSecured { startAcceptingClients() }

@@ -109,17 +109,17 @@ public final class Server: Sendable {
         var environment = makeSurroundings(files, log)
         let denials = AccessDenials(log)
         environment.audit = try observer(denials, configuration.auditLog, pool, log)
-        let clock = Clock()
-        var seeds = SystemRandomNumberGenerator()
+        let stores = try NodeStores(configuration, log)
+        if let stores { environment.stores = stores.locations }
+        try stores?.check(options, environment)
         let controller = try NodeStart.start(
             options, settings: configuration.controllerSettings, environment: environment,
-            seed: seeds.next(), clock: { clock.now })
+            seed: .random(in: 0 ... .max), clock: { Clock().now })
         try security.start(with: controller)
         let view = controller.currentView
         let shell = NodeShell(
             view: view, environment: environment, files: files, pool: pool, log: log,
-            security: security,
-            memoryMax: configuration.connections.memoryMax,
+            security: security, memoryMax: configuration.connections.memoryMax,
             nodeServes: { try clients.open() },
             nodeFailed: {
                 clients.nodeFailed($0)
@@ -131,7 +131,7 @@ public final class Server: Sendable {
         let monitoring = Monitoring(
             configuration, shell, clients, security.certificates, denials, pool, group.next(), log,
             logger)
-        shell.start(controller: controller, directories: options.logDirectories)
+        shell.start(controller: controller, directories: options.logDirectories, stores: stores)
         for channel in channels { acceptor.accept(on: channel) }
         do {
             if !options.isBroker { try clients.open() }
@@ -144,20 +144,19 @@ public final class Server: Sendable {
             intervals: configuration.intervals, certificates: security.certificates, log: log)
         let server = Server(
             group: group, acceptGroup: acceptGroup, pool: pool, shell: shell, channels: channels,
-            clients: clients,
-            maintenance: maintenance, monitoring: monitoring,
-            listeners: options.listeners,
-            clusterID: view.settings.clusterID)
+            clients: clients, maintenance: maintenance, monitoring: monitoring,
+            listeners: options.listeners, clusterID: view.settings.clusterID)
         if options.isAlone { try server.awaitService() }
         return server
     }
 
-    /// Logs the listeners that are open to anyone, and the keys that have no effect.
+    /// Logs the listeners that are open to anyone, and the settings that have no effect.
     private static func report(_ configuration: ServerConfiguration, to log: EventLog) {
         let open = configuration.openListeners
         if !open.isEmpty { log.report(.connection(.openListeners(open))) }
         let irrelevant = configuration.source?.irrelevantKeys ?? []
         if !irrelevant.isEmpty { log.report(.config(.irrelevant(irrelevant))) }
+        for warning in configuration.stores.warnings { log.report(.store(.configured(warning))) }
     }
 
     /// Returns the receiver of authorization decisions.

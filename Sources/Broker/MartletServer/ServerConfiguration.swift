@@ -8,6 +8,7 @@ import KafkaWire
 import MetadataQuorum
 import NIOCore
 import Replication
+import StoreBackends
 
 /// The complete configuration of a `Server`.
 public struct ServerConfiguration: Sendable {
@@ -29,6 +30,8 @@ public struct ServerConfiguration: Sendable {
     public var logins = SaslOptions()
     /// The configuration that `tls` and `logins` were read from; dynamic configs override it.
     var source: BrokerConfig?
+    /// The remote stores of tiered storage.
+    var stores = StoreSettings()
     /// `inter.broker.listener.name`
     public var interBrokerListener = "PLAINTEXT"
     /// The ACL authorizer's settings; `nil` allows every operation.
@@ -139,6 +142,9 @@ extension ServerConfiguration {
             controllerBindings = config.controllerListeners.map {
                 Binding(name: $0.name, host: $0.host ?? "", port: $0.port, serves: .controller)
             }
+        }
+        do { stores = try StoreSettings(config, workingDirectory: workingDirectory) } catch {
+            throw NodeError(error.description)
         }
         readLimits(config)
         connections = ConnectionSettings(config)

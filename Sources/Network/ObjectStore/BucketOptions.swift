@@ -22,6 +22,8 @@ package struct BucketOptions: Sendable {
     package var encryption: Encryption?
     /// The canned ACL of new objects.
     package var acl: String?
+    /// The storage class of new objects; `nil` for the bucket's default.
+    package var storageClass: String?
     /// Whether uploads have a `Content-MD5` header, which buckets with Object Lock require.
     package var sendsDigest = false
 
@@ -40,18 +42,19 @@ package struct BucketOptions: Sendable {
     }
 
     /// The headers of a request that creates an object.
-    var creationHeaders: [(String, String)] {
+    package var creationHeaders: [(String, String)] {
         var headers = dataHeaders
         if case .managed(let algorithm, let keyID) = encryption {
             headers.append(("x-amz-server-side-encryption", algorithm))
             if let keyID { headers.append(("x-amz-server-side-encryption-aws-kms-key-id", keyID)) }
         }
         if let acl { headers.append(("x-amz-acl", acl)) }
+        if let storageClass { headers.append(("x-amz-storage-class", storageClass)) }
         return headers
     }
 
     /// Returns the MD5 digest in Base64.
-    static func digest(_ bytes: [UInt8]) -> String {
+    package static func digest(_ bytes: [UInt8]) -> String {
         Base64.encode(Array(Insecure.MD5.hash(data: bytes)))
     }
 }

@@ -18,14 +18,26 @@ extension HTTPTransport {
     ) async throws(ObjectStoreError) -> HTTPReply {
         do throws(HTTPFailure) {
             return try await send(method, url, headers: headers, body: body)
-        } catch {
-            let resource = url.prefix { $0 != "?" }
-            switch error.kind {
-            case .untrustedCertificate, .invalidRequest:
-                throw ObjectStoreError(.rejected, "cannot send a request to \(resource): \(error)")
-            default: throw ObjectStoreError(.transient, "no response from \(resource): \(error)")
-            }
+        } catch { throw ObjectStoreError(error, url: url) }
+    }
+}
+
+extension ObjectStoreError {
+    /// Classifies the lack of a response.
+    init(_ failure: HTTPFailure, url: String) {
+        let resource = url.prefix { $0 != "?" }
+        switch failure.kind {
+        case .untrustedCertificate, .invalidRequest:
+            self.init(.rejected, "cannot send a request to \(resource): \(failure)")
+        default: self.init(.transient, "no response from \(resource): \(failure)")
         }
+    }
+
+    /// Classifies an error response. `request` describes the request in the message.
+    package init(_ request: String, _ response: HTTPReply) {
+        self.init(
+            request, status: response.status, body: response.body,
+            region: response.header("x-amz-bucket-region"))
     }
 }
 

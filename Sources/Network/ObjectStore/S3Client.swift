@@ -1,4 +1,3 @@
-import Foundation
 import ObjectStoreCore
 import SimpleHTTP
 
@@ -8,9 +7,8 @@ package struct S3Client: Sendable {
     private static let maxReadBytes = 16 << 20
 
     private let options: BucketOptions
-    private let address: ServiceAddress
     private let transport: any HTTPTransport
-    private let credentials: CredentialCache
+    private let signer: BucketSigner
 
     /// Creates a client without connecting.
     ///
@@ -24,11 +22,7 @@ package struct S3Client: Sendable {
     ) {
         self.options = options
         self.transport = transport
-        address = options.endpoint.bucket(options.name, usesPathStyle: options.usesPathStyle)
-        let retriever = CredentialRetriever(
-            provider: options.credentials, region: options.region, environment: environment,
-            sts: transport)
-        credentials = CredentialCache(retriever, now: { Self.now }, warn: warn)
+        signer = BucketSigner(options, sts: transport, environment: environment, warn: warn)
     }
 
     /// Verifies that the bucket exists and that the store accepts the credentials. Succeeds without
@@ -176,30 +170,20 @@ package struct S3Client: Sendable {
 
     // MARK: Requests
 
-    private static var now: Int64 { Int64(Date().timeIntervalSince1970 * 1000) }
-
     private func send(
         _ method: String, _ key: String, _ query: [(String, String)] = [],
         headers: [(String, String)] = [], body: [UInt8] = []
     ) async throws(ObjectStoreError) -> HTTPReply {
-        var request = AWSRequest(method: method, host: address.host, path: address.path(key))
-        request.query = query.map { (name: $0, value: $1) }
-        request.headers = headers.map { (name: $0, value: $1) }
+        var request = BucketRequest(method, key, query: query, headers: headers)
         request.body = body
-        let signer = try await credentials.credentials()
-        let signature = Signature(credentials: signer, region: options.region, service: "s3")
+        let signed = try await signer.sign(request)
         let response = try await transport.response(
-            method, "\(address.scheme)://\(address.host)\(request.target)",
-            headers: signature.headers(request, now: Self.now), body: body)
-        if response.status >= 400, Self.failure(response, method).kind == .expiredCredentials {
-            await credentials.discard(signer)
-        }
+            method, signer.origin + signed.target, headers: signed.headers, body: body)
+        await signer.received(response, to: signed)
         return response
     }
 
     private static func failure(_ response: HTTPReply, _ request: String) -> ObjectStoreError {
-        ObjectStoreError(
-            request, status: response.status, body: response.body,
-            region: response.header("x-amz-bucket-region"))
+        ObjectStoreError(request, response)
     }
 }

@@ -15,6 +15,24 @@ package indirect enum CredentialProvider: Sendable, Equatable {
     case containerOrInstance
     /// A role that is assumed with the credentials of another provider.
     case assumedRole(Role, from: CredentialProvider)
+
+    /// Returns the equivalent of a provider class of the AWS SDKs for Java, in any package, or nil
+    /// if there is none. Without a class, it is the default chain.
+    package init?(sdkClass className: String?) {
+        switch className?.split(separator: ".").last {
+        case nil, "DefaultAWSCredentialsProviderChain", "DefaultCredentialsProvider":
+            self = .defaultChain
+        case "EnvironmentVariableCredentialsProvider": self = .environment
+        case "ProfileCredentialsProvider": self = .profile
+        case "ContainerCredentialsProvider": self = .container
+        case "InstanceProfileCredentialsProvider": self = .instance
+        case "EC2ContainerCredentialsProviderWrapper": self = .containerOrInstance
+        case "WebIdentityTokenCredentialsProvider", "WebIdentityTokenFileCredentialsProvider",
+            "AwsWebIdentityTokenCredentialsProvider":
+            self = .webIdentity(roleARN: nil, sessionName: nil, tokenFile: nil)
+        default: return nil
+        }
+    }
 }
 
 /// An IAM role and the parameters of its sessions.

@@ -12,6 +12,8 @@ package struct AWSRequest: Sendable {
     /// The headers, with lowercase names.
     package var headers: [(name: String, value: String)] = []
     package var body: [UInt8] = []
+    /// Whether the signature covers `body`. S3 also accepts requests in which it does not.
+    package var signsBody = true
 
     package init(method: String, host: String, path: String) {
         (self.method, self.host, self.path) = (method, host, path)
@@ -46,7 +48,8 @@ package struct Signature: Sendable {
     package func headers(_ request: AWSRequest, now: Int64) -> [(String, String)] {
         let time = Self.time(now)
         let day = time.prefix(8)
-        let payload = Hex.encode(SHA256.hash(data: request.body))
+        let payload =
+            request.signsBody ? Hex.encode(SHA256.hash(data: request.body)) : "UNSIGNED-PAYLOAD"
         var headers = request.headers
         headers += [
             ("host", request.host), ("x-amz-content-sha256", payload), ("x-amz-date", time),

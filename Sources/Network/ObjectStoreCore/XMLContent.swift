@@ -29,6 +29,11 @@ package struct XMLContent: Sendable {
     /// The code of an error response, which S3 may send even with status 200.
     package var errorCode: String? { elements("Error", atMost: 1).first?.element("Code") }
 
+    /// Returns whether the content has the end tag of an element, which may have attributes.
+    package func closes(_ name: String) -> Bool {
+        index(of: Array("</\(name)>".utf8), from: bytes.startIndex) != nil
+    }
+
     private func index(of tag: [UInt8], from start: Int) -> Int? {
         var position = start
         while let found = bytes[position...].firstIndex(of: UInt8(ascii: "<")) {
@@ -48,7 +53,7 @@ package struct XMLContent: Sendable {
 
     /// The content with its references decoded. Amazon writes named entities; stores written in Go,
     /// such as MinIO and SeaweedFS, write numeric references such as `&#34;`.
-    private var text: String {
+    var text: String {
         var decoded: [UInt8] = []
         var rest = bytes
         while let start = rest.firstIndex(of: UInt8(ascii: "&")) {

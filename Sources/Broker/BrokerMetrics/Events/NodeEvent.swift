@@ -6,6 +6,7 @@ public enum NodeEvent: Sendable {
     case quorum(QuorumEvent)
     case config(ConfigEvent)
     case directory(DirectoryEvent)
+    case store(StoreEvent)
     case recovery(RecoveryEvent)
     case log(LogEvent)
     case coordinator(CoordinatorEvent)
@@ -21,6 +22,7 @@ public enum NodeEvent: Sendable {
         case .quorum(let event): event.message
         case .config(let event): event.message
         case .directory(let event): event.message
+        case .store(let event): event.message
         case .recovery(let event): event.message
         case .log(let event): event.message
         case .coordinator(let event): event.message

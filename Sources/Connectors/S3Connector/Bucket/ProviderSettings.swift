@@ -49,20 +49,13 @@ struct ProviderSettings: Sendable {
     ) throws(SettingError) -> CredentialProvider {
         let name = className?.split(separator: ".").last.map { String($0) }
         let provider: CredentialProvider
-        switch name {
-        case nil, "DefaultAWSCredentialsProviderChain", "DefaultCredentialsProvider":
-            provider = .defaultChain
-        case "EnvironmentVariableCredentialsProvider": provider = .environment
-        case "ProfileCredentialsProvider": provider = .profile
-        case "ContainerCredentialsProvider": provider = .container
-        case "InstanceProfileCredentialsProvider": provider = .instance
-        case "EC2ContainerCredentialsProviderWrapper": provider = .containerOrInstance
-        case "WebIdentityTokenCredentialsProvider", "WebIdentityTokenFileCredentialsProvider",
-            "AwsWebIdentityTokenCredentialsProvider":
+        switch (CredentialProvider(sdkClass: className), name) {
+        case (.webIdentity, _):
             provider = .webIdentity(
                 roleARN: values["irsa.role.arn"], sessionName: values["irsa.session.name"],
                 tokenFile: values["irsa.token.file"])
-        case "AwsAssumeRoleCredentialsProvider", "AWSAssumeRoleCredentialsProvider":
+        case (let known?, _): provider = known
+        case (_, "AwsAssumeRoleCredentialsProvider"), (_, "AWSAssumeRoleCredentialsProvider"):
             return .assumedRole(try role(), from: keys.map { .keys($0) } ?? .defaultChain)
         default:
             throw SettingError(

@@ -1,0 +1,27 @@
+/// Events about the configuration of a node's remote stores, and the connections to them.
+public enum StoreEvent: Sendable {
+    /// A setting of tiered storage has no effect. The text names it and the alternative.
+    case configured(String)
+    case opened(String)
+    case unreachableAtStart(String, reason: String)
+    case credentialsNotRenewed(String)
+
+    var message: EventMessage {
+        switch self {
+        case .configured(let warning):
+            EventMessage("store-setting-ignored", .config, .warn, warning)
+        case .opened(let location):
+            EventMessage(
+                "store-opened", .storage, .info, "using the remote store \(location)",
+                [("store", location)])
+        case .unreachableAtStart(let location, let reason):
+            EventMessage(
+                "store-unreachable-at-start", .storage, .warn,
+                "the remote store \(location) is unreachable: \(reason); the node starts, keeps "
+                    + "its local segments and retries",
+                [("store", location), ("reason", reason)])
+        case .credentialsNotRenewed(let warning):
+            EventMessage("store-credentials-not-renewed", .storage, .warn, warning)
+        }
+    }
+}

@@ -1,0 +1,34 @@
+import NIOCore
+import SimpleHTTP
+
+/// The body of a request, which is read one chunk at a time while it is sent.
+package protocol RequestBody: Sendable {
+    /// The length in bytes.
+    var count: Int { get }
+
+    /// Returns at least one byte of the body, starting at `position`. It must not block the loop.
+    /// An error fails the request, and reaches its sender unchanged.
+    ///
+    /// - Parameter allowsFile: whether the connection can send directly from a file.
+    func chunk(
+        at position: Int, allowsFile: Bool, on loop: any EventLoop
+    ) -> EventLoopFuture<BodyChunk>
+}
+
+/// A part of a request's body.
+package enum BodyChunk: Sendable {
+    case bytes(ByteBuffer)
+    /// A range of a file. The connection closes the descriptor after it has sent the range.
+    case file(descriptor: Int32, Range<Int>)
+}
+
+/// Receives the body of a response as it arrives. An error fails the request, and reaches its
+/// sender unchanged.
+package protocol ResponseSink: Sendable {
+    /// Returns whether the sink takes the body of a response with this status and these headers.
+    /// Otherwise the body is collected in memory.
+    func accepts(_ head: HTTPReply) throws -> Bool
+
+    /// Receives the bytes at `position` of an accepted body.
+    func write(_ bytes: ByteBuffer, at position: Int) throws
+}

@@ -1,0 +1,143 @@
+import KafkaConfig
+import KafkaText
+import ObjectStore
+import RemoteLog
+import SimpleHTTP
+
+/// How a store reaches its bucket.
+struct S3Options: Sendable {
+    /// The values of `martlet.remote.s3.checksum`.
+    enum Checksum: String, Sendable {
+        case crc32c, md5, none
+    }
+
+    /// The config keys that a remedy names.
+    struct Keys: Sendable {
+        var bucket: String
+        var endpoint = "martlet.remote.s3.endpoint"
+        var region = "martlet.remote.s3.region"
+        var pathStyle = "martlet.remote.s3.path.style.access"
+        var accessKey = "martlet.remote.s3.access.key.id"
+        var secretKey = "martlet.remote.s3.secret.access.key"
+    }
+
+    var bucket: BucketOptions
+    var connections: ConnectionOptions
+    var checksum: Checksum
+    let keys: Keys
+    /// The variables that configure the sources of credentials.
+    let environment: [String: String]
+
+    /// Reads the settings that `keys` names, and the other `martlet.remote.s3.*` keys.
+    init(
+        bucket name: String, keys: Keys, _ config: BrokerConfig, environment: [String: String]
+    ) throws(ConfigError) {
+        self.keys = keys
+        self.environment = environment
+        checksum = Checksum(rawValue: config.text("martlet.remote.s3.checksum") ?? "") ?? .crc32c
+        connections = try ConnectionOptions(config, environment: environment)
+        guard !name.isEmpty, PercentEncoding.encode(name) == name, name != ".", name != ".." else {
+            throw .invalidValue(
+                name: keys.bucket, value: name,
+                reason: "expected a bucket name of letters, digits, dots and hyphens")
+        }
+        let variables = ["AWS_REGION", "AWS_DEFAULT_REGION"].compactMap { environment[$0] }
+        let region = config.setting(keys.region) ?? variables.first { !$0.isEmpty } ?? "us-east-1"
+        let amazon = ServiceEndpoint(service: "s3", region: region, environment: [:]).url
+        let url =
+            config.setting(keys.endpoint)
+            ?? ServiceEndpoint(service: "s3", region: region, environment: environment).url
+        // Other stores have regions such as `RegionOne`, which never become part of a host name.
+        guard
+            url == amazon
+                ? ServiceEndpoint.isValidRegion(region) : PercentEncoding.encode(region) == region
+        else {
+            throw .invalidValue(
+                name: keys.region, value: region, reason: "expected a region such as eu-west-1")
+        }
+        guard !url.contains("@"), let address = ServiceAddress(url), HTTPEndpoint(url) != nil else {
+            throw .invalidValue(
+                name: keys.endpoint, value: url.contains("@") ? "[hidden]" : url,
+                reason: "expected a URL such as https://host:port, without credentials")
+        }
+        bucket = BucketOptions(name: name, region: region, endpoint: address)
+        // Amazon's wildcard certificate does not match a bucket name that contains a dot.
+        bucket.usesPathStyle =
+            try config.switchSetting(keys.pathStyle) ?? (url != amazon || name.contains("."))
+        bucket.encryption = try Self.encryption(config)
+        if let credentials = try Self.credentials(keys, config) {
+            bucket.credentials = .keys(credentials)
+        }
+    }
+
+    /// Returns the access keys in the config, or `nil` if it has none.
+    static func credentials(
+        _ keys: Keys, _ config: BrokerConfig, sessionToken: String? = nil
+    ) throws(ConfigError) -> AWSCredentials? {
+        switch (config.setting(keys.accessKey), config.setting(keys.secretKey)) {
+        case (nil, nil): return nil
+        case (let key?, let secret?):
+            return AWSCredentials(accessKey: key, secretKey: secret, sessionToken: sessionToken)
+        default: throw .conflict("\(keys.accessKey) and \(keys.secretKey) must be set together")
+        }
+    }
+
+    private static func encryption(
+        _ config: BrokerConfig
+    ) throws(ConfigError) -> BucketOptions.Encryption? {
+        let algorithm = config.text("martlet.remote.s3.sse") ?? "none"
+        let key = config.setting("martlet.remote.s3.sse.kms.key.id")
+        guard key == nil || algorithm == "aws:kms" else {
+            throw .conflict(
+                "martlet.remote.s3.sse.kms.key.id requires martlet.remote.s3.sse=aws:kms")
+        }
+        return algorithm == "none" ? nil : .managed(algorithm: algorithm, keyID: key)
+    }
+
+    // MARK: Errors
+
+    /// Returns the error for a response. `action` describes the request.
+    func failure(_ action: String, _ response: HTTPReply) -> StoreError {
+        let error = ObjectStoreError(action, response)
+        func rejected(_ remedy: String) -> StoreError {
+            StoreError(.rejected, "\(error); \(remedy)")
+        }
+        switch XMLContent(response.body).errorCode {
+        case "BadDigest", "XAmzContentChecksumMismatch", "XAmzContentSHA256Mismatch",
+            "IncompleteBody":
+            return StoreError(.unavailable, error.description)
+        case "AccessDenied":
+            return rejected(
+                "the credentials need s3:ListBucket and s3:GetObject, and for the cluster's own "
+                    + "store also s3:PutObject and s3:DeleteObject")
+        case "RequestTimeTooSkewed": return rejected("synchronize this machine's clock")
+        case "InvalidObjectState":
+            return rejected("restore the archived object, and remove the bucket's lifecycle rule")
+        case "NotImplemented":
+            return rejected("check martlet.remote.s3.checksum and martlet.remote.s3.sse")
+        case nil where error.kind == .rejected: return rejected("check \(keys.endpoint)")
+        default: return failure(error)
+        }
+    }
+
+    /// Classifies an error of the client, and adds the remedy.
+    func failure(_ error: ObjectStoreError) -> StoreError {
+        let remedy: String
+        switch error.kind {
+        case .transient: return StoreError(.unavailable, error.description)
+        case .rejected: return StoreError(.rejected, error.description)
+        case .expiredCredentials:
+            guard case .keys = bucket.credentials else {
+                return StoreError(.unavailable, error.description)
+            }
+            remedy = "renew \(keys.accessKey) and \(keys.secretKey)"
+        case .noCredentials:
+            remedy = "set \(keys.accessKey) and \(keys.secretKey), or give the node an IAM role"
+        case .invalidCredentials:
+            remedy = "check \(keys.accessKey) and \(keys.secretKey), or the node's AWS credentials"
+        case .missingBucket: remedy = "create the bucket \(bucket.name), or correct \(keys.bucket)"
+        case .wrongRegion: remedy = "set \(keys.region) to the bucket's region"
+        }
+        return StoreError(.rejected, "\(error); \(remedy)")
+    }
+}

@@ -1,0 +1,45 @@
+import DequeModule
+import Foundation
+
+/// Runs blocking work on threads that start on demand and end when they are idle.
+///
+/// It needs no shutdown, so a thread that hangs on a network mount cannot delay that of the node.
+final class WorkerThreads: @unchecked Sendable {
+    // Sendable: all mutable state is guarded by `condition`.
+    private static let idleSeconds = 10.0
+
+    private let name: String
+    private let maxThreads: Int
+    private let condition = NSCondition()
+    private var queue = Deque<@Sendable () -> Void>()
+    private var threads = 0
+    private var idleThreads = 0
+
+    init(name: String, maxThreads: Int) { (self.name, self.maxThreads) = (name, maxThreads) }
+
+    /// Runs `work` after all previously submitted work has started.
+    func submit(_ work: @escaping @Sendable () -> Void) {
+        condition.lock()
+        queue.append(work)
+        let needsThread = queue.count > idleThreads && threads < maxThreads
+        if needsThread { threads += 1 }
+        condition.signal()
+        condition.unlock()
+        guard needsThread else { return }
+        Thread.detachNewThread { [self] in
+            Thread.current.name = name
+            while let work = next() { work() }
+        }
+    }
+
+    /// Waits for work. Returns `nil` when the thread must end.
+    private func next() -> (@Sendable () -> Void)? {
+        condition.lock()
+        defer { condition.unlock() }
+        idleThreads += 1
+        while queue.isEmpty, condition.wait(until: Date(timeIntervalSinceNow: Self.idleSeconds)) {}
+        idleThreads -= 1
+        if queue.isEmpty { threads -= 1 }
+        return queue.popFirst()
+    }
+}
