@@ -45,7 +45,8 @@ let swiftTargets: [Target] = [
     core("Storage/LogStorage", ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
     core(
-        "Storage/RemoteLog", ["HeapModule", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
+        "Storage/RemoteLog",
+        ["HeapModule", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
     shell(
         "Storage/StoreBackends",
         [

@@ -26,6 +26,7 @@ package final class NodeTiering {
     let tiers: PartitionTiers
     let downloads: Downloads
     let sources: SourceTopics
+    private let backups: MetadataBackups
 
     /// Creates the core. The shell calls `published` next.
     package init(view: BrokerView, environment: NodeEnvironment, seed: UInt64, now: ClockReading) {
@@ -34,6 +35,11 @@ package final class NodeTiering {
         tiers = PartitionTiers(context, ownership: ownership)
         downloads = Downloads(context)
         sources = SourceTopics(context)
+        backups = MetadataBackups(context, ownership: ownership)
+        ownership.onChange = { [unowned self] in
+            tiers.viewChanged()
+            backups.viewChanged()
+        }
     }
 
     /// Handles a new view. A shell may skip views that a later one has replaced.
@@ -44,6 +50,7 @@ package final class NodeTiering {
         tiers.viewChanged()
         downloads.viewChanged()
         sources.viewChanged()
+        backups.viewChanged()
     }
 
     /// Runs a job from an event loop.

@@ -13,6 +13,7 @@ public enum NodeEvent: Sendable {
     case connection(ConnectionEvent)
     case security(SecurityEvent)
     case http(HTTPEvent)
+    case storeOwner(StoreOwnerEvent)
 
     /// The event's log entry.
     public var words: EventMessage {
@@ -29,6 +30,7 @@ public enum NodeEvent: Sendable {
         case .connection(let event): event.message
         case .security(let event): event.message
         case .http(let event): event.message
+        case .storeOwner(let event): event.message
         }
     }
 }

@@ -31,9 +31,9 @@ package struct StoredObject {
     /// Parses an object.
     ///
     /// - Throws: `corrupt` if it is malformed or too large, `rejected` if its version is unknown.
-    package init(decoding bytes: [UInt8], key: String) throws(StoreError) {
-        guard bytes.count <= Self.maxBytes else {
-            throw Self.corrupt(key, "it has \(bytes.count) bytes; the limit is \(Self.maxBytes)")
+    package init(decoding bytes: [UInt8], key: String, limit: Int = maxBytes) throws(StoreError) {
+        guard bytes.count <= limit else {
+            throw Self.corrupt(key, "it has \(bytes.count) bytes; the limit is \(limit)")
         }
         let parsed: JSONValue
         do throws(DataError) { parsed = try JSONValue(parsing: bytes) } catch {

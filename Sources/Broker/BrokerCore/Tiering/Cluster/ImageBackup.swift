@@ -1,0 +1,66 @@
+import ClusterController
+import KafkaConfig
+import KafkaProtocol
+import RemoteLog
+
+extension ClusterBackup {
+    /// Copies the parts of `image` that a restore needs.
+    ///
+    /// Only the listed types of records are copied, and only the configs whose values
+    /// DescribeConfigs would return, so that no secret reaches the store.
+    init(_ image: MetadataImage, clusterID: String, offset: Int64) {
+        self.init(clusterID: clusterID, metadataOffset: offset)
+        nextProducerID = max(0, image.nextProducerID)
+        brokers = image.sortedBrokers.map(\.id)
+        for record in image.snapshotRecords() {
+            switch record {
+            case .featureLevelRecord, .clientQuotaRecord, .accessControlEntryRecord:
+                records.append(record)
+            case .configRecord(let config): add(config)
+            case .userScramCredentialRecord(let credential):
+                let mechanism = credential.mechanism == 1 ? "SCRAM-SHA-256" : "SCRAM-SHA-512"
+                omitted.append("the \(mechanism) credential of user \(credential.name)")
+            default: break
+            }
+        }
+        let tokens = image.security.delegationTokens.count
+        if tokens > 0 { omitted.append("\(tokens) delegation tokens") }
+        topics = image.topics.sorted.map { topic in
+            Topic(
+                name: topic.name, id: topic.id,
+                configs: image.configs[.topic(topic.name)].texts.filter {
+                    Self.isPublic($0.key, of: .topic)
+                },
+                partitions: topic.partitions.map { partition in
+                    // A reassignment in progress is restored as if it had finished.
+                    let kept = partition.replicas.filter {
+                        !partition.removingReplicas.contains($0)
+                    }
+                    return Partition(replicas: kept, leaderEpoch: partition.leaderEpoch)
+                })
+        }
+    }
+
+    private mutating func add(_ config: ConfigRecord) {
+        let type = ConfigResourceType(rawValue: config.resourceType)
+        guard Self.isPublic(config.name, of: type) else {
+            let name = config.resourceName.isEmpty ? "<default>" : config.resourceName
+            let resource = "\(type.description.lowercased()) \(name)"
+            return omitted.append("the config \(config.name) of \(resource)")
+        }
+        if type != .topic, config.name != OwnerConfig.key { records.append(.configRecord(config)) }
+    }
+
+    /// An unknown key may be a plug-in's password.
+    private static func isPublic(_ key: String, of type: ConfigResourceType) -> Bool {
+        let definition: ConfigDefinition? =
+            switch type {
+            case .topic: TopicConfigs.definition(key)
+            case .broker: BrokerConfigs.definition(key)
+            case .group: GroupConfigs.definition(key)
+            case .clientMetrics: ClientMetricsConfigs.definition(key)
+            default: nil
+            }
+        return definition?.isSensitive == false
+    }
+}

@@ -1,0 +1,120 @@
+import BrokerMetrics
+import ClusterController
+import KafkaProtocol
+import KafkaWire
+import RemoteLog
+
+/// Decides when the active controller backs up the metadata and removes deleted topics' objects.
+///
+/// A round follows each change of the metadata. Further rounds, at growing intervals, remove the
+/// objects of deleted topics that arrive late.
+final class MetadataBackups {
+    /// The longest wait before a change of topics, configs or ACLs is backed up, in ms.
+    private static let promptMs: Int64 = 2000
+    /// The maximum number of task intervals between two rounds.
+    private static let maxIdleIntervals: Int64 = 32
+
+    private let context: TieringContext
+    private let ownership: StoreOwnership
+    /// `nil` unless this node is the active controller and may write to the store.
+    private var writer: BackupWriter?
+    /// The view of the last successful round, and its backup.
+    private var last: (view: BrokerView, backup: ClusterBackup)?
+    private var lastStartMs: Int64 = 0
+    private var timer: (ticket: StoreScheduler.Ticket, dueMs: Int64)?
+    private var isRunning = false
+    private var idleIntervals: Int64 = 1
+    private var failures = 0
+
+    init(_ context: TieringContext, ownership: StoreOwnership) {
+        (self.context, self.ownership) = (context, ownership)
+    }
+
+    /// Handles a new view, or a change of the ownership.
+    func viewChanged() {
+        let token = context.view.activeController == .here ? ownership.token : nil
+        if writer?.owner != token {
+            writer = token.map { BackupWriter(context.scheduler.client(), owner: $0) }
+            (last, failures) = (nil, 0)
+            cancelTimer()
+        }
+        guard writer != nil, !isRunning, failures == 0, let delay = backupDelayMs else { return }
+        schedule(afterMs: delay)
+    }
+
+    /// The time until the metadata must be backed up; `nil` if it has not changed.
+    private var backupDelayMs: Int64? {
+        guard let last else { return 0 }
+        guard last.view.imageOffset != context.view.imageOffset else { return nil }
+        var interval = context.number("martlet.remote.backup.interval.ms")
+        if isUrgent(since: last.view.image) { interval = min(interval, Self.promptMs) }
+        return max(0, interval - (context.scheduler.monotonicMs - lastStartMs))
+    }
+
+    /// Unchanged parts of an image share their storage, so the comparisons take constant time.
+    private func isUrgent(since old: MetadataImage) -> Bool {
+        let new = context.view.image
+        return new.topics.count != old.topics.count
+            || new.topics.partitionCount != old.topics.partitionCount || new.configs != old.configs
+            || new.security.acls != old.security.acls
+    }
+
+    /// Starts a round after a delay, unless one is due earlier.
+    private func schedule(afterMs delay: Int64) {
+        let due = context.scheduler.monotonicMs + min(delay, Int64(Int32.max))
+        guard due < timer?.dueMs ?? .max else { return }
+        cancelTimer()
+        timer = (context.scheduler.after(ms: delay) { [self] in start() }, due)
+    }
+
+    private func cancelTimer() {
+        if let timer { context.scheduler.cancel(timer.ticket) }
+        timer = nil
+    }
+
+    private func start() {
+        timer = nil
+        guard let writer else { return }
+        isRunning = true
+        let view = context.view
+        if let last, backupDelayMs != 0 {
+            idleIntervals = min(idleIntervals * 2, Self.maxIdleIntervals)
+            return run(writer, last.backup, of: last.view)
+        }
+        (lastStartMs, idleIntervals) = (context.scheduler.monotonicMs, 1)
+        let (image, offset) = (view.image, view.imageOffset.rawValue)
+        let clusterID = view.settings.clusterID
+        context.scheduler.inBackground(
+            { ClusterBackup(image, clusterID: clusterID, offset: offset) },
+            then: { [self] in run(writer, $0, of: view) })
+    }
+
+    private func run(_ writer: BackupWriter, _ backup: ClusterBackup, of view: BrokerView) {
+        writer.update(to: backup) { [self] result in
+            isRunning = false
+            if writer === self.writer { finish(result, backup, of: view) }
+            viewChanged()
+        }
+    }
+
+    private func finish(
+        _ result: Result<[BackupWriter.Removal], StoreError>, _ backup: ClusterBackup,
+        of view: BrokerView
+    ) {
+        switch result {
+        case .success(let removals):
+            for removal in removals {
+                report(.topicRemoved(id: "\(removal.topicID)", objects: removal.objects))
+            }
+            (last, failures) = ((view, backup), 0)
+            let interval = context.number("remote.log.manager.task.interval.ms")
+            schedule(afterMs: interval.saturatingProduct(idleIntervals))
+        case .failure(let error):
+            failures += 1
+            report(.backupFailed(reason: error.description))
+            schedule(afterMs: context.backoffMs(afterFailures: failures))
+        }
+    }
+
+    private func report(_ event: StoreOwnerEvent) { context.environment.report(.storeOwner(event)) }
+}

@@ -1,0 +1,74 @@
+import ClusterController
+import KafkaProtocol
+import LogStorage
+import MetadataQuorum
+import RemoteLog
+
+/// The check at startup that a node's store does not belong to another cluster.
+///
+/// A node's copy of the metadata may be missing or behind, so the check rejects only certain
+/// conflicts. `StoreOwnership` finds the others once the node runs.
+package enum StoreOwnerCheck {
+    /// Compares the node's directories with the store, and changes neither.
+    ///
+    /// - Parameter then: Receives the reason that the node must not start, or `nil`.
+    package static func run(
+        _ options: NodeOptions, _ fileSystem: any FileSystem, location: String,
+        client: StoreClient, then: @escaping StoreClient.Then<NodeError?>
+    ) {
+        let clusterID = MetaPropertiesEnsemble.load(
+            directories: options.logDirectories, metadataDirectory: options.metadataDirectory,
+            from: fileSystem
+        ).clusterID
+        let config: OwnerConfig?
+        do throws(QuorumError) {
+            config = try storedConfig(in: options.metadataDirectory, fileSystem)
+        } catch {
+            // The start of the node runs into the same error, and reports it with its remedy.
+            return then(.success(nil))
+        }
+        client.listCluster { result in
+            result.continuing(then) { objects in
+                guard let newest = objects.owners.last else { return then(.success(nil)) }
+                let own = config.flatMap { objects.isOwned(by: $0.token) ? $0.token : nil }
+                client.loadOwner(own ?? newest) { result in
+                    result.continuing(then) { owner in
+                        let found = conflict(options, clusterID, config, owner, objects)
+                        then(.success(found.map { NodeError($0.message(location)) }))
+                    }
+                }
+            }
+        }
+    }
+
+    private static func conflict(
+        _ options: NodeOptions, _ clusterID: String?, _ config: OwnerConfig?, _ owner: StoreOwner,
+        _ objects: ClusterObjects
+    ) -> OwnershipConflict? {
+        // Another controller may have replaced a pending token that was never committed.
+        let isCertain = options.isAlone || config?.isPending == false
+        if config?.token != owner.token, isCertain || clusterID != owner.clusterID {
+            return OwnershipConflict(clusterID: clusterID, token: config?.token, owner: owner)
+        }
+        let node = options.nodeID.rawValue
+        let isMissing = owner.brokers.contains(node) && !objects.isRestored(node, by: owner.token)
+        return isMissing ? .nodeNotRestored : nil
+    }
+
+    /// Returns `martlet.remote.owner` from the metadata on disk, whether or not it is committed.
+    package static func storedConfig(
+        in directory: String, _ fileSystem: any FileSystem
+    ) throws(QuorumError) -> OwnerConfig? {
+        var config: OwnerConfig?
+        func apply(_ record: MetadataRecord) {
+            guard case .configRecord(let record) = record, record.name == OwnerConfig.key,
+                record.resourceType == ConfigResourceType.broker.rawValue,
+                record.resourceName.isEmpty
+            else { return }
+            config = record.value.flatMap { OwnerConfig($0) }
+        }
+        try QuorumFormat.readBootstrap(in: directory, fileSystem)?.forEach(apply)
+        try StoredRecords.forEach(in: directory, fileSystem, apply)
+        return config
+    }
+}

@@ -1,0 +1,130 @@
+import KafkaProtocol
+import KafkaText
+import KafkaWire
+
+extension ClusterBackup {
+    /// The maximum size of an encoded backup, in bytes.
+    package static let maxBytes = StoreRequest.maxReadBytes
+
+    /// Returns the object's content.
+    ///
+    /// - Throws: `rejected` if it would be larger than `maxBytes`.
+    package func encoded() throws(StoreError) -> [UInt8] {
+        var texts: [String] = []
+        for record in records {
+            do throws(WireError) {
+                texts.append(Base64.encode(try record.encoded(version: 0)))
+            } catch {
+                throw StoreError(.rejected, "a metadata record cannot be encoded: \(error)")
+            }
+        }
+        let bytes = StoredObject.encode([
+            ("clusterId", .string(clusterID)), ("metadataOffset", .integer(metadataOffset)),
+            ("nextProducerId", .integer(nextProducerID)),
+            ("brokers", .array(brokers.map { .integer($0) })),
+            ("topics", .array(topics.map(\.json))), ("records", .strings(texts)),
+            ("omitted", .strings(omitted)),
+        ])
+        guard bytes.count <= Self.maxBytes else {
+            throw StoreError(
+                .rejected,
+                "the backup of the metadata has \(bytes.count) bytes, but the limit is "
+                    + "\(Self.maxBytes); delete topics, ACLs or quotas")
+        }
+        return bytes
+    }
+
+    /// Parses the object with this key.
+    ///
+    /// - Throws: `corrupt` if it is malformed, `rejected` if its format version is unknown.
+    package init(decoding bytes: [UInt8], key: String) throws(StoreError) {
+        let root = try StoredObject(decoding: bytes, key: key, limit: Self.maxBytes)
+        self.init(
+            clusterID: try root.string("clusterId"),
+            metadataOffset: try root.integer("metadataOffset"))
+        nextProducerID = try root.integer("nextProducerId")
+        brokers = try root.nodeIDs("brokers")
+        for topic in try root.objects("topics") { topics.append(try Topic(topic)) }
+        for element in try root.objects("records") {
+            guard let bytes = element.value.string.flatMap({ Base64.decode($0) }) else {
+                throw root.invalid("records")
+            }
+            do throws(WireError) {
+                records.append(try MetadataRecord(decoding: bytes))
+            } catch {
+                throw root.corrupt("a metadata record cannot be decoded: \(error)")
+            }
+        }
+        omitted = try root.objects("omitted").compactMap(\.value.string)
+    }
+}
+
+extension ClusterBackup.Topic {
+    fileprivate var json: JSONValue {
+        let sorted = configs.sorted { $0.key < $1.key }.map { ($0.key, JSONValue.string($0.value)) }
+        return .members([
+            "name": .string(name), "id": .string(id.description),
+            "configs": .object(JSONObject(sorted)), "partitions": .array(partitions.map(\.json)),
+        ])
+    }
+
+    fileprivate init(_ object: StoredObject) throws(StoreError) {
+        self.init(
+            name: try object.string("name"), id: try object.uuid("id"), configs: [:], partitions: []
+        )
+        guard let members = object.value["configs"]?.object?.members else {
+            throw object.invalid("configs")
+        }
+        for member in members {
+            guard let text = member.value.string else { throw object.invalid(member.name) }
+            configs[member.name] = text
+        }
+        for entry in try object.objects("partitions") {
+            partitions.append(try ClusterBackup.Partition(entry))
+        }
+    }
+}
+
+extension ClusterBackup.Partition {
+    fileprivate var json: JSONValue {
+        .members([
+            "replicas": .array(replicas.map { .integer($0) }), "leaderEpoch": .integer(leaderEpoch),
+            "source": source?.json,
+        ])
+    }
+
+    fileprivate init(_ object: StoredObject) throws(StoreError) {
+        self.init(
+            replicas: try object.nodeIDs("replicas"), leaderEpoch: try object.integer("leaderEpoch")
+        )
+        guard !replicas.isEmpty else { throw object.invalid("replicas") }
+        guard let value = object.value["source"] else { return }
+        source = try ClusterBackup.Source(StoredObject(key: object.key, value: value))
+    }
+}
+
+extension ClusterBackup.Source {
+    fileprivate var json: JSONValue {
+        .members([
+            "generation": .integer(version.generation), "epoch": .integer(version.epoch.rawValue),
+            "brokerEpoch": .integer(version.writer.brokerEpoch),
+            "session": .integer(version.writer.session), "sequence": .integer(version.sequence),
+            "startOffset": .integer(offsets.lowerBound.rawValue),
+            "endOffset": .integer(offsets.upperBound.rawValue),
+            "maxTimestamp": .integer(maxTimestamp),
+        ])
+    }
+
+    fileprivate init(_ object: StoredObject) throws(StoreError) {
+        let writer = WriterID(
+            generation: try object.integer("generation"),
+            epoch: LeaderEpoch(try object.integer("epoch") as Int32),
+            brokerEpoch: try object.integer("brokerEpoch"), session: try object.integer("session"))
+        let start: Int64 = try object.integer("startOffset")
+        let end: Int64 = try object.integer("endOffset")
+        guard start >= 0, start <= end else { throw object.invalid("startOffset") }
+        self.init(
+            version: CatalogVersion(writer: writer, sequence: try object.integer("sequence")),
+            offsets: Offset(start)..<Offset(end), maxTimestamp: try object.integer("maxTimestamp"))
+    }
+}

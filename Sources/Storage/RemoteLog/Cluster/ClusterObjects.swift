@@ -1,0 +1,112 @@
+import KafkaText
+import KafkaWire
+
+/// The objects below `martlet/cluster/`, as far as their keys describe them. Unknown keys are
+/// ignored.
+package struct ClusterObjects: Sendable {
+    /// A copy of the cluster's metadata (`ClusterBackup`).
+    package struct Backup: Equatable, Sendable {
+        package let owner: OwnerToken
+        /// The last metadata offset that it includes; 0 for the plan of a restore.
+        package let offset: Int64
+        /// When it was written, in ms since 1970.
+        package let writtenMs: Int64
+
+        package init(owner: OwnerToken, offset: Int64, writtenMs: Int64) {
+            (self.owner, self.offset, self.writtenMs) = (owner, offset, writtenMs)
+        }
+
+        /// Whether it is the metadata with which a restored cluster starts.
+        package var isPlan: Bool { offset == 0 }
+        package var key: String {
+            prefix + "metadata/\(owner)/" + "\(offset)".zeroPadded(to: 20) + ".\(writtenMs)"
+        }
+    }
+
+    /// The record that a topic was deleted. It outlives the topic's objects, so that late writes are
+    /// removed too.
+    package struct Deletion: Equatable, Sendable {
+        package let topicID: KafkaUUID
+        /// The generation of the cluster that deleted the topic.
+        package let generation: Int32
+        /// When it was written, in ms since 1970.
+        package let writtenMs: Int64
+
+        package init(topicID: KafkaUUID, generation: Int32, writtenMs: Int64) {
+            (self.topicID, self.generation, self.writtenMs) = (topicID, generation, writtenMs)
+        }
+
+        package var key: String { prefix + "deleted/\(topicID).\(generation).\(writtenMs)" }
+    }
+
+    package static let prefix = BucketLayout.clusterPrefix
+    /// The prefix of the owner objects alone.
+    package static let ownerPrefix = prefix + "owners/"
+    /// The content of an object whose key is all that matters.
+    package static let marker = StoredObject.encode([])
+
+    /// The tokens of the owner objects, ascending.
+    package private(set) var owners: [OwnerToken] = []
+    /// The backups, oldest first.
+    package private(set) var backups: [Backup] = []
+    package private(set) var deletions: [Deletion] = []
+    private var restored: Set<String> = []
+
+    /// Parses a listing of `prefix`, or of a part of it.
+    package init(_ listing: [ListedObject]) {
+        for object in listing where object.key.hasPrefix(Self.prefix) { add(object.key) }
+        owners.sort()
+        backups.sort { ($0.owner, $0.offset, $0.writtenMs) < ($1.owner, $1.offset, $1.writtenMs) }
+    }
+
+    private mutating func add(_ key: String) {
+        let path = key.dropFirst(Self.prefix.count).split(separator: "/")
+        let fields = path.last?.split(separator: ".") ?? []
+        switch (path.first, path.count, fields.count) {
+        case ("owners", 2, _):
+            if let token = OwnerToken(path[1]) { owners.append(token) }
+        case ("metadata", 3, 2):
+            guard let owner = OwnerToken(path[1]), let offset = Int64(fields[0]),
+                let written = Int64(fields[1])
+            else { return }
+            backups.append(Backup(owner: owner, offset: offset, writtenMs: written))
+        case ("deleted", 2, 3):
+            guard let id = KafkaUUID(String(fields[0])), let generation = Int32(fields[1]),
+                let written = Int64(fields[2])
+            else { return }
+            deletions.append(Deletion(topicID: id, generation: generation, writtenMs: written))
+        case ("restored", _, _): restored.insert(key)
+        default: break
+        }
+    }
+
+    /// Returns the key of an owner object (`StoreOwner`).
+    package static func key(of owner: OwnerToken) -> String { ownerPrefix + owner.description }
+
+    /// Returns the key that records that a restore has written a node's directories.
+    package static func restoredKey(_ node: Int32, by owner: OwnerToken) -> String {
+        prefix + "restored/\(owner)/\(node)"
+    }
+
+    /// Returns whether the restore that created `owner` has written the directories of `node`.
+    package func isRestored(_ node: Int32, by owner: OwnerToken) -> Bool {
+        restored.contains(Self.restoredKey(node, by: owner))
+    }
+
+    /// The newest backup of any owner, which may be the plan of a restore.
+    package var newestBackup: Backup? { backups.last { owners.contains($0.owner) } }
+
+    /// Returns whether `token` has an owner object, and no later generation has one.
+    package func isOwned(by token: OwnerToken) -> Bool {
+        owners.contains(token) && owners.last?.generation == token.generation
+    }
+}
+
+extension StoreClient {
+    /// Lists the objects that describe the cluster.
+    package func listCluster(
+        _ prefix: String = ClusterObjects.prefix, then: @escaping Then<ClusterObjects>
+    ) {
+        list(prefix) { then($0.map(ClusterObjects.init)) }
+    }
+}

@@ -1,0 +1,56 @@
+import KafkaText
+import KafkaWire
+
+/// Identifies the cluster that may write to a store. Both the store and the cluster's metadata hold
+/// it, so a cluster that was formatted again with the same cluster id does not have it (ADR 46).
+package struct OwnerToken: Hashable, Comparable, Sendable, CustomStringConvertible {
+    /// The number of times that a cluster was restored from the store.
+    package let generation: Int32
+    /// A random id.
+    package let id: KafkaUUID
+
+    package init(generation: Int32, id: KafkaUUID) { (self.generation, self.id) = (generation, id) }
+
+    /// Parses `description`.
+    package init?(_ text: some StringProtocol) {
+        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
+        guard parts.count == 2, let generation = Int32(parts[0]), generation >= 0,
+            let id = KafkaUUID(String(parts[1]))
+        else { return nil }
+        self.init(generation: generation, id: id)
+        guard description == text else { return nil }
+    }
+
+    /// The generation in ten digits, a period and the id.
+    package var description: String { "\(generation)".zeroPadded(to: 10) + ".\(id)" }
+
+    package static func < (a: Self, b: Self) -> Bool {
+        (a.generation, a.id) < (b.generation, b.id)
+    }
+}
+
+/// The value of `martlet.remote.owner` in a cluster's metadata.
+package struct OwnerConfig: Equatable, Sendable, CustomStringConvertible {
+    /// The cluster-wide broker config.
+    package static let key = "martlet.remote.owner"
+    private static let pendingSuffix = ":pending"
+
+    package let token: OwnerToken
+    /// Whether the active controller has yet to write the token to the store.
+    package let isPending: Bool
+
+    package init(_ token: OwnerToken, isPending: Bool = false) {
+        (self.token, self.isPending) = (token, isPending)
+    }
+
+    /// Parses `description`.
+    package init?(_ text: String) {
+        let isPending = text.hasSuffix(Self.pendingSuffix)
+        guard let token = OwnerToken(text.dropLast(isPending ? Self.pendingSuffix.count : 0)) else {
+            return nil
+        }
+        self.init(token, isPending: isPending)
+    }
+
+    package var description: String { "\(token)" + (isPending ? Self.pendingSuffix : "") }
+}
