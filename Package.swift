@@ -233,7 +233,7 @@ let swiftTargets: [Target] = [
         [
             "BrokerCore", "ClientCore", "ClusterController", "HeapModule", "KafkaConfig",
             "KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "MetadataQuorum",
-            "Replication", "StreamsCore",
+            "RemoteLog", "Replication", "StreamsCore",
         ]),
     core(
         "Simulation/FuzzTargets",

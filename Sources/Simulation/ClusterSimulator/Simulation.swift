@@ -17,6 +17,10 @@ public struct Simulation {
         /// Virtual time in ns.
         public var virtualTime: Int64
         public var options: SimulationOptions
+        /// The events of tiered storage that occurred.
+        public var tierCounts: TierCounts
+        /// Lines that describe the tiered partitions at the first violation.
+        public var details: [String]
         /// How often each instrumented rare code path was taken; empty in builds that do not count
         /// it.
         package var marks: [Mark: Int] = [:]
@@ -28,7 +32,8 @@ public struct Simulation {
     private static func settleSeconds(of options: SimulationOptions) -> Int64 {
         let skew: Int64 = options.skewMs > 0 && options.clients.counters > 0 ? 120 : 0
         let session = options.groupSessionMs * (1000 + options.changes.driftPermille) / 1_000_000
-        return 60 + skew + session
+        // Late writes are found only by rare sweeps of the store.
+        return (options.tiers == nil ? 60 : 90) + skew + session
     }
     /// The interval between checks of whether the work has finished, in ns of virtual time.
     static let checkIntervalNs: Int64 = 20_000_000
@@ -107,6 +112,7 @@ public struct Simulation {
             seed: options.seed, violations: world.violations, traceHash: world.trace.hash,
             operations: world.history.operations, faults: world.faults,
             dueFaults: world.dueFaults,
-            events: world.scheduler.count, virtualTime: world.scheduler.now, options: options)
+            events: world.scheduler.count, virtualTime: world.scheduler.now, options: options,
+            tierCounts: world.tierCounts, details: world.details)
     }
 }

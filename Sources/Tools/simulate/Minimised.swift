@@ -29,7 +29,7 @@ enum Minimised {
     private static func isRelevant(_ line: String) -> Bool {
         let text = line.drop { $0 != " " }.dropFirst()
         return [
-            "fault", "crash", "node", "halt", "network", "healed", "VIOLATION",
+            "fault", "crash", "node", "halt", "network", "healed", "VIOLATION", "the store",
         ]
         .contains { text.hasPrefix($0) } || text.contains(": leader ")
     }

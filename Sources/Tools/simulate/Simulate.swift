@@ -17,6 +17,7 @@ import Foundation
 ///     simulate --swift-clients …        add applications that use the production client
 ///     simulate --streams …              run only a stream-processing application
 ///     simulate --shares …               run only a share group, on three brokers
+///     simulate --tiers …                run only tiered topics, with a faulty remote store
 ///     simulate --marks --seeds 1...500  report coverage of rare paths; fail if one is never taken
 ///     simulate --planted unsynced-ack --seeds 1...100 --times 3
 ///                                       run until a planted bug is found 3 times (make planted)
@@ -54,6 +55,7 @@ import Foundation
         for _ in 0..<arguments.jobs { ended.wait() }
         let total = queue.totals
         printLine(total.summary(seconds: Date().timeIntervalSince(start)))
+        if let tiers = total.tierCounts.summary { printLine("tiered storage: \(tiers)") }
         if let lack = total.lack(of: way.shape) {
             printLine("NOT ENOUGH: \(lack)")
             return 1
@@ -74,7 +76,8 @@ import Foundation
         if !outcome.violations.isEmpty {
             printLine(
                 "  \(options.summary)\n  replay:   simulate \(options.arguments) --trace\n  "
-                    + "minimise: simulate \(options.arguments) --minimise")
+                    + "minimise: simulate \(options.arguments) --minimise"
+                    + outcome.details.map { "\n  | " + $0 }.joined())
         }
         return outcome
     }
@@ -152,6 +155,7 @@ private struct Totals {
     /// which indicates a long stall.
     var lean = 0
     var marks = MarkReport()
+    var tierCounts = TierCounts()
 
     mutating func add(_ outcome: Simulation.Outcome) {
         seeds += 1
@@ -169,6 +173,7 @@ private struct Totals {
             lean += 1
         }
         marks.add(outcome)
+        tierCounts.add(outcome.tierCounts)
     }
 
     /// Returns an error message if too many `--short` runs had too few operations or faults. One
@@ -262,6 +267,7 @@ private struct Arguments {
             case "--alone": way.shape = .alone
             case "--streams": way.shape = .streams
             case "--shares": way.shape = .shares
+            case "--tiers": way.shape = .tiers
             case "--short": way.shape = .short
             case "--jobs": jobs = try count(word, atMost: 256)
             default: throw UsageError("unknown argument '\(word)'")

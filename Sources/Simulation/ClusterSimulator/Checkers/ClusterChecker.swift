@@ -152,13 +152,16 @@ final class ClusterChecker {
         let key = ReplicaKey(topic: topic.id, partition: partition.id)
         for id in partition.replicas {
             guard let replica = replica(id, topic, partition.id) else { continue }
+            let start = replica.locked { $0.log.logStartOffset.rawValue }
+            checkStart(start, of: partition, of: topic, on: id)
             replica.locked {
-                checkStart($0.log.logStartOffset.rawValue, of: partition, of: topic, on: id)
                 guard $0.leaderEpoch != nil else { return }
                 highWatermarks[key] = max(highWatermarks[key] ?? .zero, $0.highWatermark)
             }
         }
-        guard let committed = highWatermarks[key] else { return }
+        // An unclean election may lose committed records.
+        guard let committed = highWatermarks[key], topic.name != TierPlan.Topic.unclean.rawValue
+        else { return }
         for id in partition.isr {
             guard let replica = replica(id, topic, partition.id) else { continue }
             replica.locked {
@@ -263,7 +266,7 @@ final class ClusterChecker {
         // Skip compacted partitions: each replica is compacted independently, so their bytes may
         // differ.
         guard !leader.1.locked({ $0.log.config.compact }) else { return }
-        let start = cells.map { $0.1.locked { $0.log.logStartOffset } }.max() ?? .zero
+        let start = cells.map { $0.1.locked { $0.log.localStartOffset } }.max() ?? .zero
         let end = leader.1.locked { $0.highWatermark }
         let expected = leader.1.locked { Self.bytes($0.log, start, end) }
         for (id, cell) in cells where id != leader.0 {
@@ -277,7 +280,7 @@ final class ClusterChecker {
     }
 
     /// Returns the bytes of all batches between two offsets, or `nil` if they cannot be read.
-    private static func bytes(_ log: PartitionLog, _ start: Offset, _ end: Offset) -> [UInt8]? {
+    static func bytes(_ log: PartitionLog, _ start: Offset, _ end: Offset) -> [UInt8]? {
         var bytes: [UInt8] = []
         var position = start
         do {

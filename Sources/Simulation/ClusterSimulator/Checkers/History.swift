@@ -10,6 +10,8 @@ final class History {
     private var deletedBefore: [PartitionKey: Int64] = [:]
     /// The offset after the highest one that any client has received.
     private var ends: [PartitionKey: Int64] = [:]
+    /// The writes to the compacted topic, by offset. The last one may not be in the log yet.
+    var keyedWrites: [(key: UInt8, isTombstone: Bool)] = []
     /// The number of completed operations.
     private(set) var operations = 0
 
@@ -49,8 +51,11 @@ final class History {
     }
 
     func mayBeDeleted(before offset: Int64, of key: PartitionKey) -> Bool {
-        offset <= deletedBefore[key] ?? 0
+        offset <= deletionLimit(of: key)
     }
+
+    /// Returns the offset below which records may have been deleted on request.
+    func deletionLimit(of key: PartitionKey) -> Int64 { deletedBefore[key] ?? 0 }
 
     /// Compares all acknowledged and read values with the final read of a new reader. Returns the
     /// violations.

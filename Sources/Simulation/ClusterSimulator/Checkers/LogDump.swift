@@ -32,7 +32,7 @@ enum LogDump {
 
     private static func batches(_ log: PartitionLog) -> [String] {
         var lines: [String] = []
-        var position = log.logStartOffset
+        var position = log.localStartOffset
         do {
             while position < log.logEndOffset {
                 let read = try log.read(
@@ -50,7 +50,7 @@ enum LogDump {
                 }
                 position = read.nextOffset
             }
-            for aborted in try log.abortedTransactions(from: log.logStartOffset, upTo: position) {
+            for aborted in try log.abortedTransactions(from: log.localStartOffset, upTo: position) {
                 lines.append("    aborted: \(aborted)")
             }
         } catch {

@@ -36,7 +36,9 @@ final class SimulatedClient {
     private(set) var inFlight = 0
 
     /// The time after which a request without a response closes its connection, in ns.
-    private var requestTimeout: Int64 { (world.options.shares == nil ? 10 : 3) * 1_000_000_000 }
+    private var requestTimeout: Int64 {
+        (world.options.shares == nil && world.options.tiers == nil ? 10 : 3) * 1_000_000_000
+    }
 
     init(_ world: SimulatedWorld, _ name: String) {
         self.world = world

@@ -34,6 +34,9 @@ final class Scenarios: Scenario {
         if changes.reassignMs + changes.voterMs + changes.configMs + changes.moveMs > 0 {
             all.append(ChangeScenario(world))
         }
+        if let plan = world.options.tiers, let checker = world.tierChecker {
+            all.append(TierScenario(world, plan, checker))
+        }
         self.all = all
         coordinatorLogs = world.options.cleaning.map { CoordinatorLogs(world, $0) }
     }

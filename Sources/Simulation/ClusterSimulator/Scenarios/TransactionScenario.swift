@@ -41,6 +41,8 @@ final class TransactionScenario: Scenario {
                 producer.start()
             }
             if world.options.hasOperators { follow() }
+            // New readers start at offset 0, which is soon in the remote store only.
+            if world.options.tiers != nil { world.operating(3500) { [self] in follow() } }
         }
     }
 
@@ -49,14 +51,17 @@ final class TransactionScenario: Scenario {
     }
 
     private func follow() {
-        followers = (0..<partitions).map { CommittedReadWorkload(world, key($0)) }
-        for follower in followers { follower.poll() }
+        for follower in followers { follower.stop() }
+        let added = (0..<partitions).map { CommittedReadWorkload(world, key($0)) }
+        followers += added
+        for follower in added { follower.poll() }
     }
 
     /// Checks that the records read as committed during the run are a prefix of the final read.
     private func compareWithFollowers() {
-        for (partition, follower) in followers.enumerated() {
-            let all = found[Int32(partition)] ?? []
+        for follower in followers {
+            let partition = follower.key.partition
+            let all = found[partition] ?? []
             guard !all.starts(with: follower.found) else { continue }
             let place = zip(all, follower.found).prefix { $0 == $1 }.count
             world.violation(

@@ -12,15 +12,16 @@ final class AdminWorkload {
         client = SimulatedClient(world, "admin")
     }
 
-    /// Creates a topic, retrying until it exists.
+    /// Creates a topic, retrying until it exists. In a world with a remote store, it is tiered.
     func create(
         _ name: String, partitions: Int32, configs: [(String, String)],
         _ done: @escaping () -> Void
     ) {
+        let all = configs + (world.options.tiers?.topicConfigs ?? [])
         let topic = CreateTopicsRequest.CreatableTopic(
             name: name, numPartitions: partitions,
             replicationFactor: world.options.topology.replicationFactor,
-            configs: configs.map { .init(name: $0.0, value: $0.1) })
+            configs: all.map { .init(name: $0.0, value: $0.1) })
         client.call(CreateTopicsRequest(topics: [topic], timeoutMs: 5000), version: 7) {
             [self] response in
             let result = response?.message.topics.first

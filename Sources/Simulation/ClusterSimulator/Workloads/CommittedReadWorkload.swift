@@ -8,7 +8,7 @@ import KafkaWire
 final class CommittedReadWorkload {
     private let world: SimulatedWorld
     private let client: SimulatedClient
-    private let key: PartitionKey
+    let key: PartitionKey
     private var position: Int64 = 0
     private(set) var found: [RecordID] = []
     /// Receives the records of each response instead of `found`, if they may have any value.

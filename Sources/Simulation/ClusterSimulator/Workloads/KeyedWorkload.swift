@@ -64,6 +64,7 @@ final class KeyedWorkload {
     private func write() {
         let recordKey = UInt8(world.draw(0...Int64(Self.keys) - 1))
         let isTombstone = world.chance(20)
+        world.history.keyedWrites.append((recordKey, isTombstone))
         send(recordKey, isTombstone ? nil : UInt32(sequence))
     }
 

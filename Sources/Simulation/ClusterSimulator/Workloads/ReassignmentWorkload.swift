@@ -50,7 +50,8 @@ final class ReassignmentWorkload {
     private func change() {
         // Send one request at a time, so that each response reflects the current state.
         guard client.inFlight == 0 else { return }
-        let all = world.checker.partitions(of: Self.topics)
+        let tiered = world.options.tiers?.topics.filter { $0 != .brief }.map(\.rawValue)
+        let all = world.checker.partitions(of: tiered ?? Self.topics)
         guard let (key, partition) = world.operators.pick(all) else { return }
         if expectations[key] == nil {
             let now: Set = [partition.replicas.sorted()]

@@ -10,6 +10,7 @@ struct Faults {
         world.repeatingFault(options.diskFaultMs) { failDisk() }
         world.repeatingFault(options.resetMs) { breakConnection() }
         world.repeatingFault(options.cleaning?.killMs ?? 0) { killWhileCleaning() }
+        TierFaults(world)?.start()
         guard options.topology.nodes.count > 1 else { return }
         world.repeatingFault(options.partitionMs) { partition() }
         world.repeatingFault(options.haltMs) { halt() }
@@ -133,7 +134,7 @@ struct Faults {
     /// Makes a node's wall clock jump.
     private func skew() {
         guard let node = anyNode({ _ in true }) else { return }
-        node.wallSkewMs = world.draw(-60_000...60_000)
+        node.wallSkewMs = world.draw(-options.maxSkewMs...options.maxSkewMs)
         world.fault("\(node.name)'s wall clock is off by \(node.wallSkewMs) ms")
     }
 

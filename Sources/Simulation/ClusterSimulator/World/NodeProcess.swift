@@ -18,6 +18,7 @@ final class NodeProcess {
     private let loops: [BrokerLoop]
     private var loopPeers: [NodePeers] = []
     private var controllerPeers: NodePeers?
+    private var tiering: TieringThread?
     private(set) var view: BrokerView
     private var connections: [ConnectionID: SimulatedConnection] = [:]
     private var nextConnection: UInt64 = 1
@@ -132,6 +133,9 @@ final class NodeProcess {
         controllerPeers = NodePeers(node, generation) { [unowned self] id, outcome in
             onController { $0.peerResponded(id, outcome) }
         }
+        tiering = world.store.map {
+            TieringThread(self, on: node, environment: environment, store: $0)
+        }
         carryOut(controller.takeEffects())
         for index in loops.indices { settle(index) }
         startMaintenance()
@@ -232,7 +236,7 @@ final class NodeProcess {
                 }
                 complete(job.ticket, result.message)
             }
-        case .tiering: break
+        case .tiering(let job): tiering?.submit(job)
         case .warm(let slices, let ticket):
             after(us: 50...20_000) { [self] in
                 // A read error surfaces when the loop retries.
@@ -297,6 +301,8 @@ final class NodeProcess {
         if let view = effects.view {
             self.view = view
             world.checker.published(view, by: node.id)
+            world.tierChecker?.published(view)
+            tiering?.published(view)
             for index in loops.indices {
                 onLoop(index) { $0.published(view) }
             }
@@ -312,16 +318,28 @@ final class NodeProcess {
         for task in effects.tasks { carryOut(task) }
         for job in effects.jobs {
             after(us: 10...20_000) { [self] in
-                let run = { [self] in
+                whenNotFlushing { [self] in
                     let result = job.run()
                     onController { $0.finished(result) }
                 }
-                if isFlushing { afterFlush.append(run) } else { run() }
             }
         }
         if !effects.peers.isEmpty { controllerPeers?.submit(effects.peers) }
         if let reason = effects.failure { return fail(reason) }
         setControllerTimer()
+    }
+
+    /// Performs the effects of the tiering thread on the other threads.
+    func carryOut(_ effects: NodeTiering.Effects) {
+        for (index, job) in effects.loopJobs { onLoop(Int(index)) { [self] in job($0, node.now) } }
+        for job in effects.controllerJobs { onController(job) }
+        let outcome = effects.outcome
+        let counts = [
+            outcome.failures.count, outcome.wakes.count, outcome.deletions.count,
+            outcome.proposals.count, outcome.directories.count, outcome.flushes.count,
+            outcome.moved.count,
+        ]
+        if counts.contains(where: { $0 > 0 }) { carryOut(outcome) }
     }
 
     private func setControllerTimer() {
@@ -356,6 +374,11 @@ final class NodeProcess {
     }
 
     // MARK: Flush thread
+
+    /// Runs work that may flush logs itself: now, or once the current flush round has finished.
+    func whenNotFlushing(_ work: @escaping () -> Void) {
+        if isFlushing { afterFlush.append(work) } else { work() }
+    }
 
     private func flushDue() {
         guard !isFlushing else { return }
@@ -416,7 +439,8 @@ final class NodeProcess {
         every(ms: 2300) { $0.checkpoint(.logStartOffset) }
         let node = self.node
         every(ms: 1000) { [self] round in betweenFlushes { round.flushClosedSegments() } }
-        every(ms: 3100) { $0.applyRetention(now: node.now.wallMs) }
+        let retentionMs = tiering == nil ? 3100 : TierPlan.retentionCheckMs
+        every(ms: retentionMs) { $0.applyRetention(now: node.now.wallMs) }
         every(ms: 1000) { $0.checkFollowers(now: node.now) }
         every(ms: cleaning?.roundMs ?? 2700) { [self] _ in
             guard let cleaning else {
@@ -435,7 +459,7 @@ final class NodeProcess {
     /// Continues a cleaner round a few steps at a time, interleaved with other work.
     private func clean(pauseUs: Int64) {
         after(us: 1...pauseUs) { [self] in
-            let run = { [self] in
+            whenNotFlushing { [self] in
                 var outcome = NodeMaintenance.Outcome()
                 var stepsLeft = world.draw(1...50)
                 let isAlive = node.cleaning {
@@ -445,7 +469,6 @@ final class NodeProcess {
                 carryOut(outcome)
                 if stepsLeft == 0 { clean(pauseUs: pauseUs) }
             }
-            if isFlushing { afterFlush.append(run) } else { run() }
         }
     }
 
@@ -494,6 +517,7 @@ final class NodeProcess {
     func dropCallbacks() {
         connections = [:]
         afterFlush = []
+        tiering?.stop()
     }
 
     /// The maximum time that a stopping process waits for other nodes to take over, in ms.

@@ -225,13 +225,15 @@ final class SimulatedNode {
 
     func makeSurroundings() -> NodeEnvironment {
         let node = UncheckedReference(self)
-        return NodeEnvironment(
+        var environment = NodeEnvironment(
             fileSystem: disk, makeLock: { NoLock() },
             report: { event in
                 let node = node.value
                 node.world.trace.record(
                     node.world.scheduler.now, "\(node.name) logs: \(event.words.text)")
             })
+        if world.store != nil { environment.stores.own = "the simulated store" }
+        return environment
     }
 
     func makeClock() -> @Sendable () -> ClockReading {

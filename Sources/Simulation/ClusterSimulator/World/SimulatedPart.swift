@@ -6,6 +6,8 @@ public enum SimulatedPart: String, CaseIterable, Sendable {
     /// The settings that stress compaction (`CleaningPlan`). Without them, a seed runs as it did
     /// before they were introduced.
     case cleaning
+    /// The faults of the remote store, and those that hit a node during a request to it.
+    case store, deposition
     // Workloads
     case group, offsets, transactions, compaction, churn, deletion, readers, copiers
 }
@@ -24,6 +26,10 @@ extension SimulationOptions {
         case .skew: skewMs = 0
         case .split: splitPercent = 0
         case .cleaning: cleaning = nil
+        case .store:
+            tiers?.errorPercent = 0
+            tiers?.outageMs = 0
+        case .deposition: tiers?.depositionMs = 0
         case .group: groupMembers = 0
         case .offsets: offsetGroups = 0
         case .transactions: transactionalProducers = 0
@@ -48,6 +54,8 @@ extension SimulationOptions {
         case .skew: skewMs > 0
         case .split: splitPercent > 0
         case .cleaning: cleaning != nil
+        case .store: tiers.map { $0.errorPercent + $0.outageMs > 0 } ?? false
+        case .deposition: tiers.map { $0.depositionMs > 0 } ?? false
         case .group: groupMembers > 0
         case .offsets: committingGroups > 0
         case .transactions: transactionalProducers > 0
@@ -68,6 +76,7 @@ extension SimulationOptions {
         case .short: words += " --short"
         case .streams: words += " --streams"
         case .shares: words += " --shares"
+        case .tiers: words += " --tiers"
         }
         if hasOperators { words += " --operators" }
         if hasSwiftClients { words += " --swift-clients" }
@@ -97,6 +106,7 @@ extension SimulationOptions {
             case "--short": shape = .short
             case "--streams": shape = .streams
             case "--shares": shape = .shares
+            case "--tiers": shape = .tiers
             case "--alone": shape = .alone
             case "--operators": hasOperators = true
             case "--swift-clients": hasSwiftClients = true

@@ -13,9 +13,15 @@ final class SimulatedWorld {
     let checker: ClusterChecker
     private(set) var quorumChecker: QuorumChecker!
     private(set) var network: SimulatedNetwork!
+    /// The remote store and its checker, in a `tiers` simulation.
+    private(set) var store: SimulatedStore?
+    private(set) var tierChecker: TierChecker?
+    var tierCounts = TierCounts()
     private(set) var nodes: [SimulatedNode] = []
     private var clients: [SimulatedClient] = []
     private(set) var violations: [String] = []
+    /// The state of the tiered partitions at the first violation.
+    private(set) var details: [String] = []
     private(set) var faults = 0
     /// The number of fault timers that have fired, whether the fault was injected or skipped.
     private(set) var dueFaults = 0
@@ -33,6 +39,11 @@ final class SimulatedWorld {
         checker.world = self
         quorumChecker = QuorumChecker(self)
         network = SimulatedNetwork(self)
+        if let plan = options.tiers {
+            let store = SimulatedStore(self, plan)
+            self.store = store
+            tierChecker = TierChecker(self, plan, store)
+        }
         nodes = options.topology.nodes.map { id in
             SimulatedNode(self, id: id, monotonicOffset: draw(1...1_000_000_000_000))
         }
@@ -80,6 +91,7 @@ final class SimulatedWorld {
     /// Records an invariant violation.
     func violation(_ text: String) {
         trace.record(scheduler.now, "VIOLATION: \(text)")
+        if violations.isEmpty { details = tierChecker?.report(on: text) ?? [] }
         if violations.count < 10 { violations.append(text) }
     }
 
@@ -221,6 +233,7 @@ final class SimulatedWorld {
         clients = []
         for node in nodes { node.dropCallbacks() }
         network.dropCallbacks()
+        store?.onNextChange = nil
         scheduler.clear()
     }
 

@@ -14,6 +14,8 @@ public enum SimulatedShape: Sendable {
     case streams
     /// Three brokers with a share group and its producers, and no other load.
     case shares
+    /// One node or three brokers with a remote store and two tiered topics, and no other load.
+    case tiers
 
     /// The minimum numbers of client operations and faults in every `short` simulation.
     public static let minOperations = 500
@@ -21,8 +23,11 @@ public enum SimulatedShape: Sendable {
 
     /// Creates the only shape that runs the code with `bug`; `nil` if most shapes run it.
     package init?(exposing bug: PlantedBug) {
-        guard bug.rawValue.hasPrefix("share-") else { return nil }
-        self = .shares
+        switch bug.rawValue.prefix(while: { $0 != "-" }) {
+        case "share": self = .shares
+        case "tier": self = .tiers
+        default: return nil
+        }
     }
 }
 
@@ -52,6 +57,8 @@ public struct SimulationOptions: Sendable {
     var haltMs: Int64 = 0
     var clogMs: Int64 = 0
     var skewMs: Int64 = 0
+    /// The maximum error of a node's wall clock after a jump, in ms.
+    var maxSkewMs: Int64 = 60_000
     /// The percentage of sends that arrive fragmented.
     var splitPercent: Int64 = 0
     /// How often high watermarks are checkpointed.
@@ -93,6 +100,8 @@ public struct SimulationOptions: Sendable {
     var clients = ClientPlan()
     /// The share group of a `shares` simulation.
     var shares: SharePlan?
+    /// The store and the topics of a `tiers` simulation.
+    var tiers: TierPlan?
     /// Node settings by Kafka's keys.
     var configs: [String: String] = [:]
 
@@ -143,24 +152,17 @@ public struct SimulationOptions: Sendable {
             .combined(3, voters: 1), .combined(5, voters: 3),
             .apart(controllers: 3, brokers: 3), .apart(controllers: 1, brokers: 3),
         ])
-        switch shape {
-        case .any: break
-        case .alone: topology = .single
-        case .short:
-            topology = pick([
-                .combined(3), .combined(3), .combined(3, voters: 1), .combined(5, voters: 3),
-                .apart(controllers: 1, brokers: 3),
-            ])
-        case .streams: topology = pick([.single, .single, .combined(3)])
-        case .shares: topology = pick([.combined(3), .combined(3, voters: 1)])
-        }
+        if shape == .tiers { tiers = TierPlan(seed: seed) }
+        if shape == .alone { topology = .single }
+        if let topologies { topology = pick(topologies) }
         if topology.nodes.count > 1 { drawCluster(&random) }
         if shape == .short { lighten() }
         configs["group.consumer.session.timeout.ms"] = "\(groupSessionMs)"
         configs["group.consumer.min.session.timeout.ms"] = "\(groupSessionMs)"
         if shape == .streams { addStreamsWorkload() }
         if shape == .shares { addShareWorkload() }
-        if shape == .streams || shape == .shares { return }
+        if let tiers { addTierWorkloads(tiers) }
+        if [.streams, .shares, .tiers].contains(shape) { return }
         if hasSwiftClients { addSwiftClientWorkloads() }
         cleaning = CleaningPlan(seed: seed, hasFollowers: topology.nodes.count > 1)
         guard hasOperators else { return }
@@ -173,6 +175,21 @@ public struct SimulationOptions: Sendable {
         }
     }
 
+    /// The topologies from which the shape selects again; `nil` if it does not.
+    private var topologies: [Topology]? {
+        let apart = Topology.apart(controllers: 1, brokers: 3)
+        return switch shape {
+        case .any, .alone: nil
+        case .short:
+            [.combined(3), .combined(3), .combined(3, voters: 1), .combined(5, voters: 3), apart]
+        case .streams: [.single, .single, .combined(3)]
+        case .shares: [.combined(3), .combined(3, voters: 1)]
+        // An unclean election needs a controller while all replicas but one are down.
+        case .tiers where tiers?.has(.unclean) == true: [apart]
+        case .tiers: [.single, .combined(3), .combined(3, voters: 1), apart, apart]
+        }
+    }
+
     /// How many records the compacted topic gets; `nil` when there is no such topic.
     var keyedWork: ClosedRange<Int64>? {
         if compacts { return keyedRecords }
@@ -181,7 +198,9 @@ public struct SimulationOptions: Sendable {
 
     /// How many groups without members commit offsets. Swift clients have groups of their own.
     var committingGroups: Int {
-        cleaning == nil || hasSwiftClients || excluded.contains(.offsets)
+        // The groups commit offsets of the producers' topic.
+        if tiers != nil, producers == 0 { return 0 }
+        return cleaning == nil || hasSwiftClients || excluded.contains(.offsets)
             ? offsetGroups : max(offsetGroups, CleaningPlan.groups)
     }
 
@@ -270,7 +289,7 @@ public struct SimulationOptions: Sendable {
             + ", groups \(offsetGroups), transactional \(transactionalProducers)"
             + (compacts ? ", compacts" : "") + (isPaced ? ", paced" : "")
             + (deletesRecords ? ", deletes records" : "") + changes.summary + clients.summary
-            + (cleaning?.summary ?? "") + (shares?.summary ?? "")
+            + (cleaning?.summary ?? "") + (shares?.summary ?? "") + (tiers?.summary ?? "")
     }
 
     private var faultSummary: String {

@@ -34,7 +34,12 @@ struct Trace {
     /// Prints a line without changing the hash, for information derived from recorded events.
     func log(_ instant: Int64, _ text: @autoclosure () -> String) {
         guard let print else { return }
+        print("\(Self.time(instant)) \(text())")
+    }
+
+    /// Returns an instant in seconds, with three decimals.
+    static func time(_ instant: Int64) -> String {
         let ms = instant / 1_000_000
-        print("\(ms / 1000).\(String(ms % 1000 + 1000).dropFirst()) \(text())")
+        return "\(ms / 1000).\(String(ms % 1000 + 1000).dropFirst())"
     }
 }

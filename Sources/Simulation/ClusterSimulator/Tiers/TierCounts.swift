@@ -1,0 +1,48 @@
+/// Counts the events of tiered storage in `--tiers` worlds, to show what they have exercised.
+public struct TierCounts: Sendable {
+    /// An event, with its name in reports.
+    public enum Event: String, CaseIterable, Sendable {
+        case upload = "uploaded segments"
+        case catalog = "catalogs"
+        /// A download from a segment's `.log` object.
+        case download = "downloads"
+        /// A fetch that returned records from below the replica's local start offset.
+        case remoteRead = "remote reads"
+        /// A follower that restarted its log at an offset above its log start offset.
+        case rebuiltFollower = "rebuilt followers"
+        case failedRequest = "failed requests"
+        /// A write that took effect after it had failed or its writer's process had ended.
+        case lateWrite = "late writes"
+        /// A deletion that took effect after it had failed or its writer's process had ended.
+        case lateDeletion = "late deletions"
+        case uncleanElection = "unclean elections"
+        /// A catalog that dropped records because of an unclean election.
+        case cut = "cut catalogs"
+        /// A deleted segment that a catalog had named.
+        case deletedSegment = "deleted segments"
+        /// A deleted segment that no catalog had named.
+        case sweptSegment = "swept segments"
+        case deletedTopic = "deleted topics"
+        case disabledTiering = "topics with tiering turned off"
+    }
+
+    private var counts: [Event: Int] = [:]
+
+    public init() {}
+
+    /// How often an event has occurred.
+    public subscript(event: Event) -> Int { counts[event] ?? 0 }
+
+    mutating func count(_ event: Event) { counts[event, default: 0] += 1 }
+
+    /// Adds the counts of another world.
+    public mutating func add(_ other: TierCounts) {
+        counts.merge(other.counts, uniquingKeysWith: +)
+    }
+
+    /// All counts in one line; `nil` if nothing was counted.
+    public var summary: String? {
+        guard !counts.isEmpty else { return nil }
+        return Event.allCases.map { "\(self[$0]) \($0.rawValue)" }.joined(separator: ", ")
+    }
+}

@@ -1,0 +1,92 @@
+/// Injects the faults that only `--tiers` worlds have.
+struct TierFaults {
+    private let world: SimulatedWorld
+    private let store: SimulatedStore
+    private let plan: TierPlan
+    private var draws: Draws { store.draws }
+
+    /// Mean virtual time between two attempts at an unclean election, in ms.
+    private static let uncleanMs: Int64 = 3500
+
+    init?(_ world: SimulatedWorld) {
+        guard let store = world.store, let plan = world.options.tiers else { return nil }
+        (self.world, self.store, self.plan) = (world, store, plan)
+    }
+
+    func start() {
+        world.repeatingFault(plan.outageMs) { outage() }
+        world.repeatingFault(plan.depositionMs) { store.onNextChange = depose }
+        if plan.has(.unclean) { world.repeatingFault(Self.uncleanMs) { isolateLeader() } }
+    }
+
+    /// Runs `action` after a delay, unless the world has healed by then.
+    private func after(ms: ClosedRange<Int64>, _ action: @escaping () -> Void) {
+        world.scheduler.after(draws.draw(ms) * 1_000_000) { if !world.isHealed { action() } }
+    }
+
+    /// Makes the store fail for all nodes, or for one.
+    private func outage() {
+        let all = world.nodes.map(\.id)
+        let ids = draws.chance(50) ? all : draws.pick(1, of: all)
+        world.fault("the store is down for nodes \(ids)")
+        for id in ids { store.outages[id, default: 0] += 1 }
+        after(ms: 200...4000) {
+            world.trace.record(world.scheduler.now, "the store is up for nodes \(ids)")
+            for id in ids { store.outages[id, default: 0] -= 1 }
+        }
+    }
+
+    /// Crashes, pauses or isolates a node that has just sent a write or deletion, for long enough
+    /// that another replica takes over. Returns the time for which the request stalls, in ms.
+    private func depose(_ node: SimulatedNode) -> Int64 {
+        guard !world.isHealed, !world.isDiskMissing else { return 0 }
+        switch draws.draw(0...(world.nodes.count > 1 ? 2 : 0)) {
+        case 0:
+            world.fault("crash of \(node.name) during a store request")
+            world.crash(node)
+            after(ms: 1...2000) { node.start() }
+        case 1:
+            world.fault("halt of \(node.name) during a store request")
+            node.halt()
+            after(ms: 2200...4500) { node.resume() }
+        default:
+            let ways = world.nodes.filter { $0 !== node }.flatMap {
+                [SimulatedNetwork.Way(from: node.id, to: $0.id), .init(from: $0.id, to: node.id)]
+            }
+            world.fault("network isolates \(node.name) during a store request")
+            world.network.block(ways)
+            after(ms: 2500...6000) { world.network.unblock(ways) }
+        }
+        return draws.chance(30) ? 0 : draws.draw(1...4000)
+    }
+
+    // MARK: Unclean elections
+
+    /// Stops the followers of the unclean topic, so that its leader uploads records that they lack.
+    private func isolateLeader() {
+        guard !world.isDiskMissing,
+            let partition = world.checker.image.topics[TierPlan.Topic.unclean.rawValue]?[0],
+            let leader = world.node(partition.leader), leader.isUp
+        else { return }
+        let followers = partition.replicas.filter { $0 != leader.id }.compactMap(world.node)
+        guard let successor = draws.pick(followers) else { return }
+        world.fault("the followers of unclean-0 are killed")
+        for follower in followers { follower.kill() }
+        after(ms: 500...2500) {
+            swap(leader, with: successor)
+            after(ms: 1000...3500) {
+                // The former leader may return uncleanly too, and need objects that were cut.
+                if draws.chance(40) { swap(successor, with: leader) }
+                after(ms: 1...2500) { for node in followers + [leader] { node.start() } }
+            }
+        }
+    }
+
+    private func swap(_ leader: SimulatedNode, with successor: SimulatedNode) {
+        if !world.isDiskMissing {
+            world.fault("\(leader.name) is killed, and \(successor.name) starts")
+            leader.kill()
+        }
+        successor.start()
+    }
+}

@@ -1,0 +1,27 @@
+import ClusterSimulator
+import KafkaWire
+import Testing
+
+/// Tiered topics with a faulty remote store.
+@Suite struct TierWorldTests {
+    @Test(arguments: 1...4) func guaranteesHoldAndSeedsAreDeterministic(seed: UInt64) throws {
+        let options = SimulationOptions(seed: seed, shape: .tiers)
+        let outcome = Simulation.run(options)
+        #expect(outcome.violations == [], "\(outcome.details.joined(separator: "\n"))")
+        #expect(outcome.tierCounts[.upload] > 0 && outcome.faults > 0)
+        let again = try #require(SimulationOptions(arguments: options.arguments))
+        #expect(Simulation.run(again).traceHash == outcome.traceHash)
+    }
+
+    #if DEBUG || PLANTED_BUGS
+        @Test(arguments: PlantedBug.allCases.filter { SimulatedShape(exposing: $0) == .tiers })
+        func findsPlantedBug(bug: PlantedBug) throws {
+            let outcomes = (UInt64(1)...500).lazy.map {
+                Simulation.run(SimulationOptions(seed: $0, shape: .tiers), planted: bug)
+            }
+            let failure = try #require(outcomes.first { !$0.violations.isEmpty })
+            #expect(failure.details.contains { $0.contains("local start") })
+            #expect(Simulation.run(failure.options).violations == [])
+        }
+    #endif
+}
