@@ -22,7 +22,7 @@ package final class AdoptionScan {
     }
 
     /// Returns the catalog of the segments that belong to a replica's log. It has no segments if
-    /// Kafka uploaded none.
+    /// Kafka uploaded none. Complete segments of other histories are listed as abandoned.
     ///
     /// The catalog starts above the replica's log start if the oldest segments no longer exist: a
     /// Kafka leader deletes expired segments before its followers have learned the new start.
@@ -30,14 +30,12 @@ package final class AdoptionScan {
     /// - Parameter base: a catalog, already cut to `lineage`, that the scan continues.
     /// - Parameter then: receives `corrupt`, with the offsets and the cause, if the result would
     ///   not reach the local start. The caller must then not write a catalog or delete objects.
+    ///   It receives `notFound` instead if the store has no object of the partition at all.
     package func catalog(
         for lineage: Lineage, after base: Catalog? = nil, then: @escaping StoreClient.Then<Catalog>
     ) {
         list(skipping: base) { [self] result in
-            switch result {
-            case .failure(let error): then(.failure(error))
-            case .success(let found): build(found, lineage, after: base, then: then)
-            }
+            result.continuing(then) { build($0, lineage, after: base, then: then) }
         }
     }
 
@@ -84,8 +82,10 @@ package final class AdoptionScan {
     }
 
     private func list(skipping base: Catalog?, then: @escaping StoreClient.Then<KafkaSegments>) {
-        let folder = "\(topic)-\(topicID)/\(partition)/"
-        let cataloged = Set(base?.segments.map(\.key) ?? [])
+        let folder = BucketLayout(topicID: topicID, partition: partition).segmentsPrefix(
+            topic: topic)
+        let known = base.map { $0.segments + $0.abandoned.flatMap(\.segments) } ?? []
+        let cataloged = Set(known.map(\.key))
         KafkaSegments.load(folder, skipping: cataloged, reusing: previous, from: client) {
             [self] result in
             if case .success(let found) = result { previous = found }
@@ -108,13 +108,14 @@ package final class AdoptionScan {
                 let kept = base?.segments.filter { $0.used.upperBound > lineage.logStartOffset }
                 let (start, segments) = try found.cover(lineage, after: kept ?? [])
                 let end = segments.last?.used.upperBound ?? start
+                let branches = found.branches(outside: start..<end, of: lineage, nowMs: nowMs)
                 return .success(
                     Catalog(
                         topic: topic, topicID: topicID, partition: partition,
                         version: base?.version ?? Self.version, writtenMs: nowMs,
                         logStartOffset: start,
                         epochs: Lineage.epochs(lineage.epochs, within: start..<end),
-                        segments: segments))
+                        segments: segments, abandoned: (base?.abandoned ?? []) + branches))
             } catch {
                 return .failure(error)
             }

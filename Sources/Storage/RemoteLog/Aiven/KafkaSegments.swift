@@ -53,6 +53,36 @@ struct KafkaSegments: Sendable {
         return (start, segments)
     }
 
+    /// Returns the unexpired records that a catalog of `offsets` does not hold: those of another
+    /// history, and those beyond its end. A later leader may need them.
+    func branches(outside offsets: Range<Offset>, of lineage: Lineage, nowMs: Int64)
+        -> [CatalogBranch]
+    {
+        var branches: [CatalogBranch] = []
+        for manifest in manifests {
+            var segment = manifest.segment
+            let held = lineage.offsets(sharedWith: manifest).map {
+                min($0.upperBound, offsets.upperBound)
+            }
+            let start = max(segment.offsets.lowerBound, offsets.lowerBound, held ?? .zero)
+            guard start < segment.offsets.upperBound else { continue }
+            segment.used = start..<segment.offsets.upperBound
+            let epochs = Lineage.epochs(manifest.epochs, within: segment.used)
+            // Only an epoch that continues proves that two segments have the same history.
+            let previous = branches.lastIndex {
+                $0.segments.last?.used.upperBound == start
+                    && $0.epochs.last?.epoch == epochs.first?.epoch
+            }
+            if let previous {
+                branches[previous].segments.append(segment)
+                branches[previous].epochs += epochs.dropFirst()
+            } else {
+                branches.append(CatalogBranch(sinceMs: nowMs, epochs: epochs, segments: [segment]))
+            }
+        }
+        return branches
+    }
+
     /// Returns the segment that holds the preceding offset in the highest epoch up to `limit`.
     func segment(
         before offset: Offset, upTo limit: LeaderEpoch
@@ -105,31 +135,7 @@ struct KafkaSegments: Sendable {
             cause = "no segment under \(folder) holds them"
         }
         let last = offsets.upperBound.rawValue - 1
-        return StoreError(.corrupt, "offsets \(first) to \(last) cannot be adopted: \(cause)")
-    }
-}
-
-extension KafkaSegments {
-    /// Lists a partition's objects and reads the manifests that `previous` does not have.
-    ///
-    /// - Parameter cataloged: the keys of segments to ignore.
-    static func load(
-        _ folder: String, skipping cataloged: Set<String>, reusing previous: KafkaSegments,
-        from client: StoreClient, then: @escaping StoreClient.Then<KafkaSegments>
-    ) {
-        client.list(folder) { result in
-            switch result {
-            case .failure(let error): then(.failure(error))
-            case .success(let objects):
-                let work: @Sendable () -> [ListedSegment] = {
-                    ListedSegment.all(in: objects, folder: folder).filter {
-                        !cataloged.contains($0.key)
-                    }
-                }
-                client.scheduler.inBackground(work) { listed in
-                    ManifestLoad(folder, listed, previous.manifests, client, then).proceed()
-                }
-            }
-        }
+        let kind: StoreError.Kind = manifests.isEmpty && unusable.isEmpty ? .notFound : .corrupt
+        return StoreError(kind, "offsets \(first) to \(last) cannot be adopted: \(cause)")
     }
 }

@@ -30,9 +30,7 @@ package final class SegmentDownloader {
                 segment.logKey, range: range, into: file, at: position, then: then)
         }
         chunkIndex(of: segment) { [self] result in
-            switch result {
-            case .failure(let error): then(.failure(error))
-            case .success(let index):
+            result.continuing(then) { index in
                 guard range.lowerBound >= 0, range.upperBound <= index.originalBytes else {
                     let reason = "the object \(segment.logKey) ends before byte \(range.upperBound)"
                     return then(.failure(StoreError(.corrupt, reason)))
@@ -52,9 +50,7 @@ package final class SegmentDownloader {
             return client.scheduler.inBackground({ entry.chunks }, then: { then(.success($0)) })
         }
         SegmentManifest.load(segmentKey: segment.key, from: client) { [self] result in
-            switch result {
-            case .failure(let error): then(.failure(error))
-            case .success(let manifest):
+            result.continuing(then) { manifest in
                 guard let chunks = manifest.chunks, chunks.originalBytes == segment.size else {
                     let reason = "the manifest \(segment.manifestKey) does not match the catalog"
                     return then(.failure(StoreError(.corrupt, reason)))
@@ -135,10 +131,8 @@ extension SegmentManifest {
     ) {
         client.get(key + ".rsm-manifest") { result in
             let parse: @Sendable () -> Result<SegmentManifest, StoreError> = {
-                do throws(StoreError) {
-                    return .success(try SegmentManifest(parsing: result.get(), segmentKey: key))
-                } catch {
-                    return .failure(error)
+                result.tryMap { bytes throws(StoreError) in
+                    try SegmentManifest(parsing: bytes, segmentKey: key)
                 }
             }
             client.scheduler.inBackground(parse, then: then)

@@ -27,7 +27,7 @@ import Testing
 
     private func failure(local: Int64, _ epochs: [(Int32, Int64)] = [(0, 0)]) -> String {
         let error = #expect(throws: StoreError.self) { try catalog(local: local, epochs) }
-        #expect(error?.kind == .corrupt)
+        #expect(error?.kind == (bucket.store.objects.isEmpty ? .notFound : .corrupt))
         return error?.description ?? ""
     }
 
@@ -48,7 +48,7 @@ import Testing
         }
         let found = try catalog(start: 3, local: 35, [(0, 3), (2, 15), (4, 32), (5, 40)])
         #expect(used(found) == [3..<10, 10..<20, 20..<30, 30..<40])
-        #expect(found.logStartOffset == Offset(3))
+        #expect(found.logStartOffset == Offset(3) && found.abandoned.isEmpty)
         #expect(found.epochs == KafkaBucket.epochs([(0, 3), (2, 15), (4, 32)]))
     }
 
@@ -60,6 +60,9 @@ import Testing
         let found = try catalog(local: 25, history)
         #expect(used(found) == [0..<10, 10..<15, 15..<25])
         #expect(found.segments.map(\.key) == kept.map(\.key))
+        let lost = try #require(found.abandoned.first)
+        #expect(found.abandoned.count == 1 && lost.epochs == KafkaBucket.epochs([(0, 15)]))
+        #expect(lost.segments.map(\.used) == [Offset(15)..<Offset(20), Offset(20)..<Offset(30)])
         #expect(used(try catalog(local: 0, end: 12)) == [0..<10, 10..<12])
     }
 
@@ -76,10 +79,8 @@ import Testing
         let first = bucket.add(0..<10)
         let broken = bucket.add(10..<30)
         bucket.store.objects[broken.key + suffix] = nil
-        #expect(
-            failure(local: 20)
-                == "offsets 10 to 19 cannot be adopted: the object \(broken.key)\(suffix) is missing"
-        )
+        let cause = "the object \(broken.key)\(suffix) is missing"
+        #expect(failure(local: 20) == "offsets 10 to 19 cannot be adopted: \(cause)")
         let retry = bucket.add(10..<20)
         bucket.store.objects[KafkaBucket.folder + "notes.txt"] = [1]
         #expect(try catalog(local: 20).segments == [first, retry])
@@ -115,6 +116,7 @@ import Testing
         // Records that are still local are kept.
         #expect(try catalog(local: 15).logStartOffset == Offset(15))
         #expect(try catalog(local: 0).endOffset == .zero)
+        #expect(try catalog(local: 0).abandoned.flatMap(\.segments) == found.segments)
     }
 
     @Test func doesNotTakeAnUnreadableSegmentForAnExpiredOne() throws {

@@ -45,9 +45,10 @@ struct ListedSegment: Sendable {
     }
 
     /// Returns why the objects do not match their manifest; `nil` if they do.
-    func mismatch(with manifest: SegmentManifest, folder: String) -> KafkaSegments.Unusable? {
-        guard manifest.id == id, manifest.segment.offsets.lowerBound == baseOffset,
-            folder == "\(manifest.topic)-\(manifest.topicID)/\(manifest.partition)/"
+    func mismatch(with manifest: SegmentManifest) -> KafkaSegments.Unusable? {
+        let layout = BucketLayout(topicID: manifest.topicID, partition: manifest.partition)
+        let base = manifest.segment.offsets.lowerBound
+        guard key == layout.segmentKey(topic: manifest.topic, baseOffset: base, id: manifest.id)
         else { return unusable("the manifest \(key).rsm-manifest describes another segment") }
         for (suffix, expected) in [("log", manifest.logBytes), ("indexes", manifest.indexesBytes)] {
             guard let size = sizes[suffix], size != expected else { continue }
@@ -62,69 +63,66 @@ struct ListedSegment: Sendable {
     }
 }
 
-/// Downloads the manifests of listed segments, a bounded number at a time.
-final class ManifestLoad {
-    private static let maxInFlight = 16
+extension KafkaSegments {
+    private static let parallelManifests = 16
 
-    private let folder: String
-    private let listed: [ListedSegment]
-    private let client: StoreClient
-    private let then: StoreClient.Then<KafkaSegments>
-    private var manifests: [String: SegmentManifest] = [:]
-    private var defects: [String: KafkaSegments.Unusable] = [:]
-    private var next = 0
-    private var inFlight = 0
-    private var failure: StoreError?
-
-    /// Creates a load that reuses the manifests in `known`. The caller calls `proceed` next.
-    init(
-        _ folder: String, _ listed: [ListedSegment], _ known: [SegmentManifest],
-        _ client: StoreClient, _ then: @escaping StoreClient.Then<KafkaSegments>
+    /// Lists a partition's objects and reads the manifests that `previous` does not have.
+    ///
+    /// - Parameter cataloged: the keys of segments to ignore.
+    static func load(
+        _ folder: String, skipping cataloged: Set<String>, reusing previous: KafkaSegments,
+        from client: StoreClient, then: @escaping StoreClient.Then<KafkaSegments>
     ) {
-        (self.folder, self.listed, self.client, self.then) = (folder, listed, client, then)
-        for manifest in known { manifests[manifest.segment.key] = manifest }
-    }
-
-    /// Starts further downloads, or delivers the result if none remain.
-    func proceed() {
-        while failure == nil, inFlight < Self.maxInFlight, next < listed.count {
-            let segment = listed[next]
-            next += 1
-            defects[segment.key] = segment.defect
-            guard defects[segment.key] == nil, manifests[segment.key] == nil else { continue }
-            inFlight += 1
-            SegmentManifest.load(segmentKey: segment.key, from: client) { [self] result in
-                inFlight -= 1
-                record(result, of: segment)
-                proceed()
+        client.list(folder) { result in
+            result.continuing(then) { objects in
+                let work: @Sendable () -> [ListedSegment] = {
+                    ListedSegment.all(in: objects, folder: folder).filter {
+                        !cataloged.contains($0.key)
+                    }
+                }
+                client.scheduler.inBackground(work) { listed in
+                    read(listed, in: folder, reusing: previous, from: client, then: then)
+                }
             }
         }
-        guard inFlight == 0 else { return }
-        if let failure { return then(.failure(failure)) }
-        then(.success(result))
     }
 
-    private func record(_ result: Result<SegmentManifest, StoreError>, of segment: ListedSegment) {
-        switch result {
-        case .success(let manifest): manifests[segment.key] = manifest
-        case .failure(let error) where error.kind == .notFound || error.kind == .corrupt:
-            defects[segment.key] = segment.unusable(
-                error.description, isIncomplete: error.kind == .notFound)
-        case .failure(let error): failure = failure ?? error
+    private static func read(
+        _ listed: [ListedSegment], in folder: String, reusing previous: KafkaSegments,
+        from client: StoreClient, then: @escaping StoreClient.Then<KafkaSegments>
+    ) {
+        var manifests = Dictionary(previous.manifests.map { ($0.segment.key, $0) }) { $1 }
+        var defects: [String: Unusable] = [:]
+        let unknown = listed.filter { $0.defect == nil && manifests[$0.key] == nil }
+        inParallel(unknown, limit: parallelManifests) { segment, done in
+            SegmentManifest.load(segmentKey: segment.key, from: client) { result in
+                switch result {
+                case .success(let manifest): manifests[segment.key] = manifest
+                case .failure(let error) where error.kind == .notFound || error.kind == .corrupt:
+                    defects[segment.key] = segment.unusable(
+                        error.description, isIncomplete: error.kind == .notFound)
+                case .failure(let error): return done(.failure(error))
+                }
+                done(.success(()))
+            }
+        } then: { result in
+            then(result.map { KafkaSegments(folder, listed, manifests, defects) })
         }
     }
 
-    private var result: KafkaSegments {
-        var found = KafkaSegments(folder: folder)
+    private init(
+        _ folder: String, _ listed: [ListedSegment], _ manifests: [String: SegmentManifest],
+        _ defects: [String: Unusable]
+    ) {
+        self.init(folder: folder)
         for segment in listed {
             let manifest = manifests[segment.key]
-            let mismatch = manifest.flatMap { segment.mismatch(with: $0, folder: folder) }
-            if let defect = defects[segment.key] ?? mismatch {
-                found.unusable.append(defect)
+            let mismatch = manifest.flatMap { segment.mismatch(with: $0) }
+            if let defect = segment.defect ?? defects[segment.key] ?? mismatch {
+                unusable.append(defect)
             } else if let manifest {
-                found.manifests.append(manifest)
+                self.manifests.append(manifest)
             }
         }
-        return found
     }
 }
