@@ -360,6 +360,12 @@ let testTargets: [Target] = [
         ["KafkaRecords", "KafkaText", "KafkaWire", "LogStorage", "RemoteLog", "TestSupport"],
         data: ["Aiven/Golden"]),
     tests(
+        "Storage/StoreBackends",
+        [
+            "KafkaConfig", "KafkaWire", "LogStorage", "NIOCore", "NIOHTTP1", "NIOPosix",
+            "ObjectStore", "PosixFiles", "RemoteLog", "StoreBackends",
+        ]),
+    tests(
         "Cluster/ClusterController",
         [
             "ClusterController", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",

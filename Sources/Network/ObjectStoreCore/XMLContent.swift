@@ -29,6 +29,11 @@ package struct XMLContent: Sendable {
     /// The code of an error response, which S3 may send even with status 200.
     package var errorCode: String? { elements("Error", atMost: 1).first?.element("Code") }
 
+    /// Returns whether the content has the start of an element, which may have attributes.
+    package func opens(_ name: String) -> Bool {
+        index(of: Array("<\(name)".utf8), from: bytes.startIndex) != nil
+    }
+
     /// Returns whether the content has the end tag of an element, which may have attributes.
     package func closes(_ name: String) -> Bool {
         index(of: Array("</\(name)>".utf8), from: bytes.startIndex) != nil

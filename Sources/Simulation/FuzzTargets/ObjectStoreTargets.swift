@@ -10,6 +10,10 @@ private func fuzzResponse(_ bytes: RawSpan) {
     for entry in XMLContent(body).elements("Contents") {
         require(StoredObject(entry)?.size ?? 0 >= 0, "an object has a negative size")
     }
+    if let page = ListingPage(body) {
+        require(page.objects.allSatisfy { $0.size >= 0 }, "a listed object has a negative size")
+        require(page.next?.isEmpty != true, "a listing has an empty continuation token")
+    }
     for credentials in [AWSCredentials(stsResponse: body), AWSCredentials(metadataResponse: body)] {
         require(credentials?.accessKey.isEmpty != true, "credentials have no access key")
     }

@@ -8,7 +8,7 @@ extension [ObjectPart] {
     /// Whether a part must be read from a file.
     var hasFile: Bool { contains { if case .file = $0 { true } else { false } } }
 
-    /// Passes the content to `body` in order, in blocks that fit the CPU's cache. Blocks the thread.
+    /// Passes the content to `body` in order, in blocks that fit the CPU's cache.
     func forEachBlock(
         _ body: (UnsafeRawBufferPointer) throws(StoreError) -> Void
     ) throws(StoreError) {

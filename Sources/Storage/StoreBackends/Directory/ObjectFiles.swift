@@ -146,8 +146,8 @@ final class ObjectFiles: Sendable {
         for depth in (0..<names.count).reversed() { try sync(paths.path(names.prefix(depth))) }
     }
 
-    /// Creates the temporary directory, and occasionally removes the files of dead writers. A writer
-    /// that is still alive then fails to rename its file, which loses nothing.
+    /// Creates the temporary directory, and occasionally removes the files of dead writers. A
+    /// writer that is still alive then fails to rename its file, which loses nothing.
     private func prepareTemporaryDirectory() throws(FileError) {
         try fileSystem.createDirectory(temporaryDirectory)
         let time = now()

@@ -143,6 +143,9 @@ final class S3Store: RemoteStore {
             if content.errorCode == "NotImplemented" { return false }
             throw options.failure(action, response)
         }
+        guard content.opens("DeleteResult") else {
+            throw StoreError(.unavailable, "\(action): the response is not a valid S3 result")
+        }
         // Deleting the failed objects one by one reports each cause with its status.
         return content.elements("Error").allSatisfy { $0.element("Code") == "NoSuchKey" }
     }
