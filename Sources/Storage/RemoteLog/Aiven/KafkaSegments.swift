@@ -22,34 +22,35 @@ struct KafkaSegments: Sendable {
     var unusable: [Unusable] = []
 
     /// Returns the log start, and contiguous segments that continue `base`, or start the log, and
-    /// reach at least the local start. Among overlapping copies, the furthest-reaching is used.
+    /// reach at least the local start.
+    ///
+    /// As in Kafka, only a copy that lies within another is dropped, so that the segments which
+    /// Kafka reads stay in the store.
     func cover(
         _ lineage: Lineage, after base: [RemoteSegment]
     ) throws(StoreError) -> (start: Offset, segments: [RemoteSegment]) {
-        var candidates: [RemoteSegment] = []
-        for manifest in manifests {
+        var candidates: [SegmentManifest] = []
+        for var manifest in manifests {
             guard let shared = lineage.offsets(sharedWith: manifest) else { continue }
-            candidates.append(manifest.segment)
-            candidates[candidates.count - 1].used = shared
+            manifest.segment.used = shared
+            candidates.append(manifest)
         }
-        candidates.sort { $0.used.lowerBound < $1.used.lowerBound }
-        let start = base.isEmpty ? logStart(of: candidates, lineage) : lineage.logStartOffset
+        candidates.sort { Self.rank($0) > Self.rank($1) }
+        let first = candidates.first?.segment.used.lowerBound
+        let start = base.isEmpty ? logStart(firstRemote: first, lineage) : lineage.logStartOffset
         var position = base.last?.used.upperBound ?? start
-        var (segments, rest) = (base, candidates[...])
-        while true {
-            let reached = rest.prefix { $0.used.lowerBound <= position }
-            rest = rest.dropFirst(reached.count)
-            guard var best = reached.max(by: { Self.rank($0) < Self.rank($1) }),
-                best.used.upperBound > position
-            else { break }
-            best.used = position..<best.used.upperBound
-            position = best.used.upperBound
-            segments.append(best)
+        var segments = base
+        var next = lineage.localStartOffset
+        for var segment in candidates.map(\.segment) where segment.used.upperBound > position {
+            guard segment.used.lowerBound <= position else {
+                next = min(next, segment.used.lowerBound)
+                break
+            }
+            segment.used = position..<segment.used.upperBound
+            position = segment.used.upperBound
+            segments.append(segment)
         }
-        guard position >= lineage.localStartOffset else {
-            let end = min(rest.first?.used.lowerBound ?? Offset(.max), lineage.localStartOffset)
-            throw gap(position..<end)
-        }
+        guard position >= lineage.localStartOffset else { throw gap(position..<next) }
         return (start, segments)
     }
 
@@ -99,19 +100,21 @@ struct KafkaSegments: Sendable {
         return best.segment
     }
 
-    /// Orders copies by their reach. A copy that is valid to its end wins a tie, because only its
-    /// producer snapshot can be used.
-    private static func rank(_ segment: RemoteSegment) -> (Offset, Int) {
-        (segment.used.upperBound, segment.used.upperBound == segment.offsets.upperBound ? 1 : 0)
+    /// Ranks the earliest start highest, and then the furthest end. Among equal copies, one that is
+    /// valid to its end wins, because only its producer snapshot can be used; then the latest, as
+    /// Kafka considers the others failed.
+    private static func rank(_ manifest: SegmentManifest) -> (Int64, Offset, Int, Int64) {
+        let used = manifest.segment.used
+        let isWhole = used.upperBound == manifest.segment.offsets.upperBound
+        return (-used.lowerBound.rawValue, used.upperBound, isWhole ? 1 : 0, manifest.writtenMs)
     }
 
     /// Returns the log start, or the first offset in either tier if expiry explains the difference.
     ///
     /// It does not if the store has no segment of this log, which suggests the wrong store, or if a
     /// segment in between exists but cannot be read.
-    private func logStart(of candidates: [RemoteSegment], _ lineage: Lineage) -> Offset {
-        guard let first = candidates.first?.used.lowerBound,
-            lineage.logStartOffset < lineage.localStartOffset,
+    private func logStart(firstRemote: Offset?, _ lineage: Lineage) -> Offset {
+        guard let first = firstRemote, lineage.logStartOffset < lineage.localStartOffset,
             !unusable.contains(where: { !$0.isIncomplete && $0.baseOffset < first })
         else { return lineage.logStartOffset }
         return min(first, lineage.localStartOffset)

@@ -66,6 +66,12 @@ import Testing
         #expect(used(try catalog(local: 0, end: 12)) == [0..<10, 10..<12])
     }
 
+    @Test func keepsEveryCopyThatKafkaReads() throws {
+        for _ in 0..<5 { bucket.add(0..<10) }
+        let read = [0..<10, 8..<30, 25..<40, 28..<50].map { bucket.add($0).key }
+        #expect(try catalog(local: 50).segments.map(\.key) == read)
+    }
+
     @Test func prefersACopyThatIsValidToItsEnd() throws {
         bucket.add(0..<20)
         let whole = bucket.add(0..<15)

@@ -71,7 +71,8 @@ final class KafkaBucket {
         store.objects[segment.manifestKey] =
             SegmentManifest(
                 segment, id: id, topic: "orders", topicID: Self.topicID, partition: 0,
-                broker: BrokerID(1), writtenMs: 0, epochs: Self.epochs(history)
+                broker: BrokerID(1), writtenMs: Int64(store.objects.count),
+                epochs: Self.epochs(history)
             ).bytes
         return segment
     }
