@@ -20,9 +20,31 @@ struct FollowerTruncation: Sendable {
             case end
             /// Empty the log and restart it at `offset`.
             case start
+            /// Empty the log and restart it at `offset`, after records in the remote store.
+            case restart(LogRestart, wallMs: Int64)
         }
         let kind: Kind
         let offset: Offset
+
+        /// Returns the offset from which the replica's local records are removed.
+        func end(in replica: PartitionReplica) -> Offset {
+            switch kind {
+            case .epoch(let epoch):
+                replica.truncationOffset(divergingEpoch: epoch, endOffset: offset)
+            case .end: offset
+            case .start, .restart: Offset.zero
+            }
+        }
+
+        /// Returns whether the log would end among records that are only in the remote store. A
+        /// truncation cannot recover the producer state there.
+        func needsRebuild(of replica: PartitionReplica) -> Bool {
+            guard replica.log.hasRemoteHead else { return false }
+            switch kind {
+            case .start, .restart: return false
+            case .epoch, .end: return end(in: replica) < replica.log.localStartOffset
+            }
+        }
     }
 
     let cell: PartitionCell
@@ -40,7 +62,9 @@ struct FollowerTruncation: Sendable {
                 guard let (end, needsCheckpoint) = try prepare() else { return result }
                 sometimes(.recoveryPointLowered, when: needsCheckpoint)
                 if needsCheckpoint { try directories.checkpoint(.recoveryPoint, of: directory) }
-                isCut = try cut(at: end, in: directory)
+                isCut = try cell.betweenFlushes { () throws(LogError) in
+                    try cut(at: end, in: directory)
+                }
             }
             if let directory = lowerCleanedOffset() {
                 try directories.checkpoint(.cleaner, of: directory)
@@ -63,13 +87,8 @@ struct FollowerTruncation: Sendable {
             sometimes(.truncationObsolete)
             return nil
         }
-        let end =
-            switch target.kind {
-            case .epoch(let epoch):
-                replica.truncationOffset(divergingEpoch: epoch, endOffset: target.offset)
-            case .end: target.offset
-            case .start: Offset.zero
-            }
+        guard !target.needsRebuild(of: replica) else { return nil }
+        let end = target.end(in: replica)
         return (end, try replica.prepareTruncation(to: end))
     }
 
@@ -80,10 +99,15 @@ struct FollowerTruncation: Sendable {
         defer { cell.leave() }
         guard replica.follows(leader, in: epoch) else { return true }
         guard cell.logDirectory == directory else { return false }
-        if case .start = target.kind {
-            try replica.truncateFullyAndStart(at: target.offset)
-        } else {
-            try replica.truncate(to: end)
+        switch target.kind {
+        case .start: try replica.truncateFullyAndStart(at: target.offset)
+        case .restart(let state, let wallMs):
+            // Tiering may have been turned off while the state was downloaded.
+            guard let mode = replica.log.config.tiering?.mode, mode != .backup else { break }
+            try replica.restart(state, now: wallMs)
+        case .epoch, .end:
+            // Local retention may have run since the truncation was prepared.
+            if !target.needsRebuild(of: replica) { try replica.truncate(to: end) }
         }
         return true
     }

@@ -51,6 +51,12 @@ final class ReplicaFetcher: Resumable {
     /// The initial backoff after an error, in ms; it doubles with each further error.
     private static let firstPauseMs: Int64 = 50
 
+    /// The longest backoff after a failed rebuild, in ms. Each attempt costs store requests.
+    private static let maxRebuildPauseMs: Int64 = 5000
+    /// How long an empty replica tries to skip the uploaded records before it copies the leader's
+    /// local log instead, in ms.
+    private static let skipTimeoutMs: Int64 = 5000
+
     init(_ id: FetcherID) { self.id = id }
 
     /// The largest lag of any partition, in committed records.
@@ -296,8 +302,10 @@ final class ReplicaFetcher: Resumable {
         loop.delayed.resume(self, at: instant)
     }
 
-    private func pauseMs(_ failures: Int, on loop: BrokerLoop) -> Int64 {
-        min(Self.firstPauseMs << Int64(min(failures, 10)), loop.view.settings.replication.backoffMs)
+    private func pauseMs(_ failures: Int, upTo limit: Int64 = 0, on loop: BrokerLoop) -> Int64 {
+        min(
+            Self.firstPauseMs << Int64(min(failures, 10)),
+            max(limit, loop.view.settings.replication.backoffMs))
     }
 
     /// Processes the response for one partition.
@@ -310,10 +318,17 @@ final class ReplicaFetcher: Resumable {
         switch KafkaError(rawValue: data.errorCode) ?? .unknownServerError {
         case .none: break
         case .offsetOutOfRange: return findLeaderOffsets(key, now: now, on: loop)
+        case .offsetMovedToTieredStorage: return rebuild(key, .moved, on: loop)
         case let error: return pause(key, because: error.name, now: now, on: loop)
         }
         if let target = divergence(data, body, from: position) {
             return truncate(key, target, on: loop)
+        }
+        // The high watermark never passes a replica that is in sync.
+        if data.highWatermark > position.offset.rawValue, maySkip(partition, now: now, on: loop) {
+            partitions[key]?.skipDeadline =
+                partition.skipDeadline ?? now.deadline(afterMs: Self.skipTimeoutMs)
+            return rebuild(key, .empty, on: loop)
         }
         guard let reached = append(data, body, to: partition, at: position, on: loop) else {
             return pause(key, now: now, on: loop)
@@ -422,10 +437,10 @@ final class ReplicaFetcher: Resumable {
     /// Excludes a partition from fetches for a backoff period.
     private func pause(
         _ key: ReplicaKey, because reason: String = "its log cannot be aligned with the leader's",
-        now: ClockReading, on loop: BrokerLoop
+        upToMs limit: Int64 = 0, now: ClockReading, on loop: BrokerLoop
     ) {
         guard let partition = partitions[key] else { return }
-        let instant = now.deadline(afterMs: pauseMs(partition.failures, on: loop))
+        let instant = now.deadline(afterMs: pauseMs(partition.failures, upTo: limit, on: loop))
         partitions[key]?.failures += 1
         if partitionReports.shouldReport(failures: partition.failures + 1, now: now) {
             loop.emit(
@@ -439,11 +454,25 @@ final class ReplicaFetcher: Resumable {
     }
 
     private func backOff(_ key: ReplicaKey, until instant: Int64, on loop: BrokerLoop) {
-        partitions[key]?.phase = .backingOff(until: instant)
-        partitions[key]?.fetchedBy = nil
-        changed.append(key)
+        suspend(key, .backingOff(until: instant))
         backingOff[key] = instant
         scheduleBackoffEnd(at: instant, on: loop)
+    }
+
+    /// Excludes a partition from fetches while it is in `phase`.
+    private func suspend(_ key: ReplicaKey, _ phase: FetchedPartition.Phase) {
+        partitions[key]?.phase = phase
+        partitions[key]?.fetchedBy = nil
+        changed.append(key)
+    }
+
+    /// Returns whether the partition is still in `phase`, with the same replica and leader epoch.
+    private func isUnchanged(_ partition: FetchedPartition, in phase: FetchedPartition.Phase)
+        -> Bool
+    {
+        guard let current = partitions[ReplicaKey(partition.cell)] else { return false }
+        return current.phase == phase && current.cell === partition.cell
+            && current.epoch == partition.epoch
     }
 
     // MARK: Truncation
@@ -453,19 +482,16 @@ final class ReplicaFetcher: Resumable {
         _ key: ReplicaKey, _ target: FollowerTruncation.Target, on loop: BrokerLoop
     ) {
         guard let partition = partitions[key] else { return }
-        partitions[key]?.phase = .truncating
-        partitions[key]?.fetchedBy = nil
-        changed.append(key)
+        if partition.cell.locked(target.needsRebuild) { return rebuild(key, .diverged, on: loop) }
+        suspend(key, .truncating)
         let truncation = FollowerTruncation(
             cell: partition.cell, leader: id.leader, epoch: partition.epoch, target: target,
             directories: loop.view.directories)
         loop.inBackground({ truncation.run() }) { [weak self, unowned loop] _, now in
-            guard let self, let current = self.partitions[key], current.phase == .truncating,
-                current.cell === partition.cell, current.epoch == partition.epoch
-            else { return }
+            guard let self, self.isUnchanged(partition, in: .truncating) else { return }
             // The leader's next response may truncate further. Back off if there was no progress,
             // to avoid an endless loop.
-            if case .ready(let before) = partition.phase, current.cell.position == before {
+            if case .ready(let before) = partition.phase, partition.cell.position == before {
                 self.pause(key, now: now, on: loop)
             } else {
                 self.locate(key, on: loop)
@@ -476,27 +502,71 @@ final class ReplicaFetcher: Resumable {
 
     /// Handles an out-of-range fetch offset by requesting the leader's log start and end offsets.
     private func findLeaderOffsets(_ key: ReplicaKey, now: ClockReading, on loop: BrokerLoop) {
-        guard let partition = partitions[key], let endpoint = loop.view.endpoint(of: id.leader)
+        guard let partition = partitions[key],
+            let leader = queries(about: partition, lane: .replica(id.number), on: loop)
         else { return pause(key, now: now, on: loop) }
         sometimes(.followerOutOfRange)
-        partitions[key]?.phase = .comparing
-        partitions[key]?.fetchedBy = nil
-        changed.append(key)
-        LeaderOffsets(partition, leader: id.leader, lane: .replica(id.number), endpoint).find(
-            on: loop
-        ) { [weak self, unowned loop] found, now in
-            guard let self, let current = self.partitions[key], current.phase == .comparing,
-                current.cell === partition.cell, current.epoch == partition.epoch
-            else { return }
-            let end = current.cell.locked { $0.log.logEndOffset }
-            if let found, found.latest < end {
-                self.truncate(key, .init(kind: .end, offset: found.latest), on: loop)
-            } else if let found, found.earliest > end {
-                self.truncate(key, .init(kind: .start, offset: found.earliest), on: loop)
-            } else {
-                self.pause(key, now: now, on: loop)
+        suspend(key, .comparing)
+        leader.offsets([.latest, .earliest], on: loop) { [weak self, unowned loop] found, now in
+            guard let self, self.isUnchanged(partition, in: .comparing) else { return }
+            let end = partition.cell.locked { $0.log.logEndOffset }
+            switch (found[.earliest]?.offset, found[.latest]?.offset) {
+            case (_?, let latest?) where latest < end:
+                self.truncate(key, .init(kind: .end, offset: latest), on: loop)
+            case (let earliest?, _?) where earliest > end:
+                self.truncate(key, .init(kind: .start, offset: earliest), on: loop)
+            default: self.pause(key, now: now, on: loop)
             }
             self.step(on: loop)
         }
+    }
+
+    /// Returns `nil` if the leader's address is unknown.
+    private func queries(
+        about partition: FetchedPartition, lane: PeerLane, on loop: BrokerLoop
+    ) -> LeaderQueries? {
+        loop.view.endpoint(of: id.leader).map {
+            LeaderQueries(
+                partition: partition.cell.topicPartition, leader: id.leader, epoch: partition.epoch,
+                endpoint: $0, lane: lane)
+        }
+    }
+
+    // MARK: Tiered storage
+
+    /// Returns whether the replica is empty and may start after the uploaded records (KIP-1023).
+    private func maySkip(
+        _ partition: FetchedPartition, now: ClockReading, on loop: BrokerLoop
+    ) -> Bool {
+        guard loop.view.settings.replication.skipsUploaded,
+            now.monotonicNs < partition.skipDeadline ?? .max
+        else { return false }
+        return partition.cell.locked {
+            $0.log.config.tiering?.mode == .tiered && $0.log.localStartOffset == $0.log.logEndOffset
+        }
+    }
+
+    /// Restarts the log after records that are in the remote store, then resumes fetching.
+    private func rebuild(_ key: ReplicaKey, _ cause: ReplicaRebuild.Cause, on loop: BrokerLoop) {
+        // The control lane does not wait behind this fetcher's long poll.
+        guard let partition = partitions[key],
+            let leader = queries(about: partition, lane: .control, on: loop)
+        else { return locate(key, on: loop) }
+        suspend(key, .rebuilding)
+        let before = partition.cell.position
+        ReplicaRebuild(cause, partition.cell, leader: leader, on: loop) {
+            [weak self, unowned loop] failure, now in
+            guard let self, self.isUnchanged(partition, in: .rebuilding) else { return }
+            if let failure {
+                let limit = cause == .empty ? 0 : Self.maxRebuildPauseMs
+                self.pause(key, because: failure, upToMs: limit, now: now, on: loop)
+            } else if cause != .empty, partition.cell.position == before {
+                self.pause(key, upToMs: Self.maxRebuildPauseMs, now: now, on: loop)
+            } else {
+                self.partitions[key]?.skipDeadline = cause == .diverged ? nil : .min
+                self.locate(key, on: loop)
+            }
+            self.step(on: loop)
+        }.start()
     }
 }

@@ -24,6 +24,8 @@ public struct ReplicationSettings: Equatable, Sendable {
     public var socketTimeoutMs: Int64 = 30_000
     /// Whether `replica.selector.class` is the rack-aware selector (KIP-392).
     public var selectsByRack = false
+    /// `follower.fetch.last.tiered.offset.enable` (KIP-1023)
+    package var skipsUploaded = false
 
     /// `leader.replication.throttled.rate` and `follower.replication.throttled.rate`, in bytes per
     /// second; `nil` for unlimited.
@@ -59,6 +61,7 @@ public struct ReplicationSettings: Equatable, Sendable {
         }
         leaderThrottledRate = rate("leader.replication.throttled.rate")
         followerThrottledRate = rate("follower.replication.throttled.rate")
+        skipsUploaded = configs.flag("follower.fetch.last.tiered.offset.enable")
         selectsByRack =
             configs.text("replica.selector.class")
             == "org.apache.kafka.common.replica.RackAwareReplicaSelector"

@@ -26,6 +26,7 @@ package final class NodeTiering {
     let tiers: PartitionTiers
     let downloads: Downloads
     let sources: SourceTopics
+    let rebuilds: RebuildDownloads
     private let backups: MetadataBackups
 
     /// Creates the core. The shell calls `published` next.
@@ -35,6 +36,7 @@ package final class NodeTiering {
         tiers = PartitionTiers(context, ownership: ownership)
         downloads = Downloads(context)
         sources = SourceTopics(context)
+        rebuilds = RebuildDownloads(context)
         backups = MetadataBackups(context, ownership: ownership)
         ownership.onChange = { [unowned self] in
             tiers.viewChanged()

@@ -5,6 +5,8 @@ public enum ReplicationEvent: Sendable {
     case fetchFailed(leader: Int32, partitions: Int, reason: String)
     case fetchResumed(leader: Int32)
     case cannotFollow(TopicPartition, leader: Int32, reason: String)
+    /// A follower has restarted its log after records that are in the remote store.
+    case rebuilt(TopicPartition, offset: Offset, logStartOffset: Offset)
     /// The ISR of a partition that this broker leads has lost replicas.
     ///
     /// - Parameter isLagging: whether one of them is still running, and so was too slow.
@@ -28,6 +30,12 @@ public enum ReplicationEvent: Sendable {
                 "replica-cannot-follow", .replication, .warn,
                 "cannot replicate \(partition) from broker \(leader), retrying: \(reason)",
                 [("partition", "\(partition)"), ("leader", "\(leader)"), ("reason", reason)])
+        case .rebuilt(let partition, let offset, let start):
+            EventMessage(
+                "replica-rebuilt", .replication, .info,
+                "replicating \(partition) from offset \(offset); the records from offset \(start) "
+                    + "are in the remote store",
+                [("partition", "\(partition)"), ("offset", "\(offset)"), ("start", "\(start)")])
         case .isrShrank(let partition, let old, let new, let isLagging):
             Self.isrMessage(
                 "isr-shrank", isLagging ? .warn : .info, partition, "shrank", old, new,

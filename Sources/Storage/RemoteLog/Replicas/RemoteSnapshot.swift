@@ -1,0 +1,37 @@
+import KafkaWire
+import LogStorage
+
+/// The producer state at the end of a remote segment.
+package struct RemoteSnapshot: Sendable {
+    /// The contents of the snapshot file.
+    package let bytes: [UInt8]
+    /// The first offset of the earliest open transaction; `nil` if none is open.
+    package let firstOpenOffset: Offset?
+
+    fileprivate init(_ bytes: [UInt8], key: String) throws(StoreError) {
+        self.bytes = bytes
+        do throws(WireError) {
+            firstOpenOffset = try ProducerSnapshot.decode(bytes)
+                .compactMap(\.currentTxnFirstOffset).min()
+        } catch {
+            throw StoreError(.corrupt, "the producer snapshot in \(key) is invalid: \(error)")
+        }
+    }
+}
+
+extension StoreClient {
+    /// Downloads and validates a segment's producer snapshot; `nil` if the segment has none.
+    package func producerSnapshot(of segment: RemoteSegment, then: @escaping Then<RemoteSnapshot?>)
+    {
+        let (key, range) = (segment.indexesKey, segment.indexes.producerSnapshot)
+        guard !range.isEmpty else { return then(.success(nil)) }
+        get(key, range: range) { result in
+            let decode: @Sendable () -> Result<RemoteSnapshot?, StoreError> = {
+                result.tryMap { bytes throws(StoreError) -> RemoteSnapshot? in
+                    try RemoteSnapshot(bytes, key: key)
+                }
+            }
+            scheduler.inBackground(decode, then: then)
+        }
+    }
+}
