@@ -109,9 +109,8 @@ public final class Server: Sendable {
         var environment = makeSurroundings(files, log)
         let denials = AccessDenials(log)
         environment.audit = try observer(denials, configuration.auditLog, pool, log)
-        let stores = try NodeStores(configuration, log)
+        let stores = try NodeStores(configuration.stores, options, environment)
         if let stores { environment.stores = stores.locations }
-        try stores?.check(options, environment)
         let controller = try NodeStart.start(
             options, settings: configuration.controllerSettings, environment: environment,
             seed: .random(in: 0 ... .max), clock: { Clock().now })

@@ -5,6 +5,9 @@ public enum StoreEvent: Sendable {
     case opened(String)
     case unreachableAtStart(String, reason: String)
     case credentialsNotRenewed(String)
+    case verifyingAdoption(replicas: Int)
+    /// A replica that Apache Kafka tiered is adopted without its oldest records.
+    case adoptedInPart(String)
 
     var message: EventMessage {
         switch self {
@@ -20,6 +23,13 @@ public enum StoreEvent: Sendable {
                 "the remote store \(location) is unreachable: \(reason); the node starts, keeps "
                     + "its local segments and retries",
                 [("store", location), ("reason", reason)])
+        case .verifyingAdoption(let replicas):
+            EventMessage(
+                "store-verifying-adoption", .storage, .info,
+                "verifying the remote segments of \(replicas) replicas that Apache Kafka tiered",
+                [("replicas", "\(replicas)")])
+        case .adoptedInPart(let warning):
+            EventMessage("store-adopted-in-part", .storage, .warn, warning)
         case .credentialsNotRenewed(let warning):
             EventMessage("store-credentials-not-renewed", .storage, .warn, warning)
         }
