@@ -57,7 +57,7 @@ import Testing
             log.flush.interval.ms=1000
             metric.reporters=io.confluent.metrics.reporter.ConfluentMetricsReporter
             num.recovery.threads.per.data.dir=2
-            remote.log.storage.system.enable=true
+            remote.log.metadata.manager.listener.name=PLAINTEXT
             share.coordinator.threads=1
             """)
         try config.checkSupported()

@@ -4,6 +4,7 @@ import Testing
 
 @Suite struct DefinitionTests {
     @Test func ownKeysHaveThePrefix() {
+        #expect(BrokerConfigs.remoteStore.allSatisfy { $0.name.hasPrefix("martlet.remote.") })
         let martlet = Set(BrokerConfigs.martlet.map(\.name))
         #expect(
             martlet == [
@@ -20,9 +21,10 @@ import Testing
     }
 
     @Test func countsAreThoseOfApacheKafka() {
-        #expect(TopicConfigs.all.count == 37)
+        #expect(TopicConfigs.all.filter { !$0.name.hasPrefix("martlet.") }.count == 37)
         #expect(TopicConfigs.all.filter { !$0.isInternal }.count == 36)
-        #expect(BrokerConfigs.all.count == 381 + BrokerConfigs.martlet.count)
+        let own = BrokerConfigs.martlet.count + BrokerConfigs.remoteStore.count
+        #expect(BrokerConfigs.all.count == 381 + own)
         #expect(GroupConfigs.all.filter { !$0.name.hasPrefix("martlet.") }.count == 27)
     }
 
@@ -51,7 +53,7 @@ import Testing
     @Test func passwordsAreSensitive() {
         #expect(BrokerConfigs.definition("ssl.keystore.password")?.isSensitive == true)
         #expect(BrokerConfigs.definition("ssl.keystore.location")?.isSensitive == false)
-        #expect(BrokerConfigs.all.filter(\.isSensitive).count == 10)
+        #expect(BrokerConfigs.all.filter(\.isSensitive).count == 12)
     }
 
     @Test func listenerPrefixResolvesToBaseKey() {

@@ -165,7 +165,7 @@ private func message(_ name: String, _ text: String) -> String? {
         do {
             try TopicConfigs.validate(
                 overrides, defaults: defaults.mapValues { .number($0) },
-                existing: ConfigSet(existing))
+                existing: ConfigSet(existing), tieringObstacle: "no store")
             return nil
         } catch {
             return error.description

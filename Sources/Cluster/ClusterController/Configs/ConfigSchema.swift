@@ -68,8 +68,12 @@ extension Controller {
         _ configs: [String: String], of resource: ConfigResource
     ) throws(DecisionFailure) {
         switch resource.type {
-        case .topic: try validateTopic(configs, existing: image.configs[resource])
-        case .broker: try validateBroker(configs, of: resource)
+        case .topic:
+            try validateTopic(configs, existing: image.configs[resource])
+            try checkTiering(ConfigSet(configs), ofTopic: resource.name)
+        case .broker:
+            try validateBroker(configs, of: resource)
+            try checkTiering(ConfigSet(configs), ofBroker: resource)
         case .group: try validateGroup(configs)
         case .clientMetrics: try ConfigSchema.validateClientMetrics(configs)
         default: break
@@ -81,7 +85,8 @@ extension Controller {
     ) throws(DecisionFailure) {
         do throws(ConfigError) {
             try TopicConfigs.validate(
-                configs, defaults: brokerConfigs.topicDefaults, existing: existing)
+                configs, defaults: brokerConfigs.topicDefaults, existing: existing,
+ tieringObstacle: tieringObstacle)
             try FlushConfigs.check(
                 changeFrom: existing, to: ConfigSet(configs), broker: brokerConfigs)
         } catch {

@@ -139,7 +139,7 @@ extension Controller {
         try Self.check(changes)
         try checkResource(resource)
         let current = image.configs[resource].texts
-        var next = replacing ? [:] : current
+        var next = replacing ? current.filter { Self.isPreserved($0.key) } : current
         var records: [ConfigRecord] = []
         for change in changes {
             let old = replacing ? nil : current[change.key]

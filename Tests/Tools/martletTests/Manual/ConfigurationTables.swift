@@ -32,6 +32,7 @@ enum ConfigurationTables {
         ("security", BrokerConfigs.security), ("sasl", BrokerConfigs.sasl),
         ("share-groups", BrokerConfigs.shareGroups),
         ("tiered-storage", BrokerConfigs.tieredStorage),
+        ("remote-store", BrokerConfigs.remoteStore),
     ]
 
     private static func table(

@@ -1,0 +1,144 @@
+import KafkaConfig
+import KafkaProtocol
+import KafkaWire
+
+/// The rules for the configs of tiered storage that depend on the cluster's state.
+extension Controller {
+    private static let enableKey = "remote.storage.enable"
+    private static let sourceKey = "martlet.remote.source.topic"
+    private static let ownerKey = "martlet.remote.owner"
+    private static let newTopicsKey = "martlet.remote.new.topics"
+
+    /// Returns whether the legacy AlterConfigs keeps a key that the request omits. Operators cannot
+    /// change these keys.
+    static func isPreserved(_ key: String) -> Bool { key == sourceKey || key == ownerKey }
+
+    /// The reason why no topic can enable tiered storage, with the remedy; `nil` if there is none.
+    var tieringObstacle: String? {
+        broker(lacking: SupportedFeatures.tieredStorage).map {
+            "\($0) has no remote store. Set martlet.remote.storage on every broker and restart it, "
+                + "or unregister brokers that no longer exist."
+        }
+    }
+
+    private func broker(lacking feature: String) -> String? {
+        let brokers = image.sortedBrokers
+        if brokers.isEmpty { return "the cluster" }
+        return brokers.first { $0.features[feature] == nil }.map { "broker \($0.id)" }
+    }
+
+    /// Checks a topic's configs against its name and its current configs.
+    func checkTiering(_ configs: ConfigSet, ofTopic name: String) throws(DecisionFailure) {
+        let existing = image.configs[.topic(name)]
+        let isTiered = configs.value(Self.enableKey) == .boolean(true)
+        if isTiered, configs[Self.enableKey] != existing[Self.enableKey],
+            TopicName.neverTiered.contains(name)
+        {
+            throw .init(.invalidConfig, "The internal topic \(name) cannot use tiered storage.")
+        }
+        let (old, new) = (existing[Self.sourceKey], configs[Self.sourceKey])
+        if let new, isTiered {
+            throw .init(
+                .invalidConfig,
+                "\(Self.sourceKey)=\(new) makes the topic read-only, so it has no records to "
+                    + "upload. Remove \(Self.enableKey).")
+        }
+        guard new != old else { return }
+        if let new, image.topics.id(of: name) == nil { return try checkSource(new, of: name) }
+        // The controller pins the source topic by appending its ID.
+        if let old, let new, Self.sourceName(new) == old { return }
+        throw .init(
+            .invalidConfig,
+            "\(Self.sourceKey) can be set only when a topic is created. Create another topic.")
+    }
+
+    private func checkSource(_ source: String, of topic: String) throws(DecisionFailure) {
+        func reject(_ reason: String) -> DecisionFailure {
+            .init(.invalidConfig, "\(Self.sourceKey) cannot be set to \(source): \(reason)")
+        }
+        guard Self.sourceName(source) != nil else {
+            throw reject("expected a topic name, optionally followed by a colon and the topic ID.")
+        }
+        if TopicName.backedUp.contains(topic) || TopicName.neverTiered.contains(topic) {
+            throw reject("the internal topic \(topic) cannot be read-only. Use another name.")
+        }
+        if let broker = broker(lacking: SupportedFeatures.remoteSource) {
+            throw reject(
+                "\(broker) has no source store. Set martlet.remote.source on every broker and "
+                    + "restart it.")
+        }
+    }
+
+    /// Returns the name in `NAME` or `NAME:ID`, or `nil` if the value has neither form.
+    private static func sourceName(_ value: String) -> String? {
+        let parts = value.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+        guard parts.count == 1 || parts.count == 2 && KafkaUUID(parts[1]) != nil,
+            TopicName.flaw(of: parts[0]) == nil
+        else { return nil }
+        return parts[0]
+    }
+
+    /// Checks a change to the dynamic configs of one broker or of all brokers.
+    func checkTiering(
+        _ configs: ConfigSet, ofBroker resource: ConfigResource
+    ) throws(DecisionFailure) {
+        let existing = image.configs[resource]
+        if configs[Self.ownerKey] != existing[Self.ownerKey] {
+            throw .init(
+                .invalidRequest,
+                "\(Self.ownerKey) is maintained by the controller and cannot be altered.")
+        }
+        if configs.value(Self.newTopicsKey) == .boolean(true),
+            configs[Self.newTopicsKey] != existing[Self.newTopicsKey],
+            let obstacle = tieringObstacle
+        {
+            throw .init(.invalidRequest, "\(Self.newTopicsKey) cannot be enabled: \(obstacle)")
+        }
+        let policyKey = "log.cleanup.policy"
+        guard configs[policyKey] != existing[policyKey],
+            configs.listIfSet(policyKey)?.contains("compact") == true
+        else { return }
+        for topic in image.topics.sorted {
+            let effective = topicConfigs(of: topic.name)
+            guard effective.flag(Self.enableKey), effective.own["cleanup.policy"] == nil,
+                !effective.list("cleanup.policy").contains("compact")
+            else { continue }
+            throw .init(
+                .invalidRequest,
+                "\(policyKey) cannot change to compact, because the tiered topic \(topic.name) "
+                    + "inherits it. Set cleanup.policy=delete on that topic first.")
+        }
+    }
+
+    /// Returns the topic with `remote.storage.enable=true` if `martlet.remote.new.topics` applies
+    /// to it. That default never makes a creation fail.
+    func withDefaultTiering(
+        _ topic: CreateTopicsRequest.CreatableTopic
+    ) -> CreateTopicsRequest.CreatableTopic {
+        guard brokerConfigs.flag(Self.newTopicsKey),
+            !topic.configs.contains(where: { [Self.enableKey, Self.sourceKey].contains($0.name) }),
+            !TopicName.backedUp.contains(topic.name), !mayHoldConnectorConfigs(topic)
+        else { return topic }
+        var tiered = topic
+        tiered.configs.append(.init(name: Self.enableKey, value: "true"))
+        do throws(DecisionFailure) {
+            _ = try creationConfigs(of: tiered)
+            return tiered
+        } catch {
+            // For example, the topic's retention is shorter than the default local retention.
+            return topic
+        }
+    }
+
+    /// Returns whether the topic could be the `config.storage.topic` of Kafka Connect, which holds
+    /// secrets in clear text. That topic can have any name, but is compacted and has one partition.
+    private func mayHoldConnectorConfigs(_ topic: CreateTopicsRequest.CreatableTopic) -> Bool {
+        var own = ConfigSet()
+        for config in topic.configs { own[config.name] = config.value }
+        let policy = EffectiveTopicConfigs(own: own, broker: brokerConfigs).list("cleanup.policy")
+        let requested = topic.numPartitions == -1 ? settings.defaultPartitions : topic.numPartitions
+        let partitions = topic.assignments.isEmpty ? Int(requested) : topic.assignments.count
+        // Kafka Streams uses this suffix for the topics behind its state stores.
+        return partitions == 1 && policy.contains("compact") && !topic.name.hasSuffix("-changelog")
+    }
+}
