@@ -138,3 +138,27 @@ groups:
             {{ $labels.subject }} of listener {{ $labels.listener }} of {{ $labels.instance }} has expired
             or expires within 3 days
           description: "New connections fail once it has expired. The node reloads its key store without a restart."
+      - alert: KafkaRemoteCopyLags
+        expr: martlet_remote_copy_lag_seconds{topic=""} > 900
+        labels: {severity: page}
+        annotations:
+          summary: "Uploads from {{ $labels.instance }} are {{ $value | humanizeDuration }} behind"
+          description: >-
+            Segments stay on local disk until they are uploaded, and a restore would not include them.
+            The store is down or too slow, or a transaction is open. martlet doctor names the topics.
+      - alert: KafkaRemoteCopyFails
+        expr: increase(kafka_server_brokertopicmetrics_remotecopyerrors_total{topic=""}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot upload segments to the remote store"
+          description: "The node's log has the store's response."
+      - alert: KafkaRemoteFetchFails
+        expr: increase(kafka_server_brokertopicmetrics_remotefetcherrors_total{topic!=""}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read {{ $labels.topic }} from the remote store"
+          description: >-
+            The store is down, or an object is missing or corrupt. The node's log names the object, and
+            martlet remote-storage verify checks all of them.

@@ -4,6 +4,7 @@ import KafkaProtocol
 import KafkaRecords
 public import KafkaWire
 import LogStorage
+import RemoteLog
 import Replication
 
 /// The lag of a group that this node coordinates.
@@ -144,13 +145,22 @@ extension BrokerView {
         }
     }
 
-    /// Returns the timestamp of the batch that contains `offset`, or of the next batch.
+    /// Returns the timestamp of the batch that contains `offset`, or of the next batch. For a remote
+    /// offset, returns the largest timestamp of its segment, or else that of the first local batch.
     fileprivate func localTimestamp(at offset: Offset, in partition: TopicPartition) -> Int64? {
         guard let cell = cell(of: partition) else { return nil }
+        let remote = cell.locked { replica -> Int64? in
+            let offset = max(offset, replica.log.logStartOffset)
+            guard offset < replica.log.localStartOffset, let catalog = cell.remote?.catalog,
+                let index = catalog.segmentIndex(of: offset)
+            else { return nil }
+            return catalog.segments[index].maxTimestamp
+        }
+        if let remote, remote >= 0 { return remote }
         do {
             let read = try cell.lookUp { replica throws(LogError) in
                 try replica.log.read(
-                    from: max(offset, replica.log.logStartOffset), maxBytes: 1,
+                    from: max(offset, replica.log.localStartOffset), maxBytes: 1,
                     upTo: replica.highWatermark, atLeastOneBatch: true)
             }
             return try read.slice?.firstTimestamp()

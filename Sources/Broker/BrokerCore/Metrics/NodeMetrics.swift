@@ -55,6 +55,7 @@ public struct NodeMetrics: Sendable {
             + partitionFamilies(rows) + topicFamilies(rows) + directoryFamilies()
             + cleanerFamilies() + authenticationFamilies() + sharePartitionFamilies()
             + controllerFamilies() + quorumFamilies() + groupFamilies() + shareCoordinatorFamilies()
+            + tieringFamilies()
     }
 
     /// Returns a Prometheus label's name: `confluent` in Confluent's naming scheme, which uses
