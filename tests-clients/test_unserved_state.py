@@ -1,4 +1,4 @@
-"""Directories of Apache Kafka with state that Martlet does not serve: tiered topics."""
+"""Directories of Apache Kafka with state that Martlet does not serve: tiered topics without their store."""
 
 import hashlib
 import pathlib
@@ -32,7 +32,8 @@ def test_rejects_tiered_directory_without_changing_a_file(missing, new_server, t
         path = root / "data" / name
         shutil.rmtree(path) if path.is_dir() else path.unlink()
     before = fingerprint(root)
-    server = new_server(log_dirs=f"{root}/data,{root}/new", remote_log_storage_system_enable="true")
+    server = new_server(log_dirs=f"{root}/data,{root}/new", remote_log_storage_system_enable="true",
+                        remote_log_storage_manager_class_name="com.example.UnknownStore")
     server.spawn()
     assert server.process.wait(60) == 1
     assert "h-0 may have segments in remote storage" in server.tail()

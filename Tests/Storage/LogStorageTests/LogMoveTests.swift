@@ -244,7 +244,7 @@ import Testing
 
     // MARK: Support
 
-    private static func open(
+    static func open(
         _ files: MemoryFileSystem, _ log: PartitionLog
     ) throws -> PartitionLog {
         try PartitionLog.open(
@@ -253,7 +253,7 @@ import Testing
             logStartOffset: log.logStartOffset, cleanShutdown: false, now: 1000)
     }
 
-    private static func step(
+    static func step(
         _ move: LogMove, _ log: PartitionLog, _ files: MemoryFileSystem
     ) throws {
         switch move.stage {

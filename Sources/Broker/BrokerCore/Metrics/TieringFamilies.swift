@@ -67,10 +67,18 @@ extension NodeMetrics {
             return Double(max(0, now.wallMs.saturatingDifference(since))) / 1000
         }
         return counters + [
-            sum("RemoteCopyLagBytes", "Bytes in closed segments that are not uploaded.", \.copyLagBytes),
-            sum("RemoteCopyLagSegments", "Closed segments that are not uploaded.", \.copyLagSegments),
-            sum("RemoteDeleteLagBytes", "Bytes in expired segments that are still in the remote store.", \.deleteLagBytes),
-            sum("RemoteDeleteLagSegments", "Expired segments that are still in the remote store.", \.deleteLagSegments),
+            sum(
+                "RemoteCopyLagBytes", "Bytes in closed segments that are not uploaded.",
+                \.copyLagBytes),
+            sum(
+                "RemoteCopyLagSegments", "Closed segments that are not uploaded.", \.copyLagSegments
+            ),
+            sum(
+                "RemoteDeleteLagBytes",
+                "Bytes in expired segments that are still in the remote store.", \.deleteLagBytes),
+            sum(
+                "RemoteDeleteLagSegments", "Expired segments that are still in the remote store.",
+                \.deleteLagSegments),
             sum("RemoteLogSizeBytes", "Bytes in remote segments.", \.remoteBytes),
             sum("RemoteLogMetadataCount", "Number of remote segments.", \.remoteSegments),
             MetricFamily(
@@ -165,7 +173,8 @@ extension TieringMetrics.Counter {
         case .deleteRequests: "Attempts to delete a remote segment."
         case .deleteErrors: "Failed attempts to delete a remote segment."
         case .buildAuxStateRequests: "Attempts to start a follower after the uploaded segments."
-        case .buildAuxStateErrors: "Failed attempts to start a follower after the uploaded segments."
+        case .buildAuxStateErrors:
+            "Failed attempts to start a follower after the uploaded segments."
         }
     }
 }

@@ -21,7 +21,8 @@ public enum NodeStart {
         let fileSystem = environment.fileSystem
         let stored = try StoredMetadata(in: options.metadataDirectory, fileSystem)
         let tiered = TieredTopics(directories: options.logDirectories, fileSystem)
-        if let reason = TieredTopics.startFailure(stored.tieredReplicas(tiered)) {
+        if let reason = TieredTopics.startFailure(stored.replicasLackingStore(tiered, environment))
+        {
             throw NodeError(reason)
         }
         do {

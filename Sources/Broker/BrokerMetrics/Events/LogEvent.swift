@@ -9,7 +9,7 @@ public enum LogEvent: Sendable {
     case replicaMoved(TopicPartition, from: String, to: String)
     case replicaNotMoved(TopicPartition, from: String, to: String, reason: String)
     case readAheadFailed(reason: String)
-    /// This node was assigned a replica of a topic that may have remote segments.
+    /// This node was assigned a replica of a topic whose remote store it does not have.
     case tieredReplicaOffline(topic: String)
 
     var message: EventMessage {
@@ -17,8 +17,9 @@ public enum LogEvent: Sendable {
         case .tieredReplicaOffline(let topic):
             EventMessage(
                 "tiered-replica-offline", .storage, .error,
-                "the replicas of \(topic) on this node are offline because Martlet does not "
-                    + "support tiered storage; reassign them to Apache Kafka brokers",
+                "the replicas of \(topic) on this node are offline because it lacks the "
+                    + "topic's remote store; set martlet.remote.storage (for a read-only topic, "
+                    + "martlet.remote.source) and restart the node",
                 [("topic", topic)])
         case .filesNotRemoved(let reason):
             EventMessage(

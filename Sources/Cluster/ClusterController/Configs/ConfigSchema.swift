@@ -86,7 +86,7 @@ extension Controller {
         do throws(ConfigError) {
             try TopicConfigs.validate(
                 configs, defaults: brokerConfigs.topicDefaults, existing: existing,
- tieringObstacle: tieringObstacle)
+                tieringObstacle: tieringObstacle)
             try FlushConfigs.check(
                 changeFrom: existing, to: ConfigSet(configs), broker: brokerConfigs)
         } catch {

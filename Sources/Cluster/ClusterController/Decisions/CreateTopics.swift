@@ -30,7 +30,8 @@ extension Controller {
                     throw DecisionFailure(.topicAuthorizationFailed, "Authorization failed.")
                 }
                 if let tooMany { throw tooMany }
-                let created = try create(withDefaultTiering(topic), context: context, using: &generator)
+                let created = try create(
+                    withDefaultTiering(topic), context: context, using: &generator)
                 decision.records += created.records
                 decision.response.topics.append(created.result)
             } catch {

@@ -1,9 +1,9 @@
 import KafkaWire
 
-/// The signs that Apache Kafka's tiered storage (KIP-405) leaves in log directories.
+/// The signs that tiered storage (KIP-405) leaves in log directories.
 ///
-/// Martlet writes none of them, so they distinguish a topic that Kafka has tiered from one that
-/// merely has `remote.storage.enable=true`. Reading them changes no file.
+/// A node without a remote store writes none of them, so they distinguish a topic that was tiered
+/// from one that merely has `remote.storage.enable=true`. Reading them changes no file.
 public struct TieredStorageTraces: Sendable {
     /// The directory of a replica, or of a future replica.
     public struct Replica: Sendable {
@@ -11,14 +11,19 @@ public struct TieredStorageTraces: Sendable {
         public let partition: TopicPartition
         /// The path of the replica's directory.
         public let path: String
+
+        /// Returns whether Martlet has tiered this replica.
+        package func hasRemoteStart(in fileSystem: any FileSystem) throws(FileError) -> Bool {
+            try fileSystem.status(SmallFile.path(path, RemoteStartFile.name)) != nil
+        }
     }
 
     /// The replicas in the directories that were read.
     public private(set) var replicas: [Replica] = []
-    /// Whether a directory has `remote-log-index-cache`, which a Kafka broker with tiered storage
+    /// Whether a directory has `remote-log-index-cache`, which a broker with tiered storage
     /// creates at every start.
     public private(set) var hasIndexCache = false
-    /// The topics that Kafka checkpointed as tiered at its last clean shutdown.
+    /// The topics that were checkpointed as tiered at the last clean shutdown.
     public private(set) var checkpointedTopics: Set<String> = []
 
     public init() {}

@@ -64,7 +64,9 @@ extension NodeController {
         guard image.replicas.contains(options.nodeID.rawValue) else {
             return removeReplica(partition, of: topic)
         }
-        if isTiered(topic.name) { return withholdTieredReplica(partition, of: topic, image) }
+        if lacksStore(for: topic.name, in: controller.image) {
+            return withholdTieredReplica(partition, of: topic, image)
+        }
         if table.topics[topic.id]?[partition] == nil {
             // The log may be in an offline directory. Creating an empty one in another directory
             // would lose acknowledged records.

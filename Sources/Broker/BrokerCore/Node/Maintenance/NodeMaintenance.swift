@@ -101,6 +101,7 @@ public struct NodeMaintenance: Sendable {
     private func prepareLocalRetention(
         _ cell: PartitionCell, _ now: Int64, _ outcome: inout Outcome
     ) throws(LogError) {
+        guard cell.locked({ $0.log.keepsRemoteHead || $0.log.needsFlushForTiering }) else { return }
         try flushForTiering(cell, &outcome)
         let source = try cell.lookUp { replica throws(LogError) -> SnapshotSource? in
             guard replica.currentEpoch != nil else { return nil }

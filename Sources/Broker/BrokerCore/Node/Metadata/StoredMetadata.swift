@@ -48,16 +48,32 @@ struct StoredMetadata {
         }
     }
 
-    /// Returns the replicas on disk that may have remote segments.
-    func tieredReplicas(_ tiered: TieredTopics) -> [TieredStorageTraces.Replica] {
+    /// Returns the replicas on disk that may have remote segments, if the node has no store.
+    func replicasLackingStore(
+        _ tiered: TieredTopics, _ environment: NodeEnvironment
+    ) -> [TieredStorageTraces.Replica] {
+        guard environment.stores.own == nil else { return [] }
+        func wasTiered(_ replica: TieredStorageTraces.Replica) -> Bool {
+            do throws(FileError) {
+                return try replica.hasRemoteStart(in: environment.fileSystem)
+            } catch {
+                // Opening the directory runs into the same error and reports it.
+                return false
+            }
+        }
         let known = Set(topicNames.values)
         return tiered.traces.replicas.filter { replica in
             let topic = replica.partition.topic
-            // A broker's copy of the metadata log can be missing or behind.
+            // A broker's copy of the metadata log can be missing or behind. Read-only topics leave
+            // the same traces, so a node with a source store waits for the metadata.
             guard known.contains(topic) else {
-                return tiered.traces.checkpointedTopics.contains(topic)
+                return environment.stores.source == nil
+                    && (tiered.traces.checkpointedTopics.contains(topic) || wasTiered(replica))
             }
-            return tiered.contains(topic) { remoteStorage[$0] ?? [:] }
+            guard remoteStorage[topic]?.value(TieredTopics.configKey) == .boolean(true) else {
+                return false
+            }
+            return tiered.contains(topic) { remoteStorage[$0] ?? [:] } || wasTiered(replica)
         }
     }
 

@@ -4,16 +4,17 @@ import KafkaConfig
 import KafkaWire
 import LogStorage
 
-/// Identifies the topics that may have remote segments (KIP-405), which a node must not open.
+/// Identifies the topics that may have remote segments (KIP-405), which a node without a remote
+/// store must not open.
 ///
-/// Opening such a log raises its start to the first local segment and truncates its leader epochs;
-/// Apache Kafka then deletes the remote segments. `remote.storage.enable=true` alone is not
-/// enough: Martlet 0.1.0 accepted that config and kept all records locally.
+/// Opening such a log raises its start to the first local segment and truncates its leader epochs,
+/// after which the remote segments are deleted. `remote.storage.enable=true` alone is not enough:
+/// Martlet 0.1.0 accepted that config and kept all records locally.
 struct TieredTopics {
     /// The topic config that enables tiered storage.
     static let configKey = "remote.storage.enable"
     /// The topic in which Kafka tracks remote segments.
-    static let metadataTopic = "__remote_log_metadata"
+    static let metadataTopic = TopicName.remoteLogMetadata
 
     /// The evidence of tiered storage use that was found in the log directories at startup.
     private(set) var traces = TieredStorageTraces()
@@ -45,19 +46,36 @@ struct TieredTopics {
     static func startFailure(_ replicas: [TieredStorageTraces.Replica]) -> String? {
         guard let first = replicas.first else { return nil }
         let topics = Set(replicas.map(\.partition.topic)).sorted().joined(separator: ", ")
-        return "\(first.path) may have segments in remote storage, and Martlet does not support "
-            + "tiered storage (topics with \(configKey)=true: \(topics)). Start Apache Kafka on "
-            + "this node and reassign these topics to other brokers, delete them, or set "
-            + "\(configKey)=false and remote.log.delete.on.disable=true, which deletes their "
-            + "remote records"
+        return "\(first.path) may have segments in remote storage, but this node has no remote "
+            + "store (topics with \(configKey)=true: \(topics)). Set martlet.remote.storage to the "
+            + "store's location. To stop using the store, first set \(configKey)=false and "
+            + "remote.log.delete.on.disable=true on these topics, which deletes their remote records"
     }
 }
 
 extension NodeController {
-    /// Whether `topic` may have remote segments according to the committed metadata.
-    func isTiered(_ topic: String) -> Bool {
-        environment.stores.own == nil
-            && tieredTopics.contains(topic) { controller.image.configs[.topic($0)] }
+    /// Returns whether `topic` needs a remote store that this node does not have.
+    func lacksStore(for topic: String, in image: MetadataImage) -> Bool {
+        let configs = image.configs[.topic(topic)]
+        if configs["martlet.remote.source.topic"] != nil { return environment.stores.source == nil }
+        guard environment.stores.own == nil else { return false }
+        // The controller sets the owner before any broker uploads a segment.
+        if image.configs[.allBrokers]["martlet.remote.owner"] != nil {
+            return configs.value(TieredTopics.configKey) == .boolean(true)
+        }
+        return tieredTopics.contains(topic) { image.configs[.topic($0)] }
+    }
+
+    /// Returns why this node must not open its logs according to the committed metadata, if at all.
+    func missingStoreFailure() -> String? {
+        let image = controller.image
+        // A read-only topic has no records on this node that opening it could lose.
+        return TieredTopics.startFailure(
+            tieredTopics.traces.replicas.filter {
+                let topic = $0.partition.topic
+                return lacksStore(for: topic, in: image)
+                    && controller.topicConfigs(of: topic).flag(TieredTopics.configKey)
+            })
     }
 
     /// Takes this node's replica of a tiered partition offline, or leaves it uncreated, and reports
@@ -68,7 +86,7 @@ extension NodeController {
         }
         environment.report(.log(.tieredReplicaOffline(topic: topic.name)))
         // Report the replica as lost unless it is the last member of the ISR. That member stays in
-        // the ISR, and so leads again once the topic no longer uses tiered storage.
+        // the ISR, and so leads again once it has a store, or the topic no longer needs one.
         if controller.image.metadataVersion.supportsDirectories,
             image.isr.contains(where: { $0 != options.nodeID.rawValue }),
             image.directory(of: options.nodeID.rawValue) != DirectoryID.lost
@@ -84,10 +102,8 @@ extension NodeController {
             ? controller.image.topics.sorted.map(\.name)
             : delta.sortedConfigs.filter { $0.type == .topic }.map(\.name)
         for name in names {
-            let wasTiered =
-                environment.stores.own == nil
-                && tieredTopics.contains(name) { before.configs[.topic($0)] }
-            guard wasTiered != isTiered(name), let topic = controller.image.topics[name],
+            guard lacksStore(for: name, in: before) != lacksStore(for: name, in: controller.image),
+                let topic = controller.image.topics[name],
                 !delta.createdTopics.contains(topic.id)
             else { continue }
             for partition in topic.partitions { update(partition.id, of: topic, isNew: false) }

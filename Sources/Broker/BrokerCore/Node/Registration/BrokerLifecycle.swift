@@ -95,8 +95,7 @@ extension NodeController {
         guard ownRegistration?.epoch == lifecycle.epoch else { return false }
         if !holdsPartitions {
             // The metadata checked at startup may have been behind the cluster's.
-            let tiered = tieredTopics.traces.replicas.filter { isTiered($0.partition.topic) }
-            if let reason = TieredTopics.startFailure(tiered) {
+            if let reason = missingStoreFailure() {
                 end(reason)
                 return true
             }
