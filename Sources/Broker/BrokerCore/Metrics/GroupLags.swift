@@ -145,8 +145,8 @@ extension BrokerView {
         }
     }
 
-    /// Returns the timestamp of the batch that contains `offset`, or of the next batch. For a remote
-    /// offset, returns the largest timestamp of its segment, or else that of the first local batch.
+    /// Returns the timestamp of the batch that contains `offset`, or of the next batch. For a
+    /// remote offset, returns its segment's largest timestamp, or else the first local batch's.
     fileprivate func localTimestamp(at offset: Offset, in partition: TopicPartition) -> Int64? {
         guard let cell = cell(of: partition) else { return nil }
         let remote = cell.locked { replica -> Int64? in

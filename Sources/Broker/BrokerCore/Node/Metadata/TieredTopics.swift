@@ -49,7 +49,8 @@ struct TieredTopics {
         return "\(first.path) may have segments in remote storage, but this node has no remote "
             + "store (topics with \(configKey)=true: \(topics)). Set martlet.remote.storage to the "
             + "store's location. To stop using the store, first set \(configKey)=false and "
-            + "remote.log.delete.on.disable=true on these topics, which deletes their remote records"
+            + "remote.log.delete.on.disable=true on these topics, which deletes their remote "
+            + "records"
     }
 }
 
