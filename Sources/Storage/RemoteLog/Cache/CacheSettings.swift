@@ -1,0 +1,98 @@
+import KafkaWire
+import LogStorage
+
+/// The limits of the cache of downloaded records (ADR 45).
+package struct CacheSettings: Sendable {
+    /// The maximum size of a block that is read ahead, in bytes.
+    static let maxBlockBytes = 16 << 20
+    /// The time in ms after which a reader without requests loses its claim to blocks.
+    static let readerIdleMs: Int64 = 10_000
+    /// The time in ms for which a full cache keeps a block for its readers while others wait.
+    static let minResidenceMs: Int64 = 5000
+    /// The time in ms after which an unused block is evicted.
+    static let blockIdleMs: Int64 = 900_000
+    /// The time in ms for which a missing or corrupt object is not requested again.
+    static let failureMs: Int64 = 2000
+
+    /// `martlet.remote.cache.bytes`
+    let capacity: Int
+    /// `martlet.remote.read.ahead.bytes`
+    let readAheadBytes: Int
+    /// The size of a reader's first block. Smaller blocks count as this size, which limits the
+    /// number of open files.
+    let minBlockBytes: Int
+
+    /// - Parameter maxFiles: the maximum number of open files.
+    package init(capacity: Int, readAheadBytes: Int, maxFiles: Int = .max) {
+        // The upper bound keeps sums of sizes from overflowing.
+        self.capacity = min(capacity, 1 << 48)
+        self.readAheadBytes = readAheadBytes
+        minBlockBytes = max(1, min(1 << 20, self.capacity / 256), self.capacity / max(1, maxFiles))
+    }
+}
+
+/// The services that the cache needs from its node.
+package protocol CacheHost: AnyObject {
+    /// The maximum number of blocks that are downloaded at a time. As many indexes may be.
+    var maxDownloads: Int { get }
+    /// The quota for downloads, in bytes per second.
+    var maxBytesPerSecond: Int { get }
+    /// Returns the time in ms until the quota allows a download, or `nil` if it does now.
+    func quotaPauseMs() -> Int64?
+    /// Returns a blocking function that creates an empty file without a name.
+    func fileFactory() -> @Sendable () -> Result<any StorageFile, FileError>
+    /// Charges a download to the quota.
+    func downloadStarted(bytes: Int)
+    /// Records the result of a download: its size in bytes, or its failure.
+    func downloadEnded(
+        of partition: TopicPartition, _ result: Result<Int, StoreError>, elapsedMs: Int64)
+}
+
+/// Identifies one position from which a partition is read in order.
+package struct ReaderID: Hashable, Sendable {
+    let topicID: KafkaUUID
+    let partition: Int32
+    let name: String
+
+    /// - Parameter name: distinguishes the readers of a partition.
+    package init(topicID: KafkaUUID, partition: Int32, name: String) {
+        (self.topicID, self.partition, self.name) = (topicID, partition, name)
+    }
+}
+
+/// A segment, with the store and the partition that it belongs to.
+struct StoredSegment: Sendable {
+    /// Identifies a segment's cached data, which ends where the segment's use ends.
+    struct ID: Hashable {
+        let store: StoreRole
+        let key: String
+        let end: Offset
+    }
+
+    let segment: RemoteSegment
+    let store: StoreRole
+    let partition: TopicPartition
+
+    var id: ID { ID(store: store, key: segment.key, end: segment.used.upperBound) }
+}
+
+/// The reason why a read cannot continue now.
+enum ReadStall: Error {
+    /// A download is in progress. The reader is woken when it ends.
+    case pending
+    case failed(StoreError)
+}
+
+/// The delay before a download is repeated while the store is unavailable.
+struct RetryDelay {
+    private var failures = 0
+
+    /// Returns the delay in ms after another failure.
+    mutating func next() -> Int64 {
+        failures += 1
+        return 50 << Int64(min(failures, 6) - 1)
+    }
+
+    /// Records a response from the store.
+    mutating func reset() { failures = 0 }
+}
