@@ -69,6 +69,13 @@ protocol RequestServices: AnyObject {
         then: @escaping DelayedRequests.Continuation
     )
 
+    /// Runs `work` on the tiering thread and passes its result to `then`, on this loop, or else
+    /// `nil` after `timeoutMs`. The node must have a remote store.
+    func withDownloads<Value: Sendable>(
+        timeoutMs: Int64, now: ClockReading, _ work: @escaping Downloads.Work<Value>,
+        then: @escaping (Value?, ClockReading) -> Void
+    )
+
     // MARK: Controller
 
     /// Routes a request to the active controller, on this node or another.

@@ -21,7 +21,7 @@ extension FetchHandler {
         var results = FetchResults(
             of: state, reading: places.count, maxResponseBytes: loop.view.settings.fetchMaxBytes)
         var topic = FoundTopic.forbidden
-        state.unsynced = []
+        if !state.unsynced.isEmpty { state.unsynced = [] }
         if ticket != nil, watch == nil { state.waitingOn.reserveCapacity(places.count) }
         for (index, place) in places.enumerated() {
             let interest = session[place]
@@ -113,11 +113,20 @@ extension FetchHandler {
                 return fetch
             }
         } catch {
-            if case .io(let cause) = error {
-                loop.emit(.directoryFailed(path: cell.logDirectory, cause))
+            // The offset was checked against the log start, so this is the local start.
+            guard case .offsetOutOfRange = error, replica.log.hasRemoteHead else {
+                return failed(error, in: cell)
             }
-            return .failed(error.kafkaError)
+            return readRemote(interest, from: replica, in: cell, state, bounds, context)
         }
+    }
+
+    /// Returns the result of a failed read of the local log, and reports a disk error.
+    func failed(_ error: LogError, in cell: PartitionCell) -> PartitionFetch {
+        if case .io(let cause) = error {
+            loop.emit(.directoryFailed(path: cell.logDirectory, cause))
+        }
+        return .failed(error.kafkaError)
     }
 
     private func find(

@@ -135,5 +135,8 @@ struct FetchResults {
 
     /// Whether the response can be sent now: `minBytes` is reached, a partition has an error, a
     /// divergence or a preferred read replica to report, or no requested partition exists.
-    var isEnough: Bool { mustRespond || known == 0 || bytes >= minBytes }
+    var isEnough: Bool { mustRespond || known == 0 || hasMinBytes }
+
+    /// Whether the records reach the request's `minBytes`.
+    var hasMinBytes: Bool { bytes >= minBytes }
 }

@@ -1,7 +1,8 @@
 import KafkaProtocol
 import Replication
 
-/// The state of a Fetch request, kept while it waits for `minBytes`, a sync or a prefetch.
+/// The state of a Fetch request, kept while it waits for `minBytes`, a sync, a prefetch or a
+/// download.
 final class PendingFetch {
     let session: FetchSession
     let isIncremental: Bool
@@ -32,6 +33,8 @@ final class PendingFetch {
     var isWarming = false
     /// The number of times the fetch has waited for a prefetch.
     var warmings = 0
+    /// The reads of offsets that are only in the remote store; `nil` if there are none.
+    var remote: RemoteFetch?
 
     init(
         session: FetchSession, isIncremental: Bool, keepsSession: Bool, request: FetchRequest,

@@ -74,6 +74,9 @@ struct FetchHandler {
                 state.unsynced, .awaited, maxWaitMs: state.maxSyncWaitMs, now: context.now
             ) { FetchHandler(loop: $0).attempt(state, context, ticket) }
         }
+        if let remote = state.remote {
+            return respondOrAwait(remote, found, state, context, ticket, expired: false)
+        }
         if found.isEnough || maxWaitMs <= 0 {
             state.cancel(ticket)
             return sendResponse(state, found, context)
@@ -102,6 +105,9 @@ struct FetchHandler {
         state.cancel(ticket)
         let found = readAll(state, context, awaiting: expired ? nil : ticket)
         guard found.cold.isEmpty else { return warm(found.cold, state, context, ticket) }
+        if let remote = state.remote {
+            return respondOrAwait(remote, found, state, context, ticket, expired: expired)
+        }
         guard expired || found.isEnough else { return }
         state.cancel(ticket)
         loop.delayed.remove(ticket)
@@ -154,7 +160,8 @@ struct FetchHandler {
 
     // MARK: Responses
 
-    private func sendResponse(
+    /// Sends the results, and charges them to the quotas.
+    func sendResponse(
         _ state: PendingFetch, _ results: FetchResults, _ context: RequestContext
     ) {
         if state.reader.isReplica { countThrottled(results, now: context.now) }

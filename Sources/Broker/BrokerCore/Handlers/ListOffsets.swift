@@ -1,6 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 import LogStorage
+import RemoteLog
 import Replication
 
 extension API {
@@ -14,7 +15,7 @@ extension API {
 /// The sentinels are -1 latest, -2 earliest, -3 largest timestamp (KIP-734), -4 earliest local, -5
 /// last tiered (KIP-1005) and -6 earliest pending upload (KIP-1023). Without tiered storage, -4
 /// equals the earliest offset, and -5 and -6 return no offset. A timestamp lookup reads the log, so
-/// it runs off the event loop.
+/// it runs off the event loop, and it covers both tiers.
 ///
 /// As in Apache Kafka, the result includes records that the client wrote with `acks=1` before the
 /// request.
@@ -28,20 +29,64 @@ private struct ListOffsetsHandler {
                 view: loop.view, readCommitted: request.isolationLevel == 1,
                 isReplica: request.replicaID >= 0, version: context.apiVersion)
         }
-        let readsLog = lookups.contains { $0.readsLog }
         loop.whenReadable(
             lookups.flatMap(\.endDependentCells), .required, maxWaitMs: ReadableWait.maxWaitMs,
             now: context.now
         ) { loop in
-            guard readsLog else {
-                return loop.respond(
-                    ListOffsetsResponse(topics: lookups.map { $0.makeResponse() }), to: context)
-            }
-            loop.inBackground(context) {
-                BackgroundResult(
-                    message: ListOffsetsResponse(topics: lookups.map { $0.makeResponse() }))
+            guard loop.view.tieringMetrics != nil else { return respond(lookups, context) }
+            consultStore(lookups, timeoutMs: Int64(request.timeoutMs), context)
+        }
+    }
+
+    private func respond(_ lookups: [OffsetLookup], _ context: RequestContext) {
+        guard lookups.contains(where: \.readsLog) else {
+            return loop.respond(
+                ListOffsetsResponse(topics: lookups.map { $0.makeResponse() }), to: context)
+        }
+        loop.inBackground(context) {
+            BackgroundResult(
+                message: ListOffsetsResponse(topics: lookups.map { $0.makeResponse() }))
+        }
+    }
+
+    /// Runs the lookups that may need the remote store on the tiering thread, and then responds.
+    ///
+    /// - Parameter timeoutMs: the request's own timeout; 0 if it has none (KIP-1075).
+    private func consultStore(_ all: [OffsetLookup], timeoutMs: Int64, _ context: RequestContext) {
+        var (lookups, pending) = (all, 1)
+        let finish = {
+            pending -= 1
+            if pending == 0 { respond(lookups, context) }
+        }
+        let configs = loop.view.controller.brokerConfigs
+        let timeoutMs =
+            timeoutMs > 0 ? timeoutMs : configs.number("remote.list.offsets.request.timeout.ms")
+        for (index, lookup) in all.enumerated() {
+            for (cell, timestamp) in lookup.tieredPartitions {
+                let partition = cell.topicPartition.partition
+                if timestamp == -5 || timestamp == -6 {
+                    // Without the catalog the result is -1, so a follower need not wait for it.
+                    if !lookup.isReplica { pending += 1 }
+                    loop.withDownloads(
+                        timeoutMs: min(timeoutMs, configs.number("remote.fetch.max.wait.ms")),
+                        now: context.now,
+                        { downloads, deadline, reply in
+                            downloads.loadCatalog(of: cell, deadlineMs: deadline) { reply(true) }
+                        },
+                        then: { (_: Bool?, _) in if !lookup.isReplica { finish() } })
+                    continue
+                }
+                pending += 1
+                loop.findOffset(
+                    in: cell, timestamp: timestamp == -3 ? nil : timestamp, timeoutMs: timeoutMs,
+                    now: context.now
+                ) { found, _ in
+                    lookups[index].searched[partition] = found
+                    finish()
+                }
             }
         }
+        finish()
     }
 }
 
@@ -54,9 +99,30 @@ private struct OffsetLookup: Sendable {
     /// Whether the requester is a follower, which reads up to the log end offset.
     let isReplica: Bool
     let version: Int16
+    /// The results of the timestamp lookups that covered both tiers, by partition.
+    var searched: [Int32: Downloads.Found] = [:]
 
     /// Whether any timestamp has to be looked up in the log.
     var readsLog: Bool { topic.partitions.contains { $0.timestamp == -3 || $0.timestamp >= 0 } }
+
+    /// The partitions that this node leads and whose results depend on the remote store, each once.
+    var tieredPartitions: [(cell: PartitionCell, timestamp: Int64)] {
+        var seen: Set<Int32> = []
+        return topic.partitions.compactMap { requested in
+            let timestamp = requested.timestamp
+            let searches = timestamp == -3 || timestamp >= 0
+            guard searches || timestamp == -5 || timestamp == -6,
+                let cell = found[requested.partitionIndex],
+                seen.insert(requested.partitionIndex).inserted
+            else { return nil }
+            let isTiered = cell.locked { replica in
+                guard replica.leaderEpoch != nil, let mode = replica.log.config.tiering?.mode
+                else { return false }
+                return searches ? mode != .backup : cell.remote == nil
+            }
+            return isTiered ? (cell, timestamp) : nil
+        }
+    }
 
     /// The partitions for which a client requests the latest offset or a timestamp lookup. These
     /// results must include acknowledged records that are not yet synced to disk.
@@ -124,14 +190,17 @@ private struct OffsetLookup: Sendable {
         _ requested: ListOffsetsRequest.ListOffsetsPartition, in cell: PartitionCell
     ) -> Result<TimestampedOffset?, KafkaError> {
         do {
-            return try cell.lookUp { replica throws(LogError) in try lookUp(requested, replica) }
+            return try cell.lookUp { replica throws(LogError) in
+                try lookUp(requested, replica, cell.remote)
+            }
         } catch {
             return .failure(error.kafkaError)
         }
     }
 
     private func lookUp(
-        _ requested: ListOffsetsRequest.ListOffsetsPartition, _ replica: PartitionReplica
+        _ requested: ListOffsetsRequest.ListOffsetsPartition, _ replica: PartitionReplica,
+        _ remote: RemoteTier?
     ) throws(LogError) -> Result<TimestampedOffset?, KafkaError> {
         guard let epoch = replica.leaderEpoch else { return .failure(replica.unavailableError) }
         let known = LeaderEpoch(requested.currentLeaderEpoch)
@@ -147,13 +216,35 @@ private struct OffsetLookup: Sendable {
             if let found, found.offset < end { return .success(found) }
             return isEndUnknown ? .failure(unknownEnd) : .success(nil)
         }
+        if let result = searched[requested.partitionIndex] { return result.flatMap(below) }
         switch requested.timestamp {
         case -1: return isEndUnknown ? .failure(unknownEnd) : .success(at(end, epoch))
+        case -4 where log.hasRemoteHead: return .success(at(log.localStartOffset, in: log))
         case -2, -4: return .success(at(log.logStartOffset, replica.earliestEpoch))
         case -3: return below(try log.maxTimestampOffset())
-        case -5, -6: return .success(at(Offset(-1), .none))
+        case -5, -6: return .success(uploaded(isLast: requested.timestamp == -5, replica, remote))
         default: return below(try log.offset(forTimestamp: requested.timestamp, upTo: end))
         }
+    }
+
+    /// Returns the last uploaded offset or the earliest offset that is pending upload; -1 if there
+    /// is none or it is unknown.
+    private func uploaded(
+        isLast: Bool, _ replica: PartitionReplica, _ remote: RemoteTier?
+    ) -> TimestampedOffset {
+        let log = replica.log
+        guard log.config.tiering != nil else { return at(Offset(-1), .none) }
+        guard let last = remote?.catalog.segments.last else {
+            return isLast || log.hasRemoteHead
+                ? at(Offset(-1), .none) : at(log.logStartOffset, replica.earliestEpoch)
+        }
+        // The source of a read-only topic may have uploaded records that are not stable yet.
+        let end = min(last.used.upperBound, log.logEndOffset)
+        return at(isLast ? end + -1 : max(end, log.logStartOffset), in: log)
+    }
+
+    private func at(_ offset: Offset, in log: PartitionLog) -> TimestampedOffset {
+        at(offset, log.epoch(of: offset))
     }
 
     /// The error for this API version while the end offset is unknown (KIP-207).

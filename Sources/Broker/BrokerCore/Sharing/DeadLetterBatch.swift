@@ -1,6 +1,7 @@
 import KafkaRecords
 import KafkaWire
 import LogStorage
+import RemoteLog
 import Replication
 import SharePartitions
 
@@ -17,6 +18,8 @@ struct DeadLetterBatch: Sendable {
     let maxBytes: Int
     /// The timestamp of the dead letters, in ms since 1970.
     let timestamp: Int64
+    /// The records of the first letter, if they are only in the remote store.
+    var download: DownloadedRecords?
 
     /// Returns a batch with the first of `letters` and as many further ones as fit.
     ///
@@ -27,7 +30,12 @@ struct DeadLetterBatch: Sendable {
         var size = RecordBatchHeader.byteCount
         var decoded: DecodedBatch?
         for letter in letters {
-            let record = try record(for: letter, &decoded)
+            let record: Record
+            do throws(LogError) { record = try self.record(for: letter, &decoded) } catch {
+                // A letter whose record is not downloaded belongs to the next batch.
+                guard case .offsetOutOfRange = error, !records.isEmpty else { throw error }
+                break
+            }
             // Each length and delta takes at most five bytes.
             size += record.headers.reduce(
                 32 + (record.key?.count ?? 0) + (record.value?.count ?? 0)
@@ -92,13 +100,32 @@ struct DeadLetterBatch: Sendable {
 
     /// Returns the batch at or after `offset` with the limit for decompressing it.
     private func storedBatch(at offset: Offset) throws(LogError) -> ([UInt8], Int)? {
+        var isRemote = false
         let (slice, limit) = try source.lookUp { replica throws(LogError) -> (FileSlice?, Int) in
             let (log, end) = (replica.log, replica.highWatermark)
             guard offset >= log.logStartOffset else { return (nil, 0) }
-            let read = try log.read(from: offset, maxBytes: 0, upTo: end, atLeastOneBatch: true)
-            return (read.slice, log.config.maxDecompressedBatchBytes)
+            let limit = log.config.maxDecompressedBatchBytes
+            isRemote = offset < log.localStartOffset
+            if isRemote, let download, download.serves(offset, of: log, listingAborted: false) {
+                return (nil, limit)
+            }
+            return (
+                try log.read(from: offset, maxBytes: 0, upTo: end, atLeastOneBatch: true).slice,
+                limit
+            )
         }
-        guard let slice else { return nil }
-        do throws(FileError) { return (try slice.bytes(), limit) } catch { throw .io(error) }
+        do throws(FileError) {
+            guard isRemote else {
+                guard let slice else { return nil }
+                return (try slice.bytes(), limit)
+            }
+            let read = try download?.records.block?.read(
+                from: offset, maxBytes: 0, upTo: Offset(.max), atLeastOneBatch: true,
+                cachedOnly: false)
+            guard let cached = read?.slice else { return nil }
+            return (try cached.bytes(), limit)
+        } catch {
+            throw .io(error)
+        }
     }
 }

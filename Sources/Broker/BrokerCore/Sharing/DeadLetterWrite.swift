@@ -99,7 +99,34 @@ final class DeadLetterWrite {
             needsKeys: configs.list("cleanup.policy").contains("compact"),
             maxBytes: Int(configs.number("max.message.bytes")), timestamp: now.wallMs)
         let index = cell.key.partition % Int32(image.partitions.count)
-        loop.inBackground { [letters, topic, id = image.id] in
+        let first = Offset(letters[0].offset)
+        let head = cell.partition.locked { $0.log.logStartOffset..<$0.log.localStartOffset }
+        guard copies, head.contains(first) else {
+            return write(builder, to: index, of: image.id, on: loop)
+        }
+        let read = RemoteRead(
+            cell: cell.partition, offset: first, listsAborted: false,
+            reader: "letters \(cell.key.groupID)")
+        loop.read(read, timeoutMs: Self.timeoutMs, now: now) {
+            [self, unowned loop, id = image.id] outcome, now in
+            switch outcome
+                ?? .failure(RemoteReadError(.requestTimedOut, "the store is unavailable"))
+            {
+            case .success(let download):
+                var builder = builder
+                builder.download = download
+                write(builder, to: index, of: id, on: loop)
+            case .failure(let error):
+                let problem = "cannot receive a copy of a remote record: \(error.message)"
+                fail(problem, on: loop, now)
+            }
+        }
+    }
+
+    private func write(
+        _ builder: DeadLetterBatch, to index: Int32, of id: KafkaUUID, on loop: BrokerLoop
+    ) {
+        loop.inBackground { [letters, topic] in
             do throws(LogError) {
                 let data = ProduceRequest.PartitionProduceData(
                     index: index, records: .bytes(try builder.build(letters)))

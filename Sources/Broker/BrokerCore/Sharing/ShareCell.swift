@@ -136,7 +136,7 @@ final class ShareCell: @unchecked Sendable {
             core.acquire(selection, for: attempt.request.member, now: now.shareTime)
             return .acquired(records, selection)
         } catch {
-            return recover(from: error, on: loop)
+            return recover(from: error, on: loop, now)
         }
     }
 
@@ -148,7 +148,9 @@ final class ShareCell: @unchecked Sendable {
     }
 
     @discardableResult
-    private func recover(from failure: ShareReadFailure, on loop: BrokerLoop) -> ShareOutcome {
+    private func recover(
+        from failure: ShareReadFailure, on loop: BrokerLoop, _ now: ClockReading
+    ) -> ShareOutcome {
         switch failure {
         case .outdated: schedule.retriesReading = true
         case .cold(let slice):
@@ -169,8 +171,32 @@ final class ShareCell: @unchecked Sendable {
                 loop.emit(.directoryFailed(path: partition.logDirectory, cause))
             }
             return .failed(ShareError(error.kafkaError, "\(error)"))
+        case .notDownloaded(let offset): download(offset, on: loop, now)
+        case .remote(let error): return .failed(ShareError(error.code, error.message))
+        case .unreadable(let block):
+            loop.discard(block)
+            log.downloads = ShareDownloads()
+            schedule.retriesReading = true
         }
         return .none(isBusy: true)
+    }
+
+    private func download(_ offset: Offset, on loop: BrokerLoop, _ now: ClockReading) {
+        guard !schedule.isDownloading else { return }
+        schedule.isDownloading = true
+        // Redeliveries have their own reader, so that they do not interrupt the read-ahead.
+        let purpose = offset.rawValue < core.readOffset ? "again" : "ahead"
+        let read = RemoteRead(
+            cell: partition, offset: offset, listsAborted: core.settings.readsCommitted,
+            reader: "\(purpose) \(key.groupID)")
+        loop.read(read, timeoutMs: ShareDownloads.timeoutMs, now: now) {
+            [self, unowned loop] outcome, now in
+            run(on: loop, now) {
+                schedule.isDownloading = false
+                if let outcome, isLoaded { log.downloads.add(outcome, at: offset) }
+                logRevision += 1
+            }
+        }
     }
 
     /// Removes a fetch that no longer waits.
@@ -320,6 +346,7 @@ final class ShareCell: @unchecked Sendable {
         registry.remove(self)
         registry.charge(-chargedBytes)
         log.clearCache()
+        log.downloads = ShareDownloads()
         complete(
             acknowledgers.writing + acknowledgers.queued, error ?? ShareError(.notLeaderOrFollower),
             on: loop)
@@ -456,9 +483,10 @@ final class ShareCell: @unchecked Sendable {
                 _ = try log.readAhead(&core, below: position.end, now: now.shareTime)
             }
         } catch {
-            recover(from: error, on: loop)
+            recover(from: error, on: loop, now)
         }
         log.clearCache()
+        log.downloads = ShareDownloads()
         chargeMemory()
         logRevision += 1
     }

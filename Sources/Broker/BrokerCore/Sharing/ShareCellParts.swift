@@ -88,6 +88,7 @@ struct ShareSchedule {
     /// The ticket with which an event loop waits for the partition on behalf of all fetches.
     var watch: WaitTicket?
     var isPrefetching = false
+    var isDownloading = false
     /// Whether a read was interrupted, so that the waiting fetches must try again immediately.
     var retriesReading = false
     var nextCheckMs = Int64.max

@@ -72,6 +72,9 @@ struct ShareLoad {
         case .latest: store(end.rawValue, stateEpoch: stateEpoch, now)
         case .byDuration(let ageMs):
             let timestamp = max(0, now.wallMs.saturatingDifference(ageMs))
+            guard partition.locked({ $0.log.config.tiering == nil }) else {
+                return startInEitherTier(at: timestamp, below: end, stateEpoch: stateEpoch, now)
+            }
             loop.inBackground {
                 BackgroundResult(message: Self.offset(at: timestamp, in: partition, below: end))
             } then: { message, now in
@@ -81,6 +84,25 @@ struct ShareLoad {
                     return cell.loaded(.failure(error), on: loop, now: now)
                 }
                 store(found.offset, stateEpoch: stateEpoch, now)
+            }
+        }
+    }
+
+    private func startInEitherTier(
+        at timestamp: Int64, below end: Offset, stateEpoch: Int32, _ now: ClockReading
+    ) {
+        let configs = loop.view.controller.brokerConfigs
+        loop.findOffset(
+            in: cell.partition, timestamp: timestamp,
+            timeoutMs: configs.number("remote.list.offsets.request.timeout.ms"), now: now
+        ) { result, now in
+            switch result {
+            case .success(let found):
+                store(min(found?.offset ?? end, end).rawValue, stateEpoch: stateEpoch, now)
+            case .failure(let error):
+                // The Java consumer treats REQUEST_TIMED_OUT as fatal.
+                let code = error == .requestTimedOut ? KafkaError.replicaNotAvailable : error
+                cell.loaded(.failure(ShareError(code)), on: loop, now: now)
             }
         }
     }

@@ -2,6 +2,7 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 import LogStorage
+import RemoteLog
 import Replication
 import SharePartitions
 
@@ -27,6 +28,12 @@ enum ShareReadFailure: Error {
     /// The log has changed since the share-partition last saw it, so the read is to be repeated.
     case outdated
     case log(LogError)
+    /// The records at this offset must be downloaded first.
+    case notDownloaded(Offset)
+    /// The download has failed.
+    case remote(RemoteReadError)
+    /// The file of downloaded records cannot be read.
+    case unreadable(CachedBlock)
 }
 
 /// Reads a partition's log for one share-partition. The partition's lock is held only to locate
@@ -43,6 +50,8 @@ struct ShareLog {
     private let partition: PartitionCell
     private let hashSeed: UInt64
     private var cache = BatchCache()
+    /// The records from below the partition's local start offset.
+    var downloads = ShareDownloads()
     private var decompressionLimit = 0
     /// The number of prefetches since the last successful read.
     private var prefetches = 0
@@ -69,15 +78,21 @@ struct ShareLog {
         guard replica.leaderEpoch != nil, offsets.lowerBound >= replica.log.logStartOffset.rawValue
         else { throw .outdated }
         decompressionLimit = replica.log.config.maxDecompressedBatchBytes
+        let (start, end) = (Offset(offsets.lowerBound), Offset(offsets.upperBound))
+        let cachedOnly = prefetches < PartitionCell.maxPrefetches
         let read: LogRead
-        do {
+        do throws(LogError) {
             read = try replica.log.read(
-                from: Offset(offsets.lowerBound), maxBytes: maxBytes,
-                upTo: Offset(offsets.upperBound), atLeastOneBatch: true,
-                listingAborted: listingAborted, cachedOnly: prefetches < PartitionCell.maxPrefetches
-            )
+                from: start, maxBytes: maxBytes, upTo: end, atLeastOneBatch: true,
+                listingAborted: listingAborted, cachedOnly: cachedOnly)
         } catch {
-            throw .log(error)
+            guard case .offsetOutOfRange = error, start < replica.log.localStartOffset else {
+                throw .log(error)
+            }
+            let bounds = FetchBounds(
+                maxBytes: maxBytes, atLeastOneBatch: true, cachedOnly: cachedOnly)
+            read = try downloads.read(
+                from: start, upTo: end, bounds, listingAborted: listingAborted, of: replica.log)
         }
         prefetches = read.cold == nil ? 0 : prefetches + 1
         if let cold = read.cold { throw .cold(cold) }
@@ -91,6 +106,7 @@ struct ShareLog {
         do {
             bytes = try slice.file.readBytes(at: slice.position + position, count: count)
         } catch {
+            if let block = downloads.block(in: slice.file) { throw .unreadable(block) }
             throw .log(.io(error))
         }
         guard bytes.count == count else { throw .log(.corrupt("a batch ends beyond its segment")) }

@@ -34,8 +34,8 @@ package final class NodeTiering {
         context = TieringContext(view: view, environment: environment, seed: seed, now: now)
         ownership = StoreOwnership(context)
         tiers = PartitionTiers(context, ownership: ownership)
-        downloads = Downloads(context)
         sources = SourceTopics(context)
+        downloads = Downloads(context, tiers: tiers, sources: sources)
         rebuilds = RebuildDownloads(context)
         backups = MetadataBackups(context, ownership: ownership)
         ownership.onChange = { [unowned self] in
@@ -50,7 +50,6 @@ package final class NodeTiering {
         context.view = view
         ownership.viewChanged()
         tiers.viewChanged()
-        downloads.viewChanged()
         sources.viewChanged()
         backups.viewChanged()
     }

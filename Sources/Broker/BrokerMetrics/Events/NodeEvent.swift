@@ -9,6 +9,7 @@ public enum NodeEvent: Sendable {
     case store(StoreEvent)
     case recovery(RecoveryEvent)
     case log(LogEvent)
+    case remoteRead(RemoteReadEvent)
     case coordinator(CoordinatorEvent)
     case connection(ConnectionEvent)
     case security(SecurityEvent)
@@ -26,6 +27,7 @@ public enum NodeEvent: Sendable {
         case .store(let event): event.message
         case .recovery(let event): event.message
         case .log(let event): event.message
+        case .remoteRead(let event): event.message
         case .coordinator(let event): event.message
         case .connection(let event): event.message
         case .security(let event): event.message

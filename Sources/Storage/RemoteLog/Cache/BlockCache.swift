@@ -41,7 +41,7 @@ final class BlockCache {
     /// The total charge of the pinned entries, and of those that have a file.
     private(set) var pinnedBytes = 0
     private(set) var usedBytes = 0
-    private(set) var activeCount = 0
+    private var activeCount = 0
     private let settings: CacheSettings
     private let scheduler: StoreScheduler
     private unowned let host: any CacheHost
@@ -62,9 +62,6 @@ final class BlockCache {
             SegmentDownloader(scheduler.client(.own)), SegmentDownloader(scheduler.client(.source))
         )
     }
-
-    /// The number of downloads that have not started.
-    var queuedCount: Int { queue.count }
 
     // MARK: Readers
 
@@ -179,7 +176,10 @@ final class BlockCache {
 
     /// Starts as many queued downloads as the limits allow.
     func startDownloads() {
-        defer { closeEvicted() }
+        defer {
+            closeEvicted()
+            host.loadChanged(running: activeCount, queued: queue.count)
+        }
         while !queue.isEmpty, !isThrottled, activeCount < host.maxDownloads {
             if let pause = host.quotaPauseMs() {
                 isThrottled = true

@@ -54,7 +54,9 @@ extension CachedBlock {
         let (first, last, cut) = (header.baseOffset, header.lastOffset, segment.used.upperBound)
         guard first >= previous, first <= last, segment.offsets.contains(last),
             last < cut || first >= cut
-        else { throw StoreError(.corrupt, "a batch has the unexpected offsets \(first) to \(last)") }
+        else {
+            throw StoreError(.corrupt, "a batch has the unexpected offsets \(first) to \(last)")
+        }
     }
 }
 
@@ -111,7 +113,9 @@ struct BatchBuffer {
         let index = try load(position, count: header.sizeInBytes)
         let (buffer, epoch) = (bytes, header.partitionLeaderEpoch)
         // Bytes have no padding.
-        guard let records = try? BatchReader.records(unsafe buffer.span.bytes, at: index, limit: limit)
+        guard
+            let records = try? BatchReader.records(
+                unsafe buffer.span.bytes, at: index, limit: limit)
         else {
             let timestamp = header.latestKnownTimestamp
             return [.init(timestamp: timestamp, offset: header.baseOffset, leaderEpoch: epoch)]

@@ -46,6 +46,8 @@ package protocol CacheHost: AnyObject {
     /// Records the result of a download: its size in bytes, or its failure.
     func downloadEnded(
         of partition: TopicPartition, _ result: Result<Int, StoreError>, elapsedMs: Int64)
+    /// Records the number of blocks that are being downloaded, and that are waiting for that.
+    func loadChanged(running: Int, queued: Int)
 }
 
 /// Identifies one position from which a partition is read in order.

@@ -109,7 +109,8 @@ package final class CachedBlock: Sendable {
         in offsets: Range<Offset>, notBefore timestamp: Int64, largest: Bool, limit: Int
     ) throws(StoreError) -> TimestampedOffset? {
         var batches = BatchBuffer(file, size: size)
-        var position = marks.isEmpty ? 0 : marks[lastMark { $0.offset <= offsets.lowerBound }].position
+        var position =
+            marks.isEmpty ? 0 : marks[lastMark { $0.offset <= offsets.lowerBound }].position
         var found: TimestampedOffset?
         while position < size {
             let header = try batches.header(at: position)

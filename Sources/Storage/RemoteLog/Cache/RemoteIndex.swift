@@ -63,7 +63,9 @@ package struct RemoteIndex: Sendable {
             let entries = IndexContents.timestamps(bytes[...], baseOffset: base)
             for index in Self.sample(entries.count, of: segment.indexes.timestamp, kind) {
                 let (timestamp, offset) = entries[index]
-                if segment.offsets.contains(offset) { append(key: timestamp, value: offset.rawValue) }
+                if segment.offsets.contains(offset) {
+                    append(key: timestamp, value: offset.rawValue)
+                }
             }
         case .transaction: try appendAborted(bytes, of: segment)
         }

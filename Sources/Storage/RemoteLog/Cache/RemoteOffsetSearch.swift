@@ -32,9 +32,10 @@ package final class RemoteOffsetSearch {
     /// Finds the first record whose timestamp is at least `timestamp` or, with `largest`, the first
     /// of those records with the largest timestamp.
     package func find(notBefore timestamp: Int64, largest: Bool) {
-        candidates = request.catalog.segments.filter {
-            $0.maxTimestamp >= timestamp && $0.used.overlaps(request.offsets)
-        }[...]
+        candidates =
+            request.catalog.segments.filter {
+                $0.maxTimestamp >= timestamp && $0.used.overlaps(request.offsets)
+            }[...]
         if largest { findLargest(timestamp, best: nil) } else { findFirst(timestamp) }
     }
 
@@ -102,7 +103,9 @@ package final class RemoteOffsetSearch {
                     finish(.failure(error))
                 case .success(let (found, end)):
                     let best = Self.later(best, found)
-                    guard largest || best == nil, end < offsets.upperBound else { return next(best) }
+                    guard largest || best == nil, end < offsets.upperBound else {
+                        return next(best)
+                    }
                     scan(
                         end..<offsets.upperBound, notBefore: timestamp, largest: largest,
                         best: best, then: next)

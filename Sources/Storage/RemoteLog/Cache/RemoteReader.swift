@@ -25,10 +25,8 @@ package final class RemoteReader {
         indexes.wake = { [unowned self] in resume($0) }
     }
 
-    /// The bytes of the cache that are in use, and the number of queued and running downloads.
-    package var load: (bytes: Int, queued: Int, active: Int) {
-        (blocks.usedBytes, blocks.queuedCount, blocks.activeCount)
-    }
+    /// The bytes of the cache that are in use.
+    package var usedBytes: Int { blocks.usedBytes }
 
     /// Finds the block with the first batch that ends after the requested offset.
     ///

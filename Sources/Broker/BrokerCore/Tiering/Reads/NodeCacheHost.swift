@@ -1,0 +1,142 @@
+import BrokerMetrics
+import ClusterController
+import KafkaConfig
+import KafkaWire
+import LogStorage
+import RemoteLog
+
+/// Provides the cache of downloaded records with the node's configs, disk, metrics and log.
+final class NodeCacheHost: CacheHost {
+    /// The time in ms for which the same failure is not reported again.
+    private static let reportIntervalMs: Int64 = 60_000
+    /// The number of consecutive failed downloads from which the store is reported as unavailable.
+    private static let maxQuietFailures = 5
+
+    private let context: TieringContext
+    private let quota: RateBucket
+    private var fileCount = 0
+    private var failures = 0
+    /// The failures that were reported since `reportedSinceMs`.
+    private var reported: Set<String> = []
+    private var reportedSinceMs: Int64 = 0
+
+    init(_ context: TieringContext) {
+        self.context = context
+        let key = "remote.log.manager.fetch.quota.window."
+        quota = RateBucket(
+            lock: context.environment.makeLock(),
+            seconds: Double(context.number(key + "num") * context.number(key + "size.seconds")))
+    }
+
+    /// The limits of the cache. It may use a quarter of the process's file descriptors.
+    var settings: CacheSettings {
+        CacheSettings(
+            capacity: Int(context.number("martlet.remote.cache.bytes")),
+            readAheadBytes: Int(context.number("martlet.remote.read.ahead.bytes")),
+            maxFiles: context.environment.fileSystem.maxOpenFilesPerOperation.saturatingProduct(16))
+    }
+
+    var maxDownloads: Int { Int(context.number("remote.log.reader.threads")) }
+
+    var maxBytesPerSecond: Int {
+        Int(context.number("remote.log.manager.fetch.max.bytes.per.second"))
+    }
+
+    private var rate: Int64? { maxBytesPerSecond == .max ? nil : Int64(maxBytesPerSecond) }
+
+    private var now: ClockReading {
+        let scheduler = context.scheduler
+        return ClockReading(
+            wallMs: scheduler.wallMs, monotonicNs: scheduler.monotonicMs * 1_000_000)
+    }
+
+    func quotaPauseMs() -> Int64? {
+        guard let pause = quota.pauseMs(rate: rate, now: now) else { return nil }
+        context.metrics.record(.fetchThrottle, ms: pause, now: now.wallMs)
+        return pause
+    }
+
+    func fileFactory() -> @Sendable () -> Result<any StorageFile, FileError> {
+        fileCount += 1
+        let file = CacheFile(
+            directory: context.view.controller.brokerConfigs.text("martlet.remote.cache.dir"),
+            logDirectories: context.view.directories, node: context.view.settings.nodeID,
+            number: fileCount, fileSystem: context.environment.fileSystem)
+        return {
+            do throws(FileError) { return .success(try file.create()) } catch {
+                return .failure(error)
+            }
+        }
+    }
+
+    func downloadStarted(bytes: Int) { quota.use(bytes, rate: rate, now: now) }
+
+    func downloadEnded(
+        of partition: TopicPartition, _ result: Result<Int, StoreError>, elapsedMs: Int64
+    ) {
+        let (metrics, topic) = (context.metrics, partition.topic)
+        metrics.count(.fetchRequests, topic: topic)
+        metrics.record(.download, ms: elapsedMs, now: now.wallMs)
+        switch result {
+        case .success(let bytes):
+            failures = 0
+            metrics.count(.fetchBytes, topic: topic, by: bytes)
+        case .failure(let error):
+            metrics.count(.fetchErrors, topic: topic)
+            // Other failures are reported if a reader needs the records.
+            guard error.kind == .unavailable else { return }
+            failures += 1
+            if failures >= Self.maxQuietFailures { report(error, of: partition) }
+        }
+    }
+
+    func loadChanged(running: Int, queued: Int) {
+        context.metrics.setDownloads(running: running, limit: maxDownloads, queued: queued)
+    }
+
+    /// Reports a failed read to the operator, unless it was reported recently.
+    func report(_ error: StoreError, of partition: TopicPartition) {
+        if context.scheduler.monotonicMs - reportedSinceMs >= Self.reportIntervalMs {
+            (reported, reportedSinceMs) = ([], context.scheduler.monotonicMs)
+        }
+        let (isDelay, reason) = (error.kind == .unavailable, error.description)
+        guard reported.insert(isDelay ? "\(partition)" : reason).inserted else { return }
+        context.environment.report(
+            .remoteRead(
+                isDelay ? .delayed(partition, reason: reason) : .failed(partition, reason: reason)))
+    }
+}
+
+/// A file of the cache. It loses its name before anything is written to it, so its space is freed
+/// when its last reader releases it or the process ends.
+private struct CacheFile: Sendable {
+    /// `martlet.remote.cache.dir`
+    let directory: String?
+    let logDirectories: any DirectoryAccess
+    let node: BrokerID
+    /// Counts the files of this process, from 1.
+    let number: Int
+    let fileSystem: any FileSystem
+
+    /// Creates the file. The first one also removes those that a crash left with a name. Blocks.
+    func create() throws(FileError) -> any StorageFile {
+        let online = logDirectories.statuses().first { $0.error == .none }
+        guard let parent = directory ?? online.map({ $0.path + "/remote-log-index-cache" }) else {
+            throw FileError(
+                operation: "open", path: "remote-log-index-cache", code: 5,
+                message: "all log directories are offline")
+        }
+        try fileSystem.createDirectory(parent)
+        let prefix = "martlet-block-\(node)-"
+        if number == 1 {
+            for name in try fileSystem.list(parent) where name.hasPrefix(prefix) {
+                try fileSystem.removeTree("\(parent)/\(name)")
+            }
+        }
+        // Apache Kafka deletes files with this suffix from the directory when it starts.
+        let path = "\(parent)/\(prefix)\(number).tmp"
+        let file = try fileSystem.open(path, .create)
+        try fileSystem.removeTree(path)
+        return file
+    }
+}

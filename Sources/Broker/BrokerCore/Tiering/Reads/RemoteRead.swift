@@ -1,0 +1,175 @@
+import KafkaProtocol
+import KafkaWire
+import LogStorage
+import RemoteLog
+import Replication
+
+/// An event loop's request for the records at an offset below a partition's local start.
+struct RemoteRead: Sendable {
+    let cell: PartitionCell
+    let offset: Offset
+    /// Whether the aborted transactions are needed.
+    let listsAborted: Bool
+    /// Distinguishes the partition's readers, each of which has its own read-ahead.
+    let reader: String
+}
+
+/// The error for a client whose remote read has failed.
+struct RemoteReadError: Error {
+    let code: KafkaError
+    let message: String
+
+    /// No failure maps to OFFSET_OUT_OF_RANGE, after which consumers would skip records.
+    init(_ error: StoreError) {
+        code =
+            switch error.kind {
+            case .unavailable: .replicaNotAvailable
+            case .corrupt: .corruptMessage
+            case .notFound, .rejected, .localFile: .kafkaStorageError
+            }
+        message = error.description
+    }
+
+    init(_ code: KafkaError, _ message: String) { (self.code, self.message) = (code, message) }
+}
+
+/// The result of a `RemoteRead`, from which an event loop reads without waiting for the store.
+struct DownloadedRecords: Sendable {
+    /// The reason why records cannot be read from a download.
+    enum Failure: Error {
+        /// The download does not have the offset, or the log has changed. Request it again.
+        case outdated
+        /// The cache's file cannot be read. Discard it, and request it again.
+        case unreadable(CachedBlock)
+        /// The local log cannot be read.
+        case log(LogError)
+    }
+
+    let records: RemoteRecords
+    /// The log's `truncationCount` for which the catalog was valid.
+    let truncationCount: Int
+
+    /// Returns whether these records can serve a read of `log` at `offset`.
+    func serves(_ offset: Offset, of log: PartitionLog, listingAborted: Bool) -> Bool {
+        records.offsets.contains(offset) && truncationCount == log.truncationCount
+            && (records.aborted != nil || !listingAborted)
+            && records.localOffset ?? log.localStartOffset >= log.localStartOffset
+    }
+
+    /// Reads like `PartitionLog.read`. The caller holds the partition's lock.
+    func read(
+        from offset: Offset, upTo end: Offset, _ bounds: FetchBounds, listingAborted: Bool,
+        of log: PartitionLog
+    ) throws(Failure) -> LogRead {
+        guard serves(offset, of: log, listingAborted: listingAborted) else { throw .outdated }
+        let maxBytes = max(0, bounds.maxBytes)
+        guard let block = records.block else {
+            // Compaction left no remote record after `offset` (KAFKA-15388).
+            let next = records.offsets.upperBound
+            guard next < end else { return LogRead(slice: nil, nextOffset: offset) }
+            do throws(LogError) {
+                return try log.read(
+                    from: next, maxBytes: maxBytes, upTo: end,
+                    atLeastOneBatch: bounds.atLeastOneBatch, listingAborted: listingAborted,
+                    cachedOnly: bounds.cachedOnly)
+            } catch {
+                throw .log(error)
+            }
+        }
+        var read: LogRead
+        do throws(FileError) {
+            read = try block.read(
+                from: offset, maxBytes: maxBytes, upTo: end,
+                atLeastOneBatch: bounds.atLeastOneBatch, cachedOnly: bounds.cachedOnly)
+        } catch {
+            throw .unreadable(block)
+        }
+        guard listingAborted, read.slice != nil else { return read }
+        let next = read.nextOffset
+        read.aborted = (records.aborted ?? []).filter {
+            $0.lastOffset >= offset && $0.firstOffset < next
+        }
+        switch try localAborts(below: next, in: log, cachedOnly: bounds.cachedOnly) {
+        case .success(let later): read.aborted += later
+        case .failure(let cold): return LogRead(slice: nil, nextOffset: offset, cold: cold.slice)
+        }
+        return read
+    }
+
+    /// Returns the transactions that start below `end` and whose abort markers are not uploaded.
+    private func localAborts(
+        below end: Offset, in log: PartitionLog, cachedOnly: Bool
+    ) throws(Failure) -> Result<[AbortedTransaction], ColdRead> {
+        guard records.mayAbortLater else { return .success([]) }
+        func search() throws(LogError) -> [AbortedTransaction] {
+            try log.abortedTransactions(from: records.catalog.endOffset, upTo: end)
+        }
+        do throws(LogError) {
+            guard cachedOnly else { return .success(try search()) }
+            return try log.withoutWaiting(search)
+        } catch {
+            throw .log(error)
+        }
+    }
+}
+
+/// The records of a `RemoteRead`, or its error.
+typealias RemoteOutcome = Result<DownloadedRecords, RemoteReadError>
+
+extension BrokerLoop {
+    /// Evicts a block whose file cannot be read from the cache, so that it is downloaded again.
+    func discard(_ block: CachedBlock) {
+        emit(.tiering(TieringJob { $0.downloads.discard(block) }))
+    }
+
+    /// Reads remote records. `then` receives `nil` after `timeoutMs`.
+    func read(
+        _ read: RemoteRead, timeoutMs: Int64, now: ClockReading,
+        then: @escaping (RemoteOutcome?, ClockReading) -> Void
+    ) {
+        withDownloads(
+            timeoutMs: timeoutMs, now: now, { $0.read(read, deadlineMs: $1, then: $2) }, then: then)
+    }
+
+    /// Implements the method of `RequestServices`.
+    func withDownloads<Value: Sendable>(
+        timeoutMs: Int64, now: ClockReading, _ work: @escaping Downloads.Work<Value>,
+        then: @escaping (Value?, ClockReading) -> Void
+    ) {
+        let deadline = now.deadline(afterMs: timeoutMs)
+        let ticket = delayed.resume(DownloadWait(then), at: deadline)
+        let job = TieringJob { tiering in
+            work(tiering.downloads, deadline / 1_000_000) { [unowned tiering] value in
+                tiering.context.onLoop(ticket.loop) { loop, now in
+                    (loop.delayed.removeOperation(ticket) as? DownloadWait<Value>)?.then(value, now)
+                }
+            }
+        }
+        emit(.tiering(job))
+    }
+}
+
+extension RequestServices {
+    /// Runs `Downloads.findOffset`, which fails with REQUEST_TIMED_OUT after `timeoutMs`.
+    func findOffset(
+        in cell: PartitionCell, timestamp: Int64?, timeoutMs: Int64, now: ClockReading,
+        then: @escaping (Downloads.Found, ClockReading) -> Void
+    ) {
+        let metrics = view.tieringMetrics
+        withDownloads(timeoutMs: timeoutMs, now: now) {
+            $0.findOffset(in: cell, timestamp: timestamp, deadlineMs: $1, then: $2)
+        } then: { (found: Downloads.Found?, now) in
+            if found == nil { metrics?.countExpired(.listOffsets) }
+            then(found ?? .failure(.requestTimedOut), now)
+        }
+    }
+}
+
+/// A wait for the tiering thread, which is resumed only by its deadline.
+private final class DownloadWait<Value>: Resumable {
+    let then: (Value?, ClockReading) -> Void
+
+    init(_ then: @escaping (Value?, ClockReading) -> Void) { self.then = then }
+
+    func resume(on loop: BrokerLoop, now: ClockReading) { then(nil, now) }
+}
