@@ -229,12 +229,8 @@ final class NodeProcess {
             onController { $0.submit(job) }
         case .background(let job):
             after(us: 1...5000) { [self] in
-                let result = job.run()
-                wake(result.wakes, except: nil)
-                for (directory, error) in result.failures {
-                    onController { $0.fail(directory: directory, reason: error.description) }
-                }
-                complete(job.ticket, result.message)
+                // A job that changes a tiered log takes the flush lock.
+                if tiering == nil { run(job) } else { whenNotFlushing { [self] in run(job) } }
             }
         case .tiering(let job): tiering?.submit(job)
         case .warm(let slices, let ticket):
@@ -260,6 +256,15 @@ final class NodeProcess {
         // The simulation uses neither quotas nor authentication.
         case .pauseReading, .resumeReading, .holding, .loggedIn, .checkCredentials: break
         }
+    }
+
+    private func run(_ job: BackgroundJob) {
+        let result = job.run()
+        wake(result.wakes, except: nil)
+        for (directory, error) in result.failures {
+            onController { $0.fail(directory: directory, reason: error.description) }
+        }
+        complete(job.ticket, result.message)
     }
 
     private func resume(_ id: ConnectionID) {
@@ -439,8 +444,13 @@ final class NodeProcess {
         every(ms: 2300) { $0.checkpoint(.logStartOffset) }
         let node = self.node
         every(ms: 1000) { [self] round in betweenFlushes { round.flushClosedSegments() } }
-        let retentionMs = tiering == nil ? 3100 : TierPlan.retentionCheckMs
-        every(ms: retentionMs) { $0.applyRetention(now: node.now.wallMs) }
+        if tiering == nil {
+            every(ms: 3100) { $0.applyRetention(now: node.now.wallMs) }
+        } else {
+            every(ms: TierPlan.retentionCheckMs) { [self] round in
+                betweenFlushes { round.applyRetention(now: node.now.wallMs) }
+            }
+        }
         every(ms: 1000) { $0.checkFollowers(now: node.now) }
         every(ms: cleaning?.roundMs ?? 2700) { [self] _ in
             guard let cleaning else {
