@@ -32,8 +32,7 @@ public struct Simulation {
     private static func settleSeconds(of options: SimulationOptions) -> Int64 {
         let skew: Int64 = options.skewMs > 0 && options.clients.counters > 0 ? 120 : 0
         let session = options.groupSessionMs * (1000 + options.changes.driftPermille) / 1_000_000
-        // Late writes are found only by rare sweeps of the store.
-        return (options.tiers == nil ? 60 : 90) + skew + session
+        return 60 + skew + session
     }
     /// The interval between checks of whether the work has finished, in ns of virtual time.
     static let checkIntervalNs: Int64 = 20_000_000

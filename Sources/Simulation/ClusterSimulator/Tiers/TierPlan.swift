@@ -53,7 +53,7 @@ struct TierPlan: Sendable {
         func drawn<T>(_ values: T...) -> T { values[Int(draws.draw(0...Int64(values.count - 1)))] }
         let chosen = draws.pick(2, of: Topic.allCases)
         topics = Topic.allCases.filter(chosen.contains)
-        segmentBytes = drawn(500, 900, 1600)
+        segmentBytes = drawn(500, 900, 900, 1600, 1600, 6000)
         localBytes = drawn(nil, 1, 1200)
         retentionBytes = drawn(nil, 2000, 4000)
         copyLagMs = drawn(0, 0, 0, 400)
@@ -93,6 +93,7 @@ struct TierPlan: Sendable {
             "remote.list.offsets.request.timeout.ms": "1500",
             "martlet.remote.upload.interval.ms": "\(uploadIntervalMs)",
             "martlet.remote.delete.delay.ms": "\(deleteDelayMs)",
+            "martlet.remote.cache.bytes": "1048576",
             "martlet.remote.backup.interval.ms": "1000",
             "offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
             "transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
@@ -119,6 +120,7 @@ extension SimulationOptions {
     mutating func addTierWorkloads(_ plan: TierPlan) {
         (seconds, isPaced, churns, groupMembers, offsetGroups) = (12, true, false, 0, 0)
         (segmentBytes, maxSkewMs, compacts) = (plan.segmentBytes, TierPlan.maxSkewMs, false)
+        groupSessionMs = 0
         partitions = partitions == 4 && !plan.has(.txn) ? 2 : 1
         producers = plan.has(.log) ? min(producers, 2) : 0
         recordsPerBatch = min(recordsPerBatch, 3)

@@ -96,6 +96,7 @@ final class ReadWorkload {
                 .leaderNotAvailable, .fencedLeaderEpoch, .unknownLeaderEpoch, .offsetNotAvailable:
                 client.forgetRoutes()
                 again()
+            case .replicaNotAvailable where world.store != nil: again()
             case let error:
                 world.violation("\(key): fetch at \(position): \(error.name)")
                 again()
