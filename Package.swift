@@ -46,7 +46,10 @@ let swiftTargets: [Target] = [
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
     core(
         "Storage/RemoteLog",
-        ["HeapModule", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
+        [
+            "DequeModule", "HeapModule", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire",
+            "LogStorage",
+        ]),
     shell(
         "Storage/StoreBackends",
         [
@@ -79,7 +82,7 @@ let swiftTargets: [Target] = [
             "BrokerMetrics", "ClusterController", "Coordinators", "DequeModule", "HeapModule",
             "KafkaConfig", "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
             "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "RemoteLog", "Replication",
-            "SharePartitions", "ShareStatus",
+            "SharePartitions", "ShareStatus", "TierStatus",
         ]),
     core("Broker/BrokerMetrics", ["Histogram", "KafkaWire"]),
     shell(

@@ -226,6 +226,9 @@ public final class PartitionReplica {
     /// Wakes `ticket` at the next move of the high watermark or change of role.
     public func awaitData(ticket: WaitTicket) { waiters.consumers.insert(ticket) }
 
+    /// Whether a consumer waits for the high watermark to move.
+    package var hasWaitingConsumers: Bool { !waiters.consumers.isEmpty }
+
     /// Wakes `ticket`, a follower's fetch, at the next append or change of role.
     public func awaitAppend(ticket: WaitTicket) { waiters.replicas.insert(ticket) }
 

@@ -58,6 +58,8 @@ public struct LogConfig: Sendable, Equatable {
     public var maxDecompressedBatchBytes = 64 << 20
     /// How the log uses a remote store; `nil` if it is local only.
     public var tiering: TieringConfig?
+    /// Whether the log serves another cluster's topic, and rejects appends as a leader.
+    package var isReadOnly = false
 
     public init() {}
 }

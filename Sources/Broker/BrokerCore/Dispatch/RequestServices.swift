@@ -63,6 +63,10 @@ protocol RequestServices: AnyObject {
     /// Runs `work` on the I/O threads and responds with its result.
     func inBackground(_ context: RequestContext, _ work: @escaping @Sendable () -> BackgroundResult)
 
+    /// Runs `body` once those of `cells` that are read-only have current offsets.
+    func whenSourcesPolled(
+        _ cells: [PartitionCell], now: ClockReading, _ body: @escaping () -> Void)
+
     /// Runs `work` on the I/O threads and passes its message to `then`, on this loop.
     func inBackground(
         _ work: @escaping @Sendable () -> BackgroundResult,

@@ -47,13 +47,24 @@ extension PartitionReplica {
             return .failed(error)
         }
         var fetch = try checked(interest)
-        guard fetch.error == .none, fetch.divergingEpoch == nil else { return fetch }
+        guard fetch.error == .none, fetch.divergingEpoch == nil else {
+            return try awaitingSource(interest) ?? fetch
+        }
         var end = readCommitted ? fetch.lastStableOffset : highWatermark
         if PlantedBug.uncommittedRead.isPlanted { end = log.logEndOffset }
         fetch.listsAborted = readCommitted
         let nextOffset = try read(interest, upTo: end, bounds, into: &fetch)
         fetch.endsBeforeAcknowledged = nextOffset >= highWatermark && withholdsAcknowledged
         return fetch
+    }
+
+    /// Returns an empty result for an offset beyond the end of a read-only partition, or else `nil`.
+    /// The offset may exist in the source, so the consumer must wait instead of being reset.
+    private func awaitingSource(_ interest: FetchInterest) throws(LogError) -> PartitionFetch? {
+        guard log.config.isReadOnly, interest.fetchOffset > log.logEndOffset else { return nil }
+        var atEnd = interest
+        atEnd.fetchOffset = log.logEndOffset
+        return try checked(atEnd)
     }
 
     /// Reads for a follower. `report` records the follower's fetch offset before the high watermark

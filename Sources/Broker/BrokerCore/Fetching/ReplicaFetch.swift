@@ -56,6 +56,8 @@ extension FetchHandler {
     ) -> BrokerID? {
         guard !rack.isEmpty, loop.view.settings.replication.selectsByRack, fetch.error == .none,
             fetch.divergingEpoch == nil, replica.leaderEpoch != nil,
+            // Only reads from the leader make it poll the source.
+            !replica.log.config.isReadOnly,
             loop.view.image.brokers[loop.view.settings.nodeID.rawValue]?.rack?.hasSameBytes(
                 as: rack) != true
         else { return nil }

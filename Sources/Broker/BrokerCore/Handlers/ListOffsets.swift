@@ -34,7 +34,12 @@ private struct ListOffsetsHandler {
             now: context.now
         ) { loop in
             guard loop.view.tieringMetrics != nil else { return respond(lookups, context) }
-            consultStore(lookups, timeoutMs: Int64(request.timeoutMs), context)
+            let cells = lookups.filter { !$0.isReplica }.flatMap { lookup in
+                lookup.topic.partitions.compactMap { lookup.found[$0.partitionIndex] }
+            }
+            loop.whenSourcesPolled(cells, now: context.now) {
+                consultStore(lookups, timeoutMs: Int64(request.timeoutMs), context)
+            }
         }
     }
 
@@ -206,6 +211,7 @@ private struct OffsetLookup: Sendable {
         let known = LeaderEpoch(requested.currentLeaderEpoch)
         if known != .none && known < epoch { return .failure(.fencedLeaderEpoch) }
         if known != .none && known > epoch { return .failure(.unknownLeaderEpoch) }
+        if !isReplica, replica.isSourceUnknown(remote) { return .failure(unknownEnd) }
         let log = replica.log
         let end =
             isReplica ? log.logEndOffset : replica.visibleEnd(readCommitted: readCommitted)

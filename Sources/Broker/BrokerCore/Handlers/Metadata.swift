@@ -123,6 +123,8 @@ extension BrokerView {
     /// Returns whether the topic's `cleanup.policy` allows DeleteRecords. Compact-only topics do
     /// not.
     func allowsDeleteRecords(topic: String) -> Bool {
-        controller.topicConfigs(of: topic).list("cleanup.policy") != ["compact"]
+        let configs = controller.topicConfigs(of: topic)
+        return configs.list("cleanup.policy") != ["compact"]
+            && configs.text("martlet.remote.source.topic") == nil
     }
 }

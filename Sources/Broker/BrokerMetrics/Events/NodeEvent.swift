@@ -15,6 +15,7 @@ public enum NodeEvent: Sendable {
     case security(SecurityEvent)
     case http(HTTPEvent)
     case storeOwner(StoreOwnerEvent)
+    case source(SourceEvent)
 
     /// The event's log entry.
     public var words: EventMessage {
@@ -33,6 +34,7 @@ public enum NodeEvent: Sendable {
         case .security(let event): event.message
         case .http(let event): event.message
         case .storeOwner(let event): event.message
+        case .source(let event): event.message
         }
     }
 }

@@ -6,6 +6,7 @@ struct AppendConfig {
     let segmentMs: Int64
     let segmentIndexBytes: Int
     let compact: Bool
+    let isReadOnly: Bool
     let maxMessageBytes: Int
     let timestampType: TimestampType
     let timestampBeforeMaxMs: Int64
@@ -19,6 +20,7 @@ struct AppendConfig {
         segmentMs = config.segmentMs
         segmentIndexBytes = config.segmentIndexBytes
         compact = config.compact
+        isReadOnly = config.isReadOnly
         maxMessageBytes = config.maxMessageBytes
         timestampType = config.timestampType
         timestampBeforeMaxMs = config.timestampBeforeMaxMs

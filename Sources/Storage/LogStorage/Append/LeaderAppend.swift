@@ -42,6 +42,7 @@ extension PartitionLog {
         mayDeferWrite: Bool = false
     ) throws(AppendError) -> AppendInfo {
         if let failure { throw .io(failure) }
+        if appendConfig.isReadOnly { throw readOnlyError }
         self.now = now
         var rules = AppendRules(
             config: appendConfig, origin: origin, check: check,
@@ -57,6 +58,13 @@ extension PartitionLog {
             return try appendInPlace(&bytes, leaderEpoch, now, rules)
         }
         return try appendInPlace(&batches, leaderEpoch, now, rules)
+    }
+
+    private var readOnlyError: AppendError {
+        .kafka(
+            .policyViolation,
+            "the topic \(topicPartition.topic) is read-only, because it serves another cluster's "
+                + "topic (martlet.remote.source.topic). Produce to that cluster instead")
     }
 
     /// Whether any appended batches have not yet been written to the file.

@@ -2,6 +2,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaSecurity
 import ShareStatus
+import TierStatus
 
 extension API {
     /// Broker configs are authorized against the cluster resource.
@@ -13,7 +14,7 @@ extension API {
 }
 
 /// DescribeConfigs (key 32): the effective values and their sources, from the published image. Log
-/// levels and the status of share-partitions (ADR 39) are read from this node.
+/// levels and the status of share-partitions (ADR 39) and tiered partitions are read from this node.
 private struct DescribeConfigsHandler {
     unowned let loop: any RequestServices
 
@@ -34,9 +35,28 @@ private struct DescribeConfigsHandler {
                 requested.configurationKeys == [SharePartitionStatus.configKey]
             {
                 response.results[index].configs = shareStatus(of: requested.resourceName, context)
+            } else if resource.type == .broker,
+                requested.configurationKeys == [PartitionTierStatus.configKey]
+            {
+                response.results[index].configs = tierStatus(context)
             }
         }
         loop.respond(response, to: context)
+    }
+
+    /// Returns an entry for each tiered partition that this node leads and whose topic the caller
+    /// may describe.
+    private func tierStatus(
+        _ context: RequestContext
+    ) -> [DescribeConfigsResponse.DescribeConfigsResourceResult] {
+        loop.view.tierStatuses(now: context.now.wallMs).compactMap { status in
+            let partition = status.partition
+            guard loop.allows(.describe, .topic, partition.topic, context, auditsDenial: false)
+            else { return nil }
+            return .init(
+                name: "\(PartitionTierStatus.configKey).\(partition)", value: status.json,
+                readOnly: true)
+        }
     }
 
     /// Returns an entry for each loaded share-partition whose topic the caller may describe.

@@ -52,6 +52,7 @@ extension LogConfig {
         let policies = configs.list("cleanup.policy")
         delete = policies.contains("delete")
         compact = policies.contains("compact")
+        isReadOnly = configs.text("martlet.remote.source.topic") != nil
         segmentBytes =
             configs.numberIfSet("internal.segment.bytes").map { Int($0) } ?? bytes("segment.bytes")
         segmentMs = configs.number("segment.ms")

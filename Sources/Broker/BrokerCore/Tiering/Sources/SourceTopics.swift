@@ -1,16 +1,120 @@
+import BrokerMetrics
+import ClusterController
+import KafkaWire
+import LogStorage
 import RemoteLog
+import Replication
 
-/// Follows the catalogs of read-only topics in another cluster's store.
+/// Follows the catalogs of read-only topics in another cluster's store, which it never writes.
+///
+/// A read-only log has no local records: its leader moves its start and end offsets to the
+/// source's. Followers replicate the two offsets, and the high watermark waits for them as it does
+/// for records, so the end offset does not decrease when the leader changes.
 final class SourceTopics {
+    /// The delay in ms between a new view and the search for read-only topics in it.
+    private static let scanDelayMs: Int64 = 100
+    /// The longest interval in ms between checks for partitions that are being read.
+    private static let maxTickMs: Int64 = 1000
+
     private let context: TieringContext
+    private let bindings: SourceBindings
+    private let queue = StoreQueue(limit: 16)
+    /// This node's read-only partitions, in order of name.
+    private var ordered: [SourcePoller] = []
+    private var pollers: [ObjectIdentifier: SourcePoller] = [:]
+    private var isScanScheduled = false
+    private var isTicking = false
 
     init(_ context: TieringContext) {
         self.context = context
+        bindings = SourceBindings(context)
     }
 
     /// Handles a new view.
-    func viewChanged() {}
+    func viewChanged() {
+        guard context.environment.stores.source != nil, !isScanScheduled else { return }
+        isScanScheduled = true
+        context.scheduler.after(ms: Self.scanDelayMs) { [self] in scan() }
+    }
 
     /// Calls `then` once `cell.remote` reflects a listing of the store that began after this call.
-    func refresh(_ cell: PartitionCell, then: @escaping (StoreError?) -> Void) {}
+    func refresh(_ cell: PartitionCell, then: @escaping (StoreError?) -> Void) {
+        poller(of: cell).poll(then: then)
+    }
+
+    /// Calls `then` once the end offsets of `cells` are at most one poll interval behind the store,
+    /// or their polls have failed.
+    func bringUpToDate(_ cells: [PartitionCell], then: @escaping () -> Void) {
+        var outstanding = cells.count + 1
+        func finish() {
+            outstanding -= 1
+            if outstanding == 0 { then() }
+        }
+        for cell in cells { poller(of: cell).bringUpToDate(then: finish) }
+        finish()
+    }
+
+    private func poller(of cell: PartitionCell) -> SourcePoller {
+        if let known = pollers[ObjectIdentifier(cell)] { return known }
+        let poller = SourcePoller(cell, context, queue: queue)
+        pollers[ObjectIdentifier(cell)] = poller
+        viewChanged()
+        return poller
+    }
+
+    private func scan() {
+        isScanScheduled = false
+        let view = context.view
+        let topics = view.image.configs.resources.compactMap { resource -> ReadOnlyTopic? in
+            guard resource.type == .topic, let text = view.image.configs[resource][SourceTopic.key],
+                let topic = view.image.topics[resource.name]
+            else { return nil }
+            return ReadOnlyTopic(
+                name: topic.name, id: topic.id, partitions: topic.partitions.count,
+                source: SourceTopic(text))
+        }
+        bindings.update(view.activeController == .here ? topics : [])
+        let cells = topics.flatMap { view.topic(named: $0.name)?.partitions ?? [] }
+        ordered = cells.compactMap { cell in
+            cell.map { pollers[ObjectIdentifier($0)] ?? SourcePoller($0, context, queue: queue) }
+        }
+        pollers = Dictionary(ordered.map { (ObjectIdentifier($0.cell), $0) }) { $1 }
+        if !isTicking { tick() }
+    }
+
+    private func tick() {
+        isTicking = !ordered.isEmpty
+        guard isTicking else { return }
+        for poller in ordered { poller.pollIfRead() }
+        let interval = min(context.number("martlet.remote.source.poll.ms"), Self.maxTickMs)
+        context.scheduler.after(ms: interval) { [self] in tick() }
+    }
+}
+
+extension BrokerLoop {
+    /// The maximum time in ms that a request waits for the polls of read-only partitions.
+    static let maxSourceWaitMs: Int64 = 5000
+
+    /// Runs `body` once those of `cells` that are read-only have current offsets, so that a client
+    /// that reads to the end offset gets all uploaded records.
+    func whenSourcesPolled(
+        _ cells: [PartitionCell], now: ClockReading, _ body: @escaping () -> Void
+    ) {
+        let wanted = cells.filter { cell in
+            cell.locked { $0.leaderEpoch != nil && $0.log.config.isReadOnly }
+        }
+        guard !wanted.isEmpty else { return body() }
+        var pending: (() -> Void)? = body
+        func finish() {
+            let body = pending
+            pending = nil
+            body?()
+        }
+        after(Self.maxSourceWaitMs, now: now) { _, _ in finish() }
+        onTiering { tiering, done in
+            tiering.sources.bringUpToDate(wanted) { done(()) }
+        } then: { (_: Void, _) in
+            finish()
+        }
+    }
 }
