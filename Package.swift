@@ -265,10 +265,10 @@ let swiftTargets: [Target] = [
     shell(
         "Tools/FileTools",
         [
-            "AdminTools", "ClusterController", "Crypto", "HistoryChecker", "KafkaConfig",
-            "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire",
-            "LogStorage", "MetadataQuorum", "PosixFiles", "RecordDecoding", "SwiftASN1",
-            "ToolSupport", "X509",
+            "AdminTools", "ClusterController", "Coordinators", "Crypto", "HistoryChecker",
+            "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
+            "KafkaWire", "LogStorage", "MetadataQuorum", "PosixFiles", "RecordDecoding",
+            "RemoteLog", "StoreBackends", "SwiftASN1", "ToolSupport", "X509",
         ]),
     shell(
         "Tools/RecordTools",

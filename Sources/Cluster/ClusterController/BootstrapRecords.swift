@@ -63,10 +63,14 @@ public enum BootstrapRecords {
             levels[record.name] = record.featureLevel
         }
         var records = bootstrap
-        if (levels[Feature.eligibleLeaderReplicas.rawValue] ?? 0) > 0 {
-            records.append(
-                .configRecord(
-                    ConfigRecord(.allBrokers, "min.insync.replicas", minInSyncReplicas)))
+        let minimumKey = "min.insync.replicas"
+        // The records of a restored cluster have its own value.
+        let hasMinimum = bootstrap.contains { record in
+            guard case .configRecord(let config) = record else { return false }
+            return record == .configRecord(ConfigRecord(.allBrokers, minimumKey, config.value))
+        }
+        if (levels[Feature.eligibleLeaderReplicas.rawValue] ?? 0) > 0, !hasMinimum {
+            records.append(.configRecord(ConfigRecord(.allBrokers, minimumKey, minInSyncReplicas)))
         }
         let version = levels[MetadataVersion.featureName].flatMap {
             MetadataVersion(rawValue: $0)

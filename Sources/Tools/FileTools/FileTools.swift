@@ -5,7 +5,7 @@ extension ToolGroup {
     package static let files = ToolGroup(
         "Work with local files",
         [
-            StorageTool.self, SecureTool.self, DumpLogTool.self, MetadataShellTool.self,
-            CheckHistoryTool.self,
+            StorageTool.self, RemoteStorageTool.self, SecureTool.self, DumpLogTool.self,
+            MetadataShellTool.self, CheckHistoryTool.self,
         ])
 }

@@ -1,11 +1,11 @@
 import KafkaWire
 
-/// Brings a store up to date with the committed metadata: writes the backup, and removes the objects
-/// of deleted topics.
+/// Brings a store up to date with the committed metadata: writes the backup, and removes the
+/// objects of deleted topics.
 ///
 /// A topic counts as deleted only on evidence: a backup or a claim of this generation has it at a
-/// metadata offset, and the metadata at that offset or a later one lacks it. The deletion is recorded
-/// before a backup without the topic replaces that evidence.
+/// metadata offset, and the metadata at that offset or a later one lacks it. The deletion is
+/// recorded before a backup without the topic replaces that evidence.
 package final class BackupWriter {
     /// The objects of a deleted topic that one round removed.
     package struct Removal: Equatable, Sendable {

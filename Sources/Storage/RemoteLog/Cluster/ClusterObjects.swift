@@ -23,8 +23,8 @@ package struct ClusterObjects: Sendable {
         }
     }
 
-    /// The record that a topic was deleted. It outlives the topic's objects, so that late writes are
-    /// removed too.
+    /// The record that a topic was deleted. It outlives the topic's objects, so that late writes
+    /// are removed too.
     package struct Deletion: Equatable, Sendable {
         package let topicID: KafkaUUID
         /// The generation of the cluster that deleted the topic.

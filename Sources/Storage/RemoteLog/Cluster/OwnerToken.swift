@@ -1,3 +1,4 @@
+import KafkaProtocol
 import KafkaText
 import KafkaWire
 
@@ -34,6 +35,8 @@ package struct OwnerConfig: Equatable, Sendable, CustomStringConvertible {
     /// The cluster-wide broker config.
     package static let key = "martlet.remote.owner"
     private static let pendingSuffix = ":pending"
+    /// Kafka's id for the config resource type `BROKER`.
+    private static let brokerResource: Int8 = 4
 
     package let token: OwnerToken
     /// Whether the active controller has yet to write the token to the store.
@@ -50,6 +53,23 @@ package struct OwnerConfig: Equatable, Sendable, CustomStringConvertible {
             return nil
         }
         self.init(token, isPending: isPending)
+    }
+
+    /// Returns the value that a metadata record sets; `nil` for any other record.
+    package init?(_ record: MetadataRecord) {
+        guard case .configRecord(let config) = record, config.name == Self.key,
+            config.resourceType == Self.brokerResource, config.resourceName.isEmpty,
+            let text = config.value
+        else { return nil }
+        self.init(text)
+    }
+
+    /// The metadata record that sets this value.
+    package var record: MetadataRecord {
+        .configRecord(
+            ConfigRecord(
+                resourceType: Self.brokerResource, resourceName: "", name: Self.key,
+                value: description))
     }
 
     package var description: String { "\(token)" + (isPending ? Self.pendingSuffix : "") }

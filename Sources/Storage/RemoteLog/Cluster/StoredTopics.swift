@@ -4,6 +4,8 @@ import KafkaWire
 package struct StoredTopics: Sendable {
     /// The prefixes of each topic's objects: its catalogs first, then its segments.
     package private(set) var prefixes: [KafkaUUID: [String]] = [:]
+    /// The names of the topics that have segments.
+    package private(set) var names: [KafkaUUID: String] = [:]
 
     /// The topics' ids, ascending.
     package var ids: [KafkaUUID] { prefixes.keys.sorted() }
@@ -19,6 +21,9 @@ package struct StoredTopics: Sendable {
                 continue
             }
             prefixes[id, default: []].append(prefix)
+            if !prefix.hasPrefix(BucketLayout.partitionsPrefix) {
+                names[id] = String(prefix.dropLast(Self.idLength + 2))
+            }
         }
     }
 }

@@ -44,14 +44,7 @@ enum ServerTool: Tool {
         guard files.count <= 1 else {
             throw Failure.usage("Specify at most one properties file; got \(files.count).")
         }
-        var overrides: [(key: String, value: String)] = []
-        for text in options.values("--override") {
-            let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            guard parts.count == 2, !parts[0].isEmpty else {
-                throw Failure.usage("--override expects key=value, not '\(text)'.")
-            }
-            overrides.append((String(parts[0]).trimmed, String(parts[1]).trimmed))
-        }
+        let overrides = try options.overrides()
         let container = try container(options, config: files.first)
         if let container, let path = options.value("--configure-only") {
             for warning in container.warnings { console.error(warning) }

@@ -1,4 +1,3 @@
-import ClusterController
 import KafkaProtocol
 import LogStorage
 import MetadataQuorum
@@ -56,17 +55,11 @@ package enum StoreOwnerCheck {
     }
 
     /// Returns `martlet.remote.owner` from the metadata on disk, whether or not it is committed.
-    package static func storedConfig(
+    private static func storedConfig(
         in directory: String, _ fileSystem: any FileSystem
     ) throws(QuorumError) -> OwnerConfig? {
         var config: OwnerConfig?
-        func apply(_ record: MetadataRecord) {
-            guard case .configRecord(let record) = record, record.name == OwnerConfig.key,
-                record.resourceType == ConfigResourceType.broker.rawValue,
-                record.resourceName.isEmpty
-            else { return }
-            config = record.value.flatMap { OwnerConfig($0) }
-        }
+        func apply(_ record: MetadataRecord) { config = OwnerConfig(record) ?? config }
         try QuorumFormat.readBootstrap(in: directory, fileSystem)?.forEach(apply)
         try StoredRecords.forEach(in: directory, fileSystem, apply)
         return config

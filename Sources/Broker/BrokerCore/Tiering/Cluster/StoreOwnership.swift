@@ -1,6 +1,5 @@
 import BrokerMetrics
 import ClusterController
-import KafkaProtocol
 import KafkaWire
 import RemoteLog
 
@@ -31,7 +30,7 @@ final class StoreOwnership {
 
     /// The cluster's token; `nil` while this node must not write to the store or delete from it.
     private(set) var token: OwnerToken?
-    /// The cluster's generation; `nil` while this node must not write to the store or delete from it.
+    /// The cluster's generation; `nil` whenever `token` is.
     var generation: Int32? { token?.generation }
     /// Called when a response of the store has changed `token`.
     var onChange: () -> Void = {}
@@ -173,11 +172,8 @@ extension NodeController {
         guard let active, failure == nil,
             active.image.configs[.allBrokers][OwnerConfig.key] == previous
         else { return }
-        let record = ConfigRecord(
-            resourceType: ConfigResourceType.broker.rawValue, resourceName: "",
-            name: OwnerConfig.key, value: config.description)
         // A write failure surfaces through `ActiveController.fault`.
-        _ = active.write([.configRecord(record)])
+        _ = active.write([config.record])
         settle()
     }
 }

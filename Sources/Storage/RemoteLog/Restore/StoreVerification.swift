@@ -1,0 +1,249 @@
+import KafkaWire
+import LogStorage
+
+/// Compares a store's objects with its catalogs, while a cluster may be writing to it.
+///
+/// The catalogs are read before and after the objects are checked. An object is missing or damaged
+/// only if both readings name it, and orphaned only if neither does.
+package final class StoreVerification {
+    /// A difference between the objects and the catalogs.
+    package struct Finding: Equatable {
+        package enum Kind: String {
+            case missing, corrupt, orphaned
+            /// The object is shorter or longer than its catalog states.
+            case wrongSize = "wrong size"
+        }
+
+        package let kind: Kind
+        /// The object's key; for a damaged catalog, the prefix of its partition.
+        package let key: String
+        package let detail: String
+    }
+
+    package struct Report {
+        /// The findings, by key.
+        package var findings: [Finding] = []
+        /// The number and the size of the segments that were checked.
+        package var segments = 0
+        package var bytes = 0
+        /// The number of objects that Apache Kafka wrote and that await adoption.
+        package var unadoptedObjects = 0
+    }
+
+    private static let parallelTopics = 2
+    private static let parallelSegments = 8
+
+    private let client: StoreClient
+    private let topic: String?
+    private let isDeep: Bool
+    private var report = Report()
+    private var suspects: [Finding] = []
+
+    /// - Parameters:
+    ///   - topic: The only topic to check; `nil` for all.
+    ///   - isDeep: Whether to download and check every segment.
+    package init(_ client: StoreClient, topic: String? = nil, isDeep: Bool = false) {
+        (self.client, self.topic, self.isDeep) = (client, topic, isDeep)
+    }
+
+    /// Checks the objects of the topics in `survey`.
+    package func run(_ survey: StoreSurvey, then: @escaping StoreClient.Then<Report>) {
+        inParallel(selected(survey), limit: Self.parallelTopics) { [self] topic, done in
+            check(topic, then: done)
+        } then: { [self] result in
+            result.continuing(then) {
+                guard !suspects.isEmpty else { return then(.success(finish(survey))) }
+                StoreSurvey.load(from: client) { [self] in then($0.map(finish)) }
+            }
+        }
+    }
+
+    private func selected(_ survey: StoreSurvey) -> [StoreSurvey.Topic] {
+        survey.sortedTopics.filter { topic == nil || $0.name == topic }
+    }
+
+    private func finish(_ survey: StoreSurvey) -> Report {
+        var referenced = Set<String>()
+        for topic in selected(survey) {
+            for catalog in topic.liveCatalogs { referenced.formUnion(catalog.referencedKeys) }
+            for (index, partition) in topic.partitions where topic.isLive {
+                guard let damage = partition.damage else { continue }
+                let prefix = BucketLayout(topicID: topic.id, partition: index).catalogsPrefix
+                report.findings.append(Finding(damage, key: prefix))
+            }
+        }
+        if let damage = survey.backupDamage, let entry = survey.entry {
+            report.findings.append(Finding(damage, key: entry.key))
+        }
+        report.findings += suspects.filter { referenced.contains($0.key) != ($0.kind == .orphaned) }
+        report.findings.sort { $0.key < $1.key }
+        return report
+    }
+
+    private func check(_ topic: StoreSurvey.Topic, then: @escaping StoreClient.Then<Void>) {
+        var sizes: [String: Int] = [:]
+        inParallel(topic.prefixes, limit: topic.prefixes.count) { [client] prefix, done in
+            client.list(prefix) { result in
+                done(result.map { for object in $0 { sizes[object.key] = object.size } })
+            }
+        } then: { [self] result in
+            result.continuing(then) {
+                findOrphans(among: sizes.keys.sorted(), of: topic)
+                let segments = topic.liveCatalogs.flatMap {
+                    $0.segments + $0.abandoned.flatMap(\.segments)
+                }
+                // A segment can be in use and, with other offsets, abandoned.
+                var seen = Set<String>()
+                let distinct = segments.filter { seen.insert($0.key).inserted }
+                inParallel(
+                    distinct, limit: Self.parallelSegments,
+                    { [self] in check($0, sizes, then: $1) }, then: then)
+            }
+        }
+    }
+
+    private func findOrphans(among keys: [String], of topic: StoreSurvey.Topic) {
+        var referenced = Set<String>()
+        for catalog in topic.liveCatalogs { referenced.formUnion(catalog.referencedKeys) }
+        for key in keys where !referenced.contains(key) {
+            let parsed = BucketLayout.parse(key)
+            if topic.isLive, case .claim? = parsed?.entry { continue }
+            let index = parsed?.layout.partition ?? Self.partition(ofSegment: key)
+            let partition = index.flatMap { topic.partitions[$0] }
+            if topic.isLive, partition?.damage != nil { continue }
+            if topic.state != .deleted, partition?.catalog == nil, Self.isKafkas(key) {
+                report.unadoptedObjects += 1
+                continue
+            }
+            let reason =
+                switch topic.state {
+                case .deleted: "its topic was deleted"
+                case .unknown: "the cluster's metadata does not have its topic"
+                case .inBackup, .newer: "no current catalog names it"
+                }
+            suspects.append(Finding(kind: .orphaned, key: key, detail: reason))
+        }
+    }
+
+    /// Returns the partition in the key of a segment's object.
+    package static func partition(ofSegment key: String) -> Int32? {
+        key.split(separator: "/").dropFirst().first.flatMap { Int32($0) }
+    }
+
+    /// Returns whether Apache Kafka uploaded the segment's object with this key.
+    package static func isKafkas(_ key: String) -> Bool {
+        let id = BucketLayout.segmentKey(ofObject: key).flatMap { KafkaUUID(String($0.suffix(22))) }
+        return id.map { !SegmentManifest.isMartlets($0) } ?? false
+    }
+
+    // MARK: Segments
+
+    private func check(
+        _ segment: RemoteSegment, _ sizes: [String: Int], then: @escaping StoreClient.Then<Void>
+    ) {
+        report.segments += 1
+        report.bytes += segment.size
+        let absent = segment.objectKeys.filter { sizes[$0] == nil }
+        for key in absent {
+            let detail = "offsets \(segment.used.lowerBound) to \(segment.used.upperBound + -1)"
+            suspects.append(Finding(kind: .missing, key: key, detail: detail))
+        }
+        guard absent.isEmpty else { return then(.success(())) }
+        guard isDeep || segment.isCompressed else {
+            _ = hasSizes(segment, logBytes: segment.size, sizes)
+            return then(.success(()))
+        }
+        SegmentManifest.load(segmentKey: segment.key, from: client) { [self] result in
+            passing(result, segment.manifestKey, then) { manifest in
+                let described = manifest.segment
+                guard described.offsets == segment.offsets, described.size == segment.size else {
+                    let detail = "its offsets or size differ from the catalog's"
+                    suspects.append(
+                        Finding(kind: .corrupt, key: segment.manifestKey, detail: detail))
+                    return then(.success(()))
+                }
+                guard hasSizes(segment, logBytes: manifest.logBytes, sizes), isDeep else {
+                    return then(.success(()))
+                }
+                checkContent(segment, then: then)
+            }
+        }
+    }
+
+    private func hasSizes(_ segment: RemoteSegment, logBytes: Int, _ sizes: [String: Int]) -> Bool {
+        let parts = segment.indexes
+        let indexesBytes = [
+            parts.offset, parts.timestamp, parts.producerSnapshot, parts.leaderEpoch,
+            parts.transaction,
+        ].reduce(0) { max($0, $1.upperBound) }
+        let before = suspects.count
+        for (key, size) in [(segment.logKey, logBytes), (segment.indexesKey, indexesBytes)] {
+            guard let found = sizes[key], found != size else { continue }
+            let detail = "it has \(found) bytes instead of \(size)"
+            suspects.append(Finding(kind: .wrongSize, key: key, detail: detail))
+        }
+        return suspects.count == before
+    }
+
+    private func checkContent(_ segment: RemoteSegment, then: @escaping StoreClient.Then<Void>) {
+        var positions = Set<Int>()
+        let reader = SegmentBatches(segment, from: client) { _, batches, position in
+            for batch in batches { positions.insert(position + batch.range.lowerBound) }
+        }
+        reader.read { [self] result in
+            passing(result, segment.logKey, then) {
+                client.get(segment.indexesKey) { [self] result in
+                    let checked = result.tryMap { bytes throws(StoreError) in
+                        try Self.checkIndexes(bytes, of: segment, positions)
+                    }
+                    passing(checked, segment.indexesKey, then) { then(.success(())) }
+                }
+            }
+        }
+    }
+
+    private static func checkIndexes(
+        _ bytes: [UInt8], of segment: RemoteSegment, _ positions: Set<Int>
+    ) throws(StoreError) {
+        let offsets = IndexContents.offsets(
+            bytes[segment.indexes.offset.clamped(to: bytes.indices)],
+            baseOffset: segment.offsets.lowerBound)
+        for entry in offsets
+        where !positions.contains(entry.position) || !segment.offsets.contains(entry.offset) {
+            throw StoreError(.corrupt, "its entry for offset \(entry.offset) matches no batch")
+        }
+        let snapshot = Array(bytes[segment.indexes.producerSnapshot.clamped(to: bytes.indices)])
+        guard snapshot.isEmpty || LogRestart.isValid(producerSnapshot: snapshot) else {
+            throw StoreError(.corrupt, "its producer snapshot is invalid")
+        }
+    }
+
+    /// Passes a value to `next`. Damage becomes a finding about `key`, and ends the check.
+    private func passing<Value>(
+        _ result: Result<Value, StoreError>, _ key: String, _ then: StoreClient.Then<Void>,
+        _ next: (Value) -> Void
+    ) {
+        guard case .failure(let error) = result, error.isDamage else {
+            return result.continuing(then, next)
+        }
+        suspects.append(Finding(error, key: key))
+        then(.success(()))
+    }
+}
+
+extension StoreVerification.Finding {
+    fileprivate init(_ error: StoreError, key: String) {
+        self.init(
+            kind: error.kind == .notFound ? .missing : .corrupt, key: key, detail: error.description
+        )
+    }
+}
+
+extension StoreSurvey.Topic {
+    /// Whether the topic belongs to the cluster.
+    package var isLive: Bool { state != .deleted && state != .unknown }
+
+    fileprivate var liveCatalogs: [Catalog] {
+        isLive ? partitions.sorted { $0.key < $1.key }.compactMap(\.value.catalog) : []
+    }
+}

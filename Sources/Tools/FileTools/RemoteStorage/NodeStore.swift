@@ -1,0 +1,87 @@
+import Foundation
+import KafkaConfig
+import KafkaText
+import LogStorage
+import MetadataQuorum
+import PosixFiles
+import RemoteLog
+import StoreBackends
+import ToolSupport
+
+/// A node's configuration, read as `martlet server` reads it, and the store that it names.
+struct NodeStore {
+    let config: BrokerConfig
+    let node: NodeProperties
+    let location: String
+    private let blocking: BlockingStore
+
+    /// Reads `--config` and `--override`, and opens the store without sending a request.
+    init(_ options: ParsedOptions, isReadOnly: Bool, _ console: Console) throws {
+        let file = options.value("--config")
+        config = try BrokerConfig(
+            file: try file.map { try TextFile.properties($0) },
+            environment: ProcessInfo.processInfo.environment,
+            overrides: try options.overrides().map { .init(key: $0.key, value: $0.value) },
+            files: ProvidedFiles())
+        node = try NodeProperties(config.staticConfigs.texts, file ?? "The configuration")
+        let settings = try StoreSettings(
+            config, workingDirectory: FileManager.default.currentDirectoryPath)
+        for warning in settings.warnings { console.error("Warning: \(warning).") }
+        guard var own = settings.own else {
+            throw Failure(
+                "The configuration names no remote store.",
+                remedy: "Pass the node's file with --config, or pass --override "
+                    + "martlet.remote.storage=LOCATION.")
+        }
+        own.isReadOnly = isReadOnly
+        location = own.location
+        let store = try own.open { FileHandle.standardError.write(Data("Warning: \($0)\n".utf8)) }
+        blocking = BlockingStore(RetryingStore(store))
+    }
+
+    /// Runs requests to the store, and returns their result.
+    func run<Value>(
+        _ start: (StoreClient, @escaping StoreClient.Then<Value>) -> Void
+    ) throws(Failure) -> Value {
+        do throws(StoreError) {
+            return try blocking.run(start)
+        } catch {
+            throw Failure("Remote store \(location): \(error).")
+        }
+    }
+
+    /// Reads the store's contents. Throws if no cluster has written to it.
+    func survey() throws(Failure) -> StoreSurvey {
+        let survey = try run { StoreSurvey.load(from: $0, then: $1) }
+        guard !survey.objects.owners.isEmpty || !survey.topics.isEmpty else {
+            throw Failure(
+                "The remote store \(location) is empty.",
+                remedy: "Check its location, including the prefix.")
+        }
+        return survey
+    }
+
+    /// Writes the owner token of the node's metadata to a store that has no owner.
+    func claim(_ console: Console) throws {
+        let (directory, fileSystem) = (node.metadataDirectory, PosixFileSystem())
+        var stored: OwnerConfig?
+        try StoredRecords.forEach(in: directory, fileSystem) { stored = OwnerConfig($0) ?? stored }
+        guard let token = stored?.token,
+            let clusterID = try MetaProperties.read(from: directory, in: fileSystem)?.clusterID
+        else {
+            throw Failure(
+                "The metadata in \(directory) has never had a remote store.",
+                remedy: "Start the cluster, which then claims an empty store by itself.")
+        }
+        let objects = try run { $0.listCluster(ClusterObjects.ownerPrefix, then: $1) }
+        if objects.owners.isEmpty {
+            try run { $0.put(StoreOwner(token: token, clusterID: clusterID), then: $1) }
+        } else if !objects.isOwned(by: token) {
+            let conflict = try run {
+                $0.conflict(in: objects, clusterID: clusterID, token: token, then: $1)
+            }
+            throw Failure("Cannot claim the store: \(conflict.message(location)).")
+        }
+        console.print("The remote store \(location) belongs to cluster \(clusterID).")
+    }
+}

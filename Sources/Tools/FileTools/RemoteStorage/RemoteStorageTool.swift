@@ -1,0 +1,78 @@
+import ToolSupport
+
+/// `martlet remote-storage`.
+enum RemoteStorageTool: Tool {
+    static let name = "remote-storage"
+    static let summary = "Inspect and verify a remote store, or restore a cluster from it."
+    static let options: [OptionSpec] = []
+
+    private static let node: [OptionSpec] = [
+        .value(
+            "--config", "-c", label: "file",
+            help: "The node's server.properties, which names the store. Without a file, the "
+                + "defaults of martlet server apply."),
+        .value(
+            "--override", label: "key=value",
+            help: "A config that overrides the file. May be repeated.", isRepeatable: true),
+    ]
+    private static let topic = OptionSpec.value(
+        "--topic", label: "topic", help: "Only this topic.")
+    private static let restore: [OptionSpec] = [
+        .flag("--dry-run", help: "Print the plan, and change neither the store nor any file."),
+        .value(
+            "--brokers", label: "id,...",
+            help: "The brokers of the restored cluster. The default is those of the lost "
+                + "cluster."),
+        .value(
+            "--cluster-id", "-t", label: "id",
+            help: "The ID of the restored cluster. The default is a new one, so that no node of "
+                + "the lost cluster can join."),
+        .value(
+            "--exclude-topic", label: "topic",
+            help: "A topic that is not restored; its objects stay in the store. May be repeated.",
+            isRepeatable: true),
+        .flag(
+            "--new-plan",
+            help: "Replace the store's cluster even if an earlier restore is incomplete or a "
+                + "controller accepts connections. All nodes must then be restored."),
+    ]
+    /// The options that have the same meaning in `storage format`.
+    private static let formatting = StorageTool.verbs.flatMap(\.options).filter {
+        ["--standalone", "--initial-controllers", "--no-initial-controllers", "--add-scram"]
+            .contains($0.name)
+    }
+
+    static let verbs = [
+        Verb(
+            name: "describe", summary: "Print the store's owner, backup and partitions.",
+            options: node + [topic]),
+        Verb(
+            name: "verify",
+            summary: "Compare the objects with the catalogs. Exits with 1 if an object is missing "
+                + "or damaged, and with 2 if there are only orphans.",
+            options: node + [
+                topic, .flag("--deep", help: "Also download every segment and check its CRCs."),
+            ]),
+        Verb(
+            name: "restore",
+            summary: "Rebuild a node of a lost cluster, instead of formatting its directories.",
+            options: node + restore + formatting),
+        Verb(
+            name: "claim",
+            summary: "Make an empty store the store of this node's cluster, after the previous "
+                + "one was lost.", options: node),
+    ]
+
+    static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
+        let (verb, options) = (invocation.verb, invocation.options)
+        let writes = verb == "claim" || verb == "restore" && !options.has("--dry-run")
+        let store = try NodeStore(options, isReadOnly: !writes, console)
+        switch verb {
+        case "describe": try StoreReports.describe(store, topic: options.value("--topic"), console)
+        case "verify": return try StoreReports.verify(store, options, console)
+        case "claim": try store.claim(console)
+        default: try RestoreCommand(store, options, console).run()
+        }
+        return 0
+    }
+}

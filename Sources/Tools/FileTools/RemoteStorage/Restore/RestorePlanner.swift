@@ -1,0 +1,211 @@
+import ClusterController
+import KafkaConfig
+import KafkaProtocol
+import KafkaWire
+import RemoteLog
+import ToolSupport
+
+/// Computes the plan of a restore from the contents of a store. It sends no request.
+struct RestorePlanner {
+    /// Added to each leader epoch, because the lost cluster may have held elections that the store
+    /// does not show. Java consumers ignore a leader whose epoch is below one that they have seen.
+    static let epochGap: Int32 = 1000
+    /// New producer ids start at a multiple of 2 to this power, far above all that were in use.
+    static let producerIDShift: Int64 = 40
+    /// The maximum number of partitions of a topic.
+    static let maxPartitions: Int32 = 200_000
+    private static let tieringKey = "remote.storage.enable"
+
+    let survey: StoreSurvey
+    /// The brokers of the restored cluster, ascending; `nil` for those of the lost one.
+    var brokers: [Int32]?
+    var excludedTopics: [String] = []
+    /// The restoring node's configs, for the defaults of topics that the backup lacks.
+    var staticConfigs: ConfigSet = [:]
+
+    /// Returns the plan, and the deleted topics that still have objects.
+    func plan(
+        clusterID: String, using random: inout some RandomNumberGenerator
+    ) throws -> (plan: ClusterBackup, deleted: [KafkaUUID]) {
+        if let damage = survey.backupDamage {
+            throw Failure(
+                "The newest metadata backup cannot be read: \(damage).",
+                remedy: "Delete that object to restore from the previous backup.")
+        }
+        var plan = survey.backup ?? ClusterBackup(clusterID: clusterID, metadataOffset: 0)
+        (plan.clusterID, plan.metadataOffset) = (clusterID, 0)
+        if survey.backup == nil {
+            plan.records = try BootstrapRecords.records(at: .latestProduction)
+            plan.omitted = ["ACLs, quotas and configs: the store has no metadata backup"]
+        }
+        let assigned = plan.topics.flatMap { $0.partitions.flatMap(\.replicas) }
+        let old = Set(plan.brokers + assigned).sorted()
+        plan.brokers = brokers ?? old
+        guard !plan.brokers.isEmpty else {
+            throw Failure("The store does not name any broker.", remedy: "Pass --brokers.")
+        }
+        let deleted = try selectTopics(&plan)
+        var assignment = ReplicaAssignment(from: old, to: plan.brokers)
+        for index in plan.topics.indices {
+            var topic = plan.topics[index]
+            plan.omitted += try complete(&topic, &assignment)
+            plan.topics[index] = topic
+        }
+        dropMachineConfigs(&plan)
+        let block = min(max(0, plan.nextProducerID) >> Self.producerIDShift, 1 << 22)
+        plan.nextProducerID =
+            (block + .random(in: 2...1024, using: &random))
+            << Self.producerIDShift
+        return (plan, deleted)
+    }
+
+    /// Removes deleted and excluded topics, and adds those that are newer than the backup. Returns
+    /// the ids of the deleted topics.
+    private func selectTopics(_ plan: inout ClusterBackup) throws(Failure) -> [KafkaUUID] {
+        var deleted = Set(survey.topics.values.filter { $0.state == .deleted }.map(\.id))
+        let generation = survey.entry?.owner.generation ?? 0
+        for deletion in survey.objects.deletions where deletion.generation >= generation {
+            deleted.insert(deletion.topicID)
+        }
+        var byName = Dictionary(plan.topics.map { ($0.name, $0) }) { $1 }
+        var newer: [(generation: Int32, offset: Int64, topic: StoreSurvey.Topic)] = []
+        for topic in survey.sortedTopics {
+            if case .newer(let generation, let offset) = topic.state {
+                newer.append((generation, offset, topic))
+            } else if topic.state == .unknown {
+                plan.omitted.append(
+                    "the objects below \(topic.prefixes.joined(separator: " and ")): the "
+                        + "cluster's metadata does not have their topic")
+            }
+        }
+        newer.sort { ($0.generation, $0.offset) < ($1.generation, $1.offset) }
+        for (_, offset, topic) in newer {
+            guard let name = topic.name else { continue }
+            // A later topic with the same name proves that the earlier one was deleted, unless its
+            // claim could not be read.
+            if let earlier = byName[name], offset != .max { deleted.insert(earlier.id) }
+            byName[name] = unlistedTopic(name, topic)
+        }
+        for name in excludedTopics {
+            guard byName.removeValue(forKey: name) != nil else {
+                throw Failure("--exclude-topic names \(name), but the store has no such topic.")
+            }
+            plan.omitted.append("the topic \(name): it was excluded")
+        }
+        plan.topics = byName.values.filter { !deleted.contains($0.id) }.sorted { $0.name < $1.name }
+        return deleted.filter { survey.topics[$0] != nil }.sorted()
+    }
+
+    /// Returns a topic that the backup lacks, with configs under which it loses no record.
+    private func unlistedTopic(_ name: String, _ stored: StoreSurvey.Topic) -> ClusterBackup.Topic {
+        var topic = ClusterBackup.Topic(name: name, id: stored.id, configs: [:], partitions: [])
+        if let kind = InternalTopic(named: name) {
+            let settings = ControllerSettings(
+                nodeID: 0, clusterID: "", staticConfigs: staticConfigs)
+            let creation = Controller(image: .empty, settings: settings).creation(of: kind)
+            for config in creation.configs { topic.configs[config.name] = config.value }
+            topic.partitions = Array(
+                repeating: .init(replicas: [], leaderEpoch: 0),
+                count: Int(min(creation.numPartitions, Self.maxPartitions)))
+        } else if stored.partitions.values.contains(where: { $0.catalog?.isBackup == true }) {
+            topic.configs = ["cleanup.policy": "compact"]
+        } else {
+            topic.configs = ["retention.ms": "-1", "retention.bytes": "-1"]
+        }
+        if !TopicName.backedUp.contains(name) { topic.configs[Self.tieringKey] = "true" }
+        return topic
+    }
+
+    /// Sets the replicas, leader epoch and source of each partition. Returns notes for the report.
+    private func complete(
+        _ topic: inout ClusterBackup.Topic, _ assignment: inout ReplicaAssignment
+    ) throws(Failure) -> [String] {
+        let stored = survey.topics[topic.id]
+        let last = stored?.partitions.keys.max() ?? -1
+        guard TopicName.flaw(of: topic.name) == nil, last < Self.maxPartitions else {
+            throw Self.unusable(topic.name, "its name or its number of partitions is invalid")
+        }
+        while topic.partitions.count <= last {
+            let replicas = topic.partitions.last.map {
+                $0.replicas.dropFirst() + $0.replicas.prefix(1)
+            }
+            topic.partitions.append(.init(replicas: Array(replicas ?? []), leaderEpoch: 0))
+        }
+        var hasRecords = false
+        for index in topic.partitions.indices {
+            let (old, found) = (topic.partitions[index], stored?.partitions[Int32(index)])
+            if let damage = found?.damage { throw Self.unusable(topic.name, "\(damage)") }
+            let catalog = found?.catalog
+            let epochs = [found?.writer.epoch, catalog?.epochs.last?.epoch]
+            let epoch = epochs.reduce(old.leaderEpoch) { max($0, $1?.rawValue ?? 0) }
+            guard epoch < .max - 2 * Self.epochGap else {
+                throw Self.unusable(topic.name, "its leader epoch \(epoch) is too high")
+            }
+            hasRecords = hasRecords || catalog?.segments.isEmpty == false
+            topic.partitions[index] = ClusterBackup.Partition(
+                replicas: assignment.replicas(for: old.replicas),
+                leaderEpoch: epoch + Self.epochGap, source: catalog.map(Self.source))
+        }
+        return notes(&topic, isInBackup: stored?.state ?? .inBackup == .inBackup, hasRecords)
+    }
+
+    private func notes(
+        _ topic: inout ClusterBackup.Topic, isInBackup: Bool, _ hasRecords: Bool
+    ) -> [String] {
+        guard isInBackup else {
+            let configs = topic.configs.map { "\($0.key)=\($0.value)" }.sorted()
+            return [
+                "the configs and the number of partitions of topic \(topic.name), which is newer "
+                    + "than the metadata backup; it gets \(topic.partitions.count) partitions and "
+                    + configs.joined(separator: ", ")
+            ]
+        }
+        if topic.isUploaded || topic.isReadOnly || TopicName.isInternal(topic.name) { return [] }
+        guard hasRecords else { return ["the records of topic \(topic.name): it was not tiered"] }
+        // Tiering was turned on after the backup, or its removal of the segments had not finished.
+        topic.configs[Self.tieringKey] = "true"
+        return ["\(Self.tieringKey)=false of topic \(topic.name): it has segments in the store"]
+    }
+
+    private static func source(_ catalog: Catalog) -> ClusterBackup.Source {
+        ClusterBackup.Source(
+            version: catalog.version, offsets: catalog.logStartOffset..<catalog.endOffset,
+            maxTimestamp: catalog.segments.last?.maxTimestamp ?? -1)
+    }
+
+    /// Returns the error for a topic that prevents the restore.
+    static func unusable(_ topic: String, _ reason: String) -> Failure {
+        Failure(
+            "Topic \(topic) cannot be restored: \(reason).",
+            remedy: "Repair the store, or pass --exclude-topic \(topic).")
+    }
+
+    /// Removes the configs of brokers that are gone, and those that describe a lost machine. A
+    /// keystore whose password was omitted, for example, would keep a listener from starting.
+    private func dropMachineConfigs(_ plan: inout ClusterBackup) {
+        let brokers = Set(plan.brokers.map { "\($0)" })
+        let machineWords: Set<Substring> = ["ssl", "sasl", "listener", "listeners", "cordoned"]
+        var notes: [String] = []
+        plan.records.removeAll { record in
+            guard case .configRecord(let config) = record, !config.resourceName.isEmpty,
+                config.resourceType == ConfigResourceType.broker.rawValue,
+                !brokers.contains(config.resourceName)
+                    || !machineWords.isDisjoint(with: config.name.split(separator: "."))
+            else { return false }
+            notes.append("the config \(config.name) of broker \(config.resourceName)")
+            return true
+        }
+        plan.omitted += notes
+    }
+}
+
+extension ClusterBackup.Topic {
+    /// Whether the topic's segments are uploaded.
+    var isUploaded: Bool {
+        TopicName.backedUp.contains(name)
+            || ConfigSet(configs).value("remote.storage.enable") == .boolean(true)
+    }
+
+    /// Whether the topic serves the records of another cluster's store.
+    var isReadOnly: Bool { configs["martlet.remote.source.topic"] != nil }
+}

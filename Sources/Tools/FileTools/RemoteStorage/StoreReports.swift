@@ -1,0 +1,102 @@
+import KafkaWire
+import RemoteLog
+import ToolSupport
+
+/// `martlet remote-storage describe` and `verify`.
+enum StoreReports {
+    /// The exit code of `verify` if the only findings are orphans.
+    static let orphansCode: Int32 = 2
+
+    /// Prints the owner, the backup and each partition's newest catalog.
+    static func describe(_ store: NodeStore, topic name: String?, _ console: Console) throws {
+        let survey = try survey(store, topic: name)
+        console.print("Store: \(store.location)")
+        if let token = survey.objects.newestBackup?.owner ?? survey.objects.owners.last {
+            let owner = try store.run { $0.loadOwner(token, then: $1) }
+            console.print("Cluster: \(owner.clusterID), generation \(token.generation)")
+        }
+        console.print("Metadata backup: \(backupText(survey))")
+        var rows: [[String]] = []
+        for topic in survey.sortedTopics where name == nil || topic.name == name {
+            let label = topic.name ?? topic.id.description
+            for (index, partition) in topic.partitions.sorted(by: { $0.key < $1.key }) {
+                rows.append([label, "\(index)"] + cells(partition) + [state(topic, partition)])
+            }
+            if topic.partitions.isEmpty {
+                rows.append([label, "-"] + cells(nil) + [state(topic, nil)])
+            }
+        }
+        let header = ["TOPIC", "PARTITION", "START", "END", "SEGMENTS", "SIZE", "AGE", "STATE"]
+        console.write("\n" + TextColumns.table(header, rows))
+    }
+
+    /// Prints the findings and a summary, and returns the exit code.
+    static func verify(
+        _ store: NodeStore, _ options: ParsedOptions, _ console: Console
+    ) throws -> Int32 {
+        let topic = options.value("--topic")
+        let survey = try survey(store, topic: topic)
+        let report = try store.run {
+            StoreVerification($0, topic: topic, isDeep: options.has("--deep")).run(survey, then: $1)
+        }
+        for finding in report.findings {
+            console.print("\(finding.kind.rawValue): \(finding.key): \(finding.detail)")
+        }
+        let orphans = report.findings.count { $0.kind == .orphaned }
+        let damaged = report.findings.count - orphans
+        console.print(
+            "Checked \(Formatting.count(report.segments, "segment")) "
+                + "(\(Formatting.bytes(Int64(report.bytes)))): \(damaged) missing or damaged, "
+                + "\(orphans) orphaned.")
+        if report.unadoptedObjects > 0 {
+            console.print(
+                "Not checked: \(Formatting.count(report.unadoptedObjects, "object")) of Apache "
+                    + "Kafka that no catalog names yet.")
+        }
+        if orphans > 0 {
+            console.print(
+                "In a running cluster, uploads in progress and objects within "
+                    + "martlet.remote.delete.delay.ms of their expiry count as orphans.")
+        }
+        return damaged > 0 ? 1 : orphans > 0 ? orphansCode : 0
+    }
+
+    /// Returns the time since `timestamp` (ms since 1970); `-` for no timestamp.
+    static func age(_ timestamp: Int64) -> String {
+        timestamp < 0 ? "-" : Formatting.duration(max(0, Clocks.wall - timestamp))
+    }
+
+    private static func survey(_ store: NodeStore, topic: String?) throws(Failure) -> StoreSurvey {
+        let survey = try store.survey()
+        if let topic, !survey.topics.values.contains(where: { $0.name == topic }) {
+            throw Failure("The remote store \(store.location) has no objects of topic \(topic).")
+        }
+        return survey
+    }
+
+    private static func backupText(_ survey: StoreSurvey) -> String {
+        guard let entry = survey.entry, let backup = survey.backup else {
+            return survey.backupDamage?.description ?? "none"
+        }
+        return "\(Formatting.count(backup.topics.count, "topic")) at offset \(entry.offset), "
+            + "written \(age(entry.writtenMs)) ago"
+    }
+
+    private static func cells(_ partition: StoreSurvey.Partition?) -> [String] {
+        guard let catalog = partition?.catalog else { return Array(repeating: "-", count: 5) }
+        let bytes = catalog.segments.reduce(Int64(0)) { $0 + Int64($1.size) }
+        return [
+            "\(catalog.logStartOffset)", "\(catalog.endOffset)", "\(catalog.segments.count)",
+            Formatting.bytes(bytes), age(catalog.segments.last?.maxTimestamp ?? -1),
+        ]
+    }
+
+    private static func state(
+        _ topic: StoreSurvey.Topic, _ partition: StoreSurvey.Partition?
+    ) -> String {
+        guard topic.isLive else { return topic.state == .deleted ? "deleted" : "not in metadata" }
+        if partition?.damage != nil { return "damaged" }
+        guard let catalog = partition?.catalog else { return "no catalog" }
+        return catalog.isBackup ? "backup" : "tiered"
+    }
+}
