@@ -22,7 +22,7 @@ public struct FuzzTarget: Sendable {
         /// All targets, in the order of the layers that they test.
         public static let all =
             messageTargets + recordTargets + codecTargets + fileTargets + logTargets
-            + followerTargets + manifestTargets + objectStoreTargets + mysqlTargets
+            + cacheTargets + followerTargets + manifestTargets + objectStoreTargets + mysqlTargets
             + quorumTargets + quorumMemberTargets + peerTargets + coordinatorTargets + textTargets
             + securityTargets + clientTargets + metricsTargets + connectTargets
             + certificateTargets + restTargets + schemaTargets + amqpTargets + streamsTargets

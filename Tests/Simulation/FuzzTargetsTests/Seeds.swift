@@ -29,7 +29,7 @@ enum Seeds {
         all["peer-connection"] = peerSeeds
         all["amqp-frames"] = amqpFrames
         all["amqp-message"] = amqpMessages
-        for name in ["certificate", "key-store", "segment-manifest"] {
+        for name in ["certificate", "key-store", "segment-manifest", "remote-segment"] {
             all[name] = try Corpus.inputs(of: name)
         }
         for name in ["aws-response", "aws-profiles", "mysql-packets", "mysql-binlog", "mysql-ddl"] {

@@ -10,7 +10,7 @@ extension CachedBlock {
     /// - Parameter store: for another cluster's store, each batch's leader epoch is set to 0,
     ///   because consumers reject epochs above that of the local topic.
     /// - Throws: `corrupt` if the first batch is damaged.
-    package static func verified(
+    static func verified(
         _ file: any StorageFile, range: Range<Int>, of segment: RemoteSegment, store: StoreRole
     ) throws(StoreError) -> CachedBlock {
         var batches = BatchBuffer(file, size: range.count)

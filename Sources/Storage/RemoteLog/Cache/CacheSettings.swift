@@ -22,12 +22,16 @@ package struct CacheSettings: Sendable {
     /// number of open files.
     let minBlockBytes: Int
 
-    /// - Parameter maxFiles: the maximum number of open files.
-    package init(capacity: Int, readAheadBytes: Int, maxFiles: Int = .max) {
+    /// - Parameter minBlockBytes: reduced so that a small cache holds 256 blocks, and raised so
+    ///   that the cache holds at most `maxFiles`.
+    package init(
+        capacity: Int, readAheadBytes: Int, minBlockBytes: Int = 1 << 20, maxFiles: Int = .max
+    ) {
         // The upper bound keeps sums of sizes from overflowing.
         self.capacity = min(capacity, 1 << 48)
         self.readAheadBytes = readAheadBytes
-        minBlockBytes = max(1, min(1 << 20, self.capacity / 256), self.capacity / max(1, maxFiles))
+        self.minBlockBytes = max(
+            1, min(minBlockBytes, self.capacity / 256), self.capacity / max(1, maxFiles))
     }
 }
 

@@ -2,9 +2,9 @@ import KafkaWire
 import LogStorage
 
 /// The entries of one of a remote segment's indexes, or of a part of it.
-package struct RemoteIndex: Sendable {
+struct RemoteIndex: Sendable {
     /// The indexes that reads use.
-    package enum Kind: Sendable, CaseIterable {
+    enum Kind: Sendable, CaseIterable {
         case offset, timestamp, transaction
 
         /// The size of an entry in bytes.
@@ -25,7 +25,7 @@ package struct RemoteIndex: Sendable {
     /// The aborted transactions, ordered by the offsets of their markers.
     private(set) var aborted: [AbortedTransaction] = []
 
-    package init() {}
+    init() {}
 
     /// The approximate memory use in bytes.
     var memoryBytes: Int { 1024 + 16 * points.count + 32 * aborted.count }
@@ -47,7 +47,7 @@ package struct RemoteIndex: Sendable {
     /// Offset and time indexes only speed up reads, so entries that are out of order or out of
     /// range, such as padding, are dropped.
     /// - Throws: `corrupt` for an invalid transaction index.
-    package mutating func append(
+    mutating func append(
         _ bytes: [UInt8], _ kind: Kind, of segment: RemoteSegment
     ) throws(StoreError) {
         let base = segment.offsets.lowerBound

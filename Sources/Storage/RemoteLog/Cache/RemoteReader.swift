@@ -26,7 +26,7 @@ package final class RemoteReader {
     }
 
     /// The bytes of the cache that are in use.
-    package var usedBytes: Int { blocks.usedBytes }
+    var usedBytes: Int { blocks.usedBytes }
 
     /// Finds the block with the first batch that ends after the requested offset.
     ///
@@ -76,7 +76,7 @@ package final class RemoteReader {
             }
             cursor.readAhead(share)
             blocks.startDownloads()
-            if let result { cursor.completion.take()?(result) }
+            if let result, let completion = cursor.completion.take() { completion(result) }
         }
     }
 

@@ -18,9 +18,9 @@ final class ShareFixture {
     /// - Parameter start: the group's start offset; -1 for `share.auto.offset.reset`.
     init(
         _ configs: [String: String] = [:], broker: [String: String] = [:], partitions: Int32 = 1,
-        topic: [String: String] = [:], start: Int64 = 0
+        topic: [String: String] = [:], start: Int64 = 0, stores: TestStores? = nil
     ) throws {
-        node = try TestNode(loops: 2) {
+        node = try TestNode(loops: 2, stores: stores) {
             $0.staticConfigs["share.coordinator.state.topic.num.partitions"] = "1"
             for (name, value) in broker { $0.staticConfigs[name] = value }
         }

@@ -52,9 +52,6 @@ final class Downloads {
         reader = RemoteReader(host.settings, context.scheduler, host: host)
     }
 
-    /// The bytes of the cache that are in use.
-    var cachedBytes: Int { reader.usedBytes }
-
     /// Evicts a block whose file cannot be read.
     func discard(_ block: CachedBlock) { reader.discard(block) }
 
@@ -187,8 +184,8 @@ final class Downloads {
         StoreError(.unavailable, "no confirmed catalog in the remote store lists offset \(offset)")
     }
 
-    /// Runs `attempt` with the partition's catalog. If there is none, or it lacks an offset or names
-    /// a missing object, the catalog is loaded and the attempt is repeated once.
+    /// Runs `attempt` with the partition's catalog. If there is none, or it lacks an offset or
+    /// names a missing object, the catalog is loaded and the attempt is repeated once.
     ///
     /// - Parameter offset: a failure is not reported to the operator if this offset has expired.
     private func withCatalog<Value>(
