@@ -7,6 +7,7 @@ public enum NodeEvent: Sendable {
     case config(ConfigEvent)
     case directory(DirectoryEvent)
     case store(StoreEvent)
+    case upload(UploadEvent)
     case recovery(RecoveryEvent)
     case log(LogEvent)
     case remoteRead(RemoteReadEvent)
@@ -26,6 +27,7 @@ public enum NodeEvent: Sendable {
         case .config(let event): event.message
         case .directory(let event): event.message
         case .store(let event): event.message
+        case .upload(let event): event.message
         case .recovery(let event): event.message
         case .log(let event): event.message
         case .remoteRead(let event): event.message

@@ -17,6 +17,9 @@ package final class Catalog: Sendable {
     package let segments: [RemoteSegment]
     /// The segments that unclean elections removed from the log. They are kept until they expire.
     package let abandoned: [CatalogBranch]
+    /// Below this offset, a replica may have deleted records that the store was not meant to keep.
+    /// Above it, records that are in neither tier mean that the store has lost a catalog.
+    package let discardedEnd: Offset
     /// Whether the segments are a copy of a log that stays whole on local disk.
     package let isBackup: Bool
     /// The objects that hold the older entries; empty unless the catalog was loaded or encoded.
@@ -25,12 +28,14 @@ package final class Catalog: Sendable {
     package init(
         topic: String, topicID: KafkaUUID, partition: Int32, version: CatalogVersion,
         writtenMs: Int64, logStartOffset: Offset, epochs: [EpochStart], segments: [RemoteSegment],
-        abandoned: [CatalogBranch] = [], isBackup: Bool = false, pages: [CatalogPage] = []
+        abandoned: [CatalogBranch] = [], discardedEnd: Offset = .zero, isBackup: Bool = false,
+        pages: [CatalogPage] = []
     ) {
         (self.topic, self.topicID, self.partition) = (topic, topicID, partition)
         (self.version, self.writtenMs) = (version, writtenMs)
         (self.logStartOffset, self.epochs, self.segments) = (logStartOffset, epochs, segments)
         (self.abandoned, self.isBackup, self.pages) = (abandoned, isBackup, pages)
+        self.discardedEnd = discardedEnd
     }
 
     /// The keys of the partition's objects.

@@ -58,6 +58,7 @@ package struct CatalogDecoding {
             topic: try root.string("topic"), topicID: layout.topicID, partition: layout.partition,
             version: version, writtenMs: try root.integer("writtenMs"), logStartOffset: start,
             epochs: try Self.epochs(of: root), segments: segments, abandoned: abandoned,
+            discardedEnd: Offset(try root.integer("discardedEnd") as Int64),
             isBackup: root.value["backup"]?.boolean == true,
             pages: pageKeys.compactMap { pages[$0] })
     }

@@ -37,6 +37,7 @@ package struct CatalogEncoding {
             ("partition", number(catalog.partition)), ("writtenMs", number(catalog.writtenMs)),
             ("backup", .boolean(catalog.isBackup)),
             ("logStartOffset", number(catalog.logStartOffset.rawValue)),
+            ("discardedEnd", number(catalog.discardedEnd.rawValue)),
             ("epochs", Self.json(catalog.epochs)), ("segments", segments),
             ("abandoned", .array(branches)),
         ])
@@ -44,8 +45,8 @@ package struct CatalogEncoding {
             topic: catalog.topic, topicID: catalog.topicID, partition: catalog.partition,
             version: catalog.version, writtenMs: catalog.writtenMs,
             logStartOffset: catalog.logStartOffset, epochs: catalog.epochs,
-            segments: catalog.segments, abandoned: catalog.abandoned, isBackup: catalog.isBackup,
-            pages: pages)
+            segments: catalog.segments, abandoned: catalog.abandoned,
+            discardedEnd: catalog.discardedEnd, isBackup: catalog.isBackup, pages: pages)
     }
 
     /// The key of the catalog's own object.

@@ -35,7 +35,7 @@ package struct RemoteSegment: Hashable, Sendable {
     package var indexes: Indexes
     /// Whether the `.log` object consists of Zstandard chunks, which its manifest locates.
     package var isCompressed: Bool
-    /// In a backup, the CRC-32C of the batch headers; `nil` if the segment must be uploaded again.
+    /// In a backup, a hash of the batches' offsets and CRCs; `nil` if the entry must be replaced.
     package var fingerprint: UInt32?
 
     package init(

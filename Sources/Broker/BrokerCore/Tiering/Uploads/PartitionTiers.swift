@@ -1,16 +1,102 @@
+import ClusterController
+import KafkaConfig
+import KafkaWire
+import LogStorage
 import RemoteLog
 
-/// Uploads and expires the segments of this node's tiered partitions.
+/// Uploads and expires the segments of this node's tiered partitions (ADR 44).
 final class PartitionTiers {
+    /// The minimum time between searches for new partitions and leaders, in ms.
+    private static let maxSearchDelayMs: Int64 = 200
+    /// The time between the first checks of two partitions, in ms. It spreads the requests that
+    /// follow a restart or failover.
+    private static let paceMs: Int64 = 2
+
     private let context: TieringContext
+    private let services: UploadServices
+    /// The partitions that are tiered, or were during this process, in order of discovery.
+    private var partitions: [TieredPartition] = []
+    private var byCell: [ObjectIdentifier: TieredPartition] = [:]
+    /// The topics that may have objects in the store, and the configs that they were derived from.
+    private var topics: (names: [String], configs: ConfigsImage)?
+    private var isSearchPending = false
 
     init(_ context: TieringContext, ownership: StoreOwnership) {
         self.context = context
+        services = UploadServices(context, ownership: ownership)
     }
 
-    /// Handles a new view.
-    func viewChanged() {}
+    deinit {
+        // Queued work and the partitions refer to each other.
+        services.dropQueuedWork()
+    }
+
+    /// Handles a new view, or a change of the store's ownership.
+    func viewChanged() {
+        guard context.environment.stores.own != nil, !isSearchPending else { return }
+        isSearchPending = true
+        let delay = min(Self.maxSearchDelayMs, services.intervalMs / 10)
+        context.scheduler.after(ms: delay) { [self] in search() }
+    }
 
     /// Calls `then` once `cell.remote` reflects a listing of the store that began after this call.
-    func refresh(_ cell: PartitionCell, then: @escaping (StoreError?) -> Void) {}
+    func refresh(_ cell: PartitionCell, then: @escaping (StoreError?) -> Void) {
+        guard context.environment.stores.own != nil, isOpen(cell) else {
+            let error = StoreError(.unavailable, "\(cell.topicPartition) is not tiered here")
+            context.scheduler.after(ms: 0) { then(error) }
+            return
+        }
+        partition(of: cell).refresh(then: then)
+    }
+
+    private func isOpen(_ cell: PartitionCell) -> Bool {
+        let topic = context.view.topic(named: cell.topicPartition.topic)
+        return topic?[cell.topicPartition.partition] === cell
+    }
+
+    private func search() {
+        isSearchPending = false
+        let view = context.view
+        for partition in partitions where !isOpen(partition.cell) {
+            partition.stop()
+            byCell[ObjectIdentifier(partition.cell)] = nil
+        }
+        if partitions.count > byCell.count { partitions.removeAll(where: \.isStopped) }
+        for name in topicNames(in: view) {
+            for case let cell? in view.topic(named: name)?.partitions ?? [] { partition(of: cell) }
+        }
+        var delay: Int64 = 0
+        for partition in partitions where partition.noteLeader() {
+            partition.wake(afterMs: delay % services.intervalMs)
+            delay += Self.paceMs
+        }
+    }
+
+    @discardableResult
+    private func partition(of cell: PartitionCell) -> TieredPartition {
+        if let known = byCell[ObjectIdentifier(cell)] { return known }
+        let partition = TieredPartition(cell, services)
+        byCell[ObjectIdentifier(cell)] = partition
+        partitions.append(partition)
+        viewChanged()
+        return partition
+    }
+
+    private func topicNames(in view: BrokerView) -> [String] {
+        let configs = view.image.configs
+        if let topics, topics.configs == configs { return topics.names }
+        let configured = configs.resources.filter { resource in
+            let own = configs[resource]
+            return resource.type == .topic
+                && (own.value("remote.storage.enable") == .boolean(true) || own.deletesOnDisable)
+        }
+        let names = TopicName.backedUp + configured.map(\.name)
+        topics = (names, configs)
+        return names
+    }
+}
+
+extension ConfigSet {
+    /// Whether a topic with these configs sets `remote.log.delete.on.disable=true`.
+    var deletesOnDisable: Bool { value("remote.log.delete.on.disable") == .boolean(true) }
 }

@@ -1,0 +1,191 @@
+import KafkaWire
+import LogStorage
+import RemoteLog
+
+/// The segment uploads of one leader, and the changes that they make to its next catalog.
+///
+/// A tiered log only appends. A backup also appends, but only segments from which compaction has
+/// removed nothing. Anything else replaces the whole catalog with this replica's segments, because
+/// an older value would come back if a tombstone were missing from the segments after it.
+final class PartitionUploads {
+    /// The next catalog, and the work that remains after it.
+    struct Plan {
+        var draft: CatalogDraft
+        /// The segments to upload, oldest first.
+        var pending: [ClosedSegment] = []
+        fileprivate var included: [SegmentUpload] = []
+        /// The log's `cleaningCount`, if the draft replaces the whole backup.
+        fileprivate var replacedAt: Int?
+    }
+
+    private(set) var retry = RetryState()
+    private let cell: PartitionCell
+    private let epoch: LeaderEpoch
+    private let services: UploadServices
+    /// Called with `true` after a failed upload, and with `false` after any other.
+    private let finished: (_ hasFailed: Bool) -> Void
+    /// The uploads by base offset. A backup keeps finished ones, to recognize unchanged segments.
+    private var uploads: [Offset: SegmentUpload] = [:]
+
+    /// The log end offset when this leader started. Earlier records may have been copied from a
+    /// compacted log, and superseded by any record below it.
+    private let replicatedEnd: Offset
+    /// The log's `cleaningCount` that the backup reflects.
+    private var copiedCleaningCount: Int
+    /// The offset that a pending replacement must reach, and the `cleaningCount` that it is for.
+    private var replacement: (end: Offset, cleaningCount: Int)?
+
+    init(
+        _ cell: PartitionCell, _ survey: LeaderSurvey, _ services: UploadServices,
+        finished: @escaping (_ hasFailed: Bool) -> Void
+    ) {
+        (self.cell, self.services, self.finished) = (cell, services, finished)
+        (epoch, replicatedEnd) = (survey.epoch, survey.lineage.endOffset)
+        copiedCleaningCount = survey.cleaningCount
+    }
+
+    /// The keys of the objects that are being uploaded or waiting for a catalog.
+    var objectKeys: Set<String> { Set(uploads.values.flatMap(\.objectKeys)) }
+
+    /// Adds the finished uploads to a draft, and cancels those that the log no longer needs.
+    func plan(_ draft: CatalogDraft, _ survey: LeaderSurvey) -> Plan {
+        let segments = survey.closed.filter { $0.offsets.upperBound > draft.logStartOffset }
+        if !survey.isBackup || !survey.copies { replacement = nil }
+        cancelUnwanted(segments, draft, survey)
+        guard survey.copies else { return Plan(draft: draft) }
+        if survey.isBackup, replacement != nil || isOutdated(draft, survey) {
+            return replace(draft, segments, survey)
+        }
+        var plan = Plan(draft: draft)
+        for segment in segments
+        where segment.offsets.upperBound > draft.endOffset
+            && segment.offsets.upperBound <= survey.dueEnd
+        {
+            guard plan.pending.isEmpty, let upload = uploads[segment.offsets.lowerBound],
+                let copy = upload.copy
+            else {
+                plan.pending.append(segment)
+                continue
+            }
+            if survey.isBackup, !copy.isComplete { return replace(draft, segments, survey) }
+            plan.draft.append(copy.segment)
+            plan.included.append(upload)
+        }
+        return plan
+    }
+
+    /// Records that the plan's draft is being written, or is equal to the current catalog.
+    func accept(_ plan: Plan) {
+        for upload in plan.included { upload.isCataloged = true }
+        if let count = plan.replacedAt { (copiedCleaningCount, replacement) = (count, nil) }
+    }
+
+    /// Starts the first pending uploads. The claim must be in the store.
+    ///
+    /// - Parameter catalog: returns the catalog from which the next one will be derived.
+    func start(_ plan: Plan, isBackup: Bool, catalog: @escaping () -> Catalog?) {
+        guard services.nowMs >= retry.nextMs else { return }
+        // Some uploads may run ahead while an earlier one or the catalog is being written.
+        let window = retry.failures > 0 ? 1 : 2 * services.uploads.capacity
+        for segment in plan.pending.prefix(window) where uploads[segment.offsets.lowerBound] == nil
+        {
+            let upload = SegmentUpload(
+                segment, of: cell, epoch: epoch, isBackup: isBackup, services)
+            uploads[segment.offsets.lowerBound] = upload
+            services.uploads.run { [self] release in
+                upload.run(catalog: catalog) { [self] result in
+                    complete(upload, result)
+                    release()
+                }
+            }
+        }
+    }
+
+    /// Cancels all uploads, and deletes the objects that no catalog names.
+    func cancelAll() { cancel { _ in true } }
+
+    private func complete(_ upload: SegmentUpload, _ result: Result<Void, StoreError>) {
+        if upload.copy == nil || upload.isCancelled { discard(upload) }
+        guard !upload.isCancelled else { return }
+        if upload.copy == nil { uploads[upload.local.offsets.lowerBound] = nil }
+        guard case .failure(let error) = result else {
+            if upload.copy != nil { retry = RetryState() }
+            return finished(false)
+        }
+        services.context.metrics.count(.copyErrors, topic: cell.topicPartition.topic)
+        // Uploads that fail together count as one attempt.
+        if services.nowMs >= retry.nextMs { retry.failed(error, cell.topicPartition, services) }
+        finished(true)
+    }
+
+    private func cancelUnwanted(
+        _ segments: [ClosedSegment], _ draft: CatalogDraft, _ survey: LeaderSurvey
+    ) {
+        guard !uploads.isEmpty else { return }
+        let local = Dictionary(segments.map { ($0.offsets.lowerBound, $0) }) { $1 }
+        let named = survey.isBackup ? Set(draft.segments.map(\.key)) : []
+        cancel { upload in
+            guard survey.copies, upload.isBackup == survey.isBackup,
+                local[upload.local.offsets.lowerBound] == upload.local
+            else { return true }
+            // An object that a catalog has dropped may be deleted at any time.
+            if upload.isCataloged { return !named.contains(upload.copy?.segment.key ?? "") }
+            return replacement == nil && upload.local.offsets.upperBound <= draft.endOffset
+        }
+    }
+
+    private func cancel(where isUnwanted: (SegmentUpload) -> Bool) {
+        for (offset, upload) in uploads.sorted(by: { $0.key < $1.key }) where isUnwanted(upload) {
+            uploads[offset] = nil
+            upload.isCancelled = true
+            if upload.copy != nil { discard(upload) }
+        }
+    }
+
+    private func discard(_ upload: SegmentUpload) {
+        guard !upload.isCataloged, !PlantedBug.tierUnsweptUpload.isPlanted else { return }
+        services.deletions.delete(upload.objectKeys)
+    }
+
+    // MARK: Backups
+
+    /// Returns whether the backup holds records that this replica has compacted, or is unverified.
+    private func isOutdated(_ draft: CatalogDraft, _ survey: LeaderSurvey) -> Bool {
+        if survey.cleaningCount != copiedCleaningCount { return true }
+        if draft.segments.contains(where: { $0.fingerprint == nil }) { return true }
+        // Cleanings before this leader started show only in the sizes. Replicas roll at different
+        // offsets, so only whole remote segments count, and every local one that overlaps them.
+        guard let first = survey.closed.first else { return false }
+        let range = first.offsets.lowerBound..<survey.closedEnd
+        let whole = draft.segments.filter {
+            $0.used == $0.offsets && $0.used.clamped(to: range) == $0.used
+        }
+        let end = whole.last?.used.upperBound ?? range.lowerBound
+        let local = survey.closed.prefix { $0.offsets.lowerBound < end }
+        return whole.reduce(0) { $0 + $1.size } > local.reduce(0) { $0 + $1.size }
+    }
+
+    /// Plans the replacement of the whole backup. It must include every record that can have
+    /// superseded a compacted one, and must not shorten the backup.
+    private func replace(
+        _ draft: CatalogDraft, _ segments: [ClosedSegment], _ survey: LeaderSurvey
+    ) -> Plan {
+        var end = max(survey.closedEnd, replicatedEnd, draft.endOffset)
+        if let replacement, replacement.cleaningCount == survey.cleaningCount {
+            end = replacement.end
+        }
+        replacement = (end, survey.cleaningCount)
+        var plan = Plan(draft: draft)
+        guard end <= survey.closedEnd else { return plan }
+        let wanted = segments.prefix { $0.offsets.lowerBound < end }
+        let missing = wanted.filter { uploads[$0.offsets.lowerBound]?.copy == nil }
+        guard missing.isEmpty else {
+            plan.pending = missing.filter { $0.offsets.upperBound <= survey.stableEnd }
+            return plan
+        }
+        plan.included = wanted.compactMap { uploads[$0.offsets.lowerBound] }
+        plan.draft.replaceSegments(with: plan.included.compactMap { $0.copy?.segment })
+        plan.replacedAt = survey.cleaningCount
+        return plan
+    }
+}

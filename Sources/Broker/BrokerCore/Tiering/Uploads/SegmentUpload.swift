@@ -1,0 +1,184 @@
+import KafkaWire
+import LogStorage
+import RemoteLog
+import Replication
+
+/// The upload of one closed segment, under a key that is never used again.
+final class SegmentUpload {
+    /// A segment in the store with the same content as the local one.
+    struct Copy {
+        let segment: RemoteSegment
+        /// Whether every offset has a record, so that compaction has removed nothing. Only known
+        /// for a backup.
+        let isComplete: Bool
+    }
+
+    let local: ClosedSegment
+    let isBackup: Bool
+    /// The key of the objects that this upload writes; `nil` until it starts to.
+    private(set) var key: String?
+    /// The result; `nil` while the upload is waiting or in progress.
+    private(set) var copy: Copy?
+    /// Whether a catalog that was sent to the store names `copy`.
+    var isCataloged = false
+    /// Whether the result is no longer wanted.
+    var isCancelled = false
+    private let cell: PartitionCell
+    private let epoch: LeaderEpoch
+    private let services: UploadServices
+
+    init(
+        _ local: ClosedSegment, of cell: PartitionCell, epoch: LeaderEpoch, isBackup: Bool,
+        _ services: UploadServices
+    ) {
+        (self.local, self.cell, self.epoch) = (local, cell, epoch)
+        (self.isBackup, self.services) = (isBackup, services)
+    }
+
+    /// The keys of the objects that this upload may have written.
+    var objectKeys: [String] {
+        key.map { key in [".rsm-manifest", ".indexes", ".log"].map { key + $0 } } ?? []
+    }
+
+    /// Runs the upload. It succeeds without a `copy` if it was cancelled or the log has changed.
+    ///
+    /// - Parameter catalog: returns the catalog whose identical segments need no upload.
+    func run(catalog: @escaping () -> Catalog?, then: @escaping StoreClient.Then<Void>) {
+        guard isWanted else { return then(.success(())) }
+        let (cell, local, isBackup) = (cell, local, isBackup)
+        services.context.scheduler.inBackground {
+            SegmentFiles.open(local, of: cell, fingerprinting: isBackup)
+        } then: { [self] (result: Result<SegmentFiles?, StoreError>) in
+            result.continuing(then) { files in
+                guard let files else { return then(.success(())) }
+                if let existing = catalog()?.segment(identicalTo: files) {
+                    copy = Copy(segment: existing, isComplete: files.isComplete)
+                    isCataloged = true
+                    return then(.success(()))
+                }
+                services.awaitQuota(bytes: local.size) { [self] in write(files, then: then) }
+            }
+        }
+    }
+
+    private var isWanted: Bool { !isCancelled && services.ownership.generation != nil }
+
+    private func write(_ files: SegmentFiles, then: @escaping StoreClient.Then<Void>) {
+        guard isWanted else { return then(.success(())) }
+        let (context, store, name) = (services.context, services.store, cell.topicPartition)
+        let id = SegmentManifest.newID(using: &context.random)
+        let key = BucketLayout(topicID: cell.topicID, partition: name.partition)
+            .segmentKey(topic: name.topic, baseOffset: local.offsets.lowerBound, id: id)
+        self.key = key
+        let (segment, indexes) = files.layOut(key: key)
+        let manifest = SegmentManifest(
+            segment, id: id, topic: name.topic, topicID: cell.topicID, partition: name.partition,
+            broker: context.view.settings.nodeID, writtenMs: context.scheduler.wallMs,
+            epochs: files.export.epochs)
+        context.metrics.count(.copyRequests, topic: name.topic)
+        let objects: [(key: String, parts: [ObjectPart])] = [
+            (segment.logKey, [.file(files.export.log)]), (segment.indexesKey, indexes),
+        ]
+        inParallel(objects, limit: objects.count) { object, done in
+            store.put(object.key, object.parts, then: done)
+        } then: { [self] result in
+            // A deposed leader may have truncated and rewritten the files during the upload.
+            guard isWanted, isCurrent(files) else { return then(.success(())) }
+            result.continuing(then) { _ in
+                store.put(segment.manifestKey, [.bytes(manifest.bytes)]) { [self] result in
+                    if case .success = result {
+                        copy = Copy(segment: segment, isComplete: files.isComplete)
+                        context.metrics.count(.copyBytes, topic: name.topic, by: segment.size)
+                    }
+                    then(result)
+                }
+            }
+        }
+    }
+
+    private func isCurrent(_ files: SegmentFiles) -> Bool {
+        cell.locked { $0.leaderEpoch == epoch && $0.log.isCurrent(files.export) }
+    }
+}
+
+/// The open files of a closed segment.
+private struct SegmentFiles: Sendable {
+    let export: SegmentExport
+    let producers: [UInt8]
+    var fingerprint: UInt32?
+    var isComplete = false
+
+    /// Opens a segment, or returns `nil` if the log no longer has it. Blocks.
+    static func open(
+        _ local: ClosedSegment, of cell: PartitionCell, fingerprinting: Bool
+    ) -> Result<SegmentFiles?, StoreError> {
+        let export: SegmentExport?
+        do throws(LogError) {
+            export = try cell.lookUp { replica throws(LogError) -> SegmentExport? in
+                guard replica.currentEpoch != nil else { return nil }
+                return try replica.log.exportSegment(at: local.offsets.lowerBound)
+            }
+        } catch {
+            return .failure(StoreError(.localFile, "\(error)"))
+        }
+        guard let export, export.segment == local else { return .success(nil) }
+        do throws(FileError) {
+            var files = SegmentFiles(export: export, producers: try export.producers.read())
+            if fingerprinting { try files.scanBatches() }
+            return .success(files)
+        } catch {
+            return .failure(StoreError(.localFile, error.description))
+        }
+    }
+
+    private mutating func scanBatches() throws(FileError) {
+        var hash: UInt64 = 0
+        var records: Int64 = 0
+        try export.log.forEachBatch { header, _ in
+            for word in [UInt64(bitPattern: header.baseOffset.rawValue), UInt64(header.crc)] {
+                let rotated: UInt64 = hash << 29 | hash >> 35
+                hash = (rotated ^ word) &* 0x9E37_79B9_7F4A_7C15
+            }
+            records += Int64(header.recordCount)
+            return true
+        }
+        let offsets = export.segment.offsets
+        fingerprint = UInt32(hash >> 32)
+        isComplete = records == offsets.upperBound - offsets.lowerBound
+    }
+
+    /// Returns the catalog entry and the parts of the `.indexes` object.
+    func layOut(key: String) -> (RemoteSegment, [ObjectPart]) {
+        var parts: [ObjectPart] = []
+        var size = 0
+        func add(_ part: ObjectPart?) -> Range<Int> {
+            guard let part, part.count > 0 else { return size..<size }
+            parts.append(part)
+            size += part.count
+            return size - part.count..<size
+        }
+        let indexes = RemoteSegment.Indexes(
+            offset: add(.file(export.offsetIndex)), timestamp: add(.file(export.timeIndex)),
+            producerSnapshot: add(.bytes(producers)),
+            leaderEpoch: add(.bytes(export.epochCheckpoint)),
+            transaction: add(export.transactionIndex.map { .file($0) }))
+        let local = export.segment
+        var segment = RemoteSegment(
+            key: key, offsets: local.offsets, used: local.offsets, size: local.size,
+            maxTimestamp: export.largestTimestamp, indexes: indexes)
+        segment.fingerprint = fingerprint
+        return (segment, parts)
+    }
+}
+
+extension Catalog {
+    fileprivate func segment(identicalTo files: SegmentFiles) -> RemoteSegment? {
+        let local = files.export.segment
+        guard let fingerprint = files.fingerprint,
+            let index = segmentIndex(of: local.offsets.upperBound + -1)
+        else { return nil }
+        let entry = segments[index]
+        let isSame = entry.offsets == local.offsets && entry.size == local.size
+        return isSame && entry.fingerprint == fingerprint ? entry : nil
+    }
+}

@@ -1,0 +1,190 @@
+import ClusterController
+import KafkaWire
+import LogStorage
+import RemoteLog
+import Replication
+
+/// Surveys one tiered replica periodically, and runs the work of its role.
+///
+/// A survey sends no request to the store. Surveys follow each other quickly while the log changes,
+/// and slow down to `remote.log.manager.task.interval.ms` while it does not.
+final class TieredPartition {
+    /// The time until the next survey after a change, in ms.
+    private static let minDelayMs: Int64 = 250
+    /// The minimum time between a follower's listings, in ms.
+    private static let minRefreshMs: Int64 = 1000
+    /// The maximum time between the listings of a follower that is waiting, in task intervals.
+    private static let maxRefreshIntervals: Int64 = 8
+
+    let cell: PartitionCell
+    private(set) var isStopped = false
+    private let services: UploadServices
+    private let known: KnownCatalog
+    private let deletionLag: DelayedDeletions.Lag
+    private var leader: PartitionLeader?
+    /// The leader epoch and the generation at the last `noteLeader`.
+    private var noted: [Int32?] = []
+    /// Whether the topic was tiered at any time that this process has seen.
+    private var wasTiered = false
+
+    private var timer: StoreScheduler.Ticket?
+    private var isSurveying = false
+    private var surveysAgain = false
+    private var delayMs: Int64
+    private var surveyRetry = RetryState()
+    /// The offsets of the last survey whose change means that the log is busy.
+    private var lastOffsets: [Offset] = []
+    /// The earliest time of the next check of total retention, in monotonic ms.
+    private var nextExpiryMs = Int64.min
+    private var wasStartSettled = true
+    /// The uploaded end when local retention was last applied.
+    private var trimmedEnd: Offset?
+
+    private var isRefreshing = false
+    private var refreshDelayMs: Int64 = 0
+    private var nextRefreshMs = Int64.min
+    private var refreshRetry = RetryState()
+
+    private var context: TieringContext { services.context }
+
+    init(_ cell: PartitionCell, _ services: UploadServices) {
+        (self.cell, self.services) = (cell, services)
+        known = KnownCatalog(cell, services)
+        deletionLag = DelayedDeletions.Lag(topic: cell.topicPartition.topic)
+        delayMs = services.intervalMs
+    }
+
+    /// Returns whether the partition's leader or the store's ownership changed since the last call.
+    func noteLeader() -> Bool {
+        let image = context.view.image.topics[cell.topicID]?[cell.topicPartition.partition]
+        let current = [image?.leaderEpoch, services.ownership.generation]
+        guard current != noted else { return false }
+        noted = current
+        (refreshDelayMs, nextRefreshMs) = (0, .min)
+        return true
+    }
+
+    /// Calls `then` once `cell.remote` reflects a listing of the store that began after this call.
+    func refresh(then: @escaping (StoreError?) -> Void) {
+        known.load { [self] error in
+            then(error ?? (known.isWithheld ? known.loader.unconfirmed : nil))
+            // A leader may have to write a catalog before it can serve the read.
+            if error == nil, known.isWithheld { wake() }
+        }
+    }
+
+    /// Schedules the next survey.
+    func wake(afterMs delay: Int64) {
+        guard !isStopped else { return }
+        if let timer { context.scheduler.cancel(timer) }
+        timer = context.scheduler.after(ms: delay) { [self] in wake() }
+    }
+
+    /// Ends all work, because the replica has left this node.
+    func stop() {
+        isStopped = true
+        if let timer { context.scheduler.cancel(timer) }
+        resign()
+    }
+
+    private func wake() {
+        guard !isStopped else { return }
+        guard !isSurveying else { return surveysAgain = true }
+        isSurveying = true
+        let (mode, uploadedEnd) = cell.locked { ($0.log.config.tiering?.mode, $0.log.uploadedEnd) }
+        wasTiered = wasTiered || mode == .tiered || mode == .backup
+        // Raising the start again before the followers have it would delay the catalog for ever.
+        let expires = wasStartSettled && services.nowMs >= nextExpiryMs
+        if expires { nextExpiryMs = services.nowMs.saturatingSum(services.intervalMs) }
+        let survey = ReplicaSurvey(
+            cell: cell,
+            maintenance: NodeMaintenance(view: context.view, environment: context.environment),
+            durability: context.view.settings.durability, nowMs: context.scheduler.wallMs,
+            expires: expires, trims: mode == .tiered && uploadedEnd != trimmedEnd)
+        trimmedEnd = uploadedEnd
+        context.scheduler.inBackground({ survey.run() }, then: { [self] in surveyed($0) })
+    }
+
+    private func surveyed(_ report: ReplicaSurvey.Report) {
+        isSurveying = false
+        context.effects.outcome.wakes += report.outcome.wakes
+        context.effects.outcome.failures += report.outcome.failures
+        context.effects.outcome.deletions += report.outcome.deletions
+        guard !isStopped else { return }
+        let quick = min(Self.minDelayMs, services.intervalMs)
+        delayMs = min(delayMs.saturatingProduct(2), services.intervalMs)
+        var deadlines: [Int64] = []
+        wasStartSettled = true
+        switch report.role {
+        case .failure(let error): surveyRetry.failed(error, cell.topicPartition, services)
+        case .success(.none): resign()
+        case .success(.follower(let awaitsUpload)):
+            resign()
+            if awaitsUpload { deadlines.append(follow()) }
+        case .success(.leader(let survey)):
+            let offsets = [survey.lineage.logStartOffset, survey.dueEnd, survey.closedEnd]
+            if offsets != lastOffsets { (lastOffsets, delayMs) = (offsets, quick) }
+            wasStartSettled = survey.isStartSettled
+            deadlines = lead(survey)
+        }
+        if case .success = report.role { surveyRetry = RetryState() }
+        let now = services.nowMs
+        wake(afterMs: deadlines.filter { $0 > now }.reduce(delayMs) { min($0, $1 - now) })
+        guard surveysAgain else { return }
+        surveysAgain = false
+        wake()
+    }
+
+    /// Runs the leader's work. Returns the monotonic times at which it needs another survey.
+    private func lead(_ survey: LeaderSurvey) -> [Int64] {
+        // The controller lets a topic turn tiering off only with `remote.log.delete.on.disable`.
+        let configs = context.view.image.configs[.topic(cell.topicPartition.topic)]
+        guard survey.config.tiering != nil || wasTiered || configs.deletesOnDisable else {
+            resign()
+            return []
+        }
+        if leader?.epoch != survey.epoch { resign() }
+        let leader =
+            leader
+            ?? PartitionLeader(cell, survey, known, deletionLag, services) { [weak self] in
+                self?.wake()
+            }
+        self.leader = leader
+        leader.advance(survey)
+        return leader.deadlines + [services.nowMs.saturatingSum(survey.rollsInMs ?? 0)]
+    }
+
+    private func resign() {
+        leader?.stop()
+        leader = nil
+    }
+
+    /// Loads the catalog that local retention is waiting for, at growing intervals while it does
+    /// not appear. Returns the monotonic time of the next attempt.
+    private func follow() -> Int64 {
+        let due = max(nextRefreshMs, refreshRetry.nextMs)
+        guard !isRefreshing, services.nowMs >= due else { return due }
+        isRefreshing = true
+        services.catalogTasks.run { [self] release in
+            let before = cell.locked { $0.log.uploadedEnd }
+            known.load { [self] error in
+                release()
+                isRefreshing = false
+                if let error {
+                    return refreshRetry.failed(error, cell.topicPartition, services)
+                }
+                refreshRetry = RetryState()
+                let hasAdvanced = cell.locked { $0.log.uploadedEnd } != before
+                let interval = services.intervalMs
+                let longer = min(
+                    refreshDelayMs.saturatingProduct(2),
+                    interval.saturatingProduct(Self.maxRefreshIntervals))
+                refreshDelayMs = max(min(Self.minRefreshMs, interval), hasAdvanced ? 0 : longer)
+                nextRefreshMs = services.nowMs.saturatingSum(refreshDelayMs)
+                if hasAdvanced { delayMs = refreshDelayMs }
+                wake()
+            }
+        }
+        return due
+    }
+}

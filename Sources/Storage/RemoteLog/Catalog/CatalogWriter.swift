@@ -1,0 +1,173 @@
+import KafkaWire
+
+/// Writes a partition's catalogs under one claim, and determines which objects may be deleted.
+///
+/// Its owner runs one operation at a time, and may retry after a failure unless `isFenced`. ADR 44
+/// explains why no record is lost.
+package final class CatalogWriter {
+    /// A confirmed catalog, and the objects that no later catalog can name.
+    package struct Commit {
+        package var found: CatalogLoader.Found
+        /// The segments that earlier catalogs named.
+        package var dropped: [RemoteSegment]
+        /// The keys of earlier claims, catalogs and pages.
+        package var superseded: [String]
+    }
+
+    package let id: WriterID
+    /// The catalog from which the next one must be derived; `nil` until `start(from:)`. A write
+    /// that failed counts, because it may still take effect.
+    package private(set) var latest: Catalog?
+    /// Whether `latest` was written by this writer and confirmed.
+    package private(set) var isConfirmed = false
+    /// Whether the claim is no longer the greatest, so that the writer must be discarded.
+    package private(set) var isFenced = false
+    private let loader: CatalogLoader
+    private let claim: Claim
+    private let pageSize: Int
+    private var sequence: Int64 = 0
+    private var storedPages: [CatalogPage] = []
+    private var dropped: [RemoteSegment] = []
+
+    private static let parallelPages = 8
+
+    package init(
+        _ loader: CatalogLoader, id: WriterID, claim: Claim,
+        pageSize: Int = CatalogEncoding.pageSize
+    ) {
+        (self.loader, self.id, self.claim, self.pageSize) = (loader, id, claim, pageSize)
+    }
+
+    /// Writes the claim, and then loads the newest catalog, or `nil` if there is none.
+    package func open(known: Catalog?, then: @escaping StoreClient.Then<Catalog?>) {
+        loader.store.put(loader.layout.claimKey(id), [.bytes(claim.bytes)]) { [self] result in
+            result.continuing(then) { _ in
+                loader.load(known: known) { [self] result in
+                    then(
+                        result.tryMap { found throws(StoreError) -> Catalog? in
+                            try check(found.listing)
+                            storedPages = found.catalog?.pages ?? []
+                            return found.catalog
+                        })
+                }
+            }
+        }
+    }
+
+    /// Sets the first value of `latest`: the result of `open`, with any adopted segments.
+    package func start(from catalog: Catalog) { latest = catalog }
+
+    /// Writes and confirms a draft that was derived from `latest`.
+    package func commit(
+        _ draft: CatalogDraft, isBackup: Bool, then: @escaping StoreClient.Then<Commit>
+    ) {
+        precondition(draft.gap == nil, "a catalog must reach the local log")
+        sequence += 1
+        let store = loader.store
+        let next = draft.catalog(
+            version: CatalogVersion(writer: id, sequence: sequence),
+            writtenMs: store.scheduler.wallMs, isBackup: isBackup)
+        let encoding = CatalogEncoding(next, reusing: storedPages, pageSize: pageSize)
+        dropped += latest?.segments(missingFrom: next) ?? []
+        (latest, isConfirmed) = (encoding.catalog, false)
+        inParallel(encoding.newPages, limit: Self.parallelPages) { page, done in
+            store.put(page.key, [.bytes(page.bytes)], then: done)
+        } then: { [self] result in
+            result.continuing(then) { _ in
+                storedPages = encoding.catalog.pages
+                store.put(encoding.key, [.bytes(encoding.bytes)]) { [self] result in
+                    result.continuing(then) { _ in confirm(encoding.catalog, then: then) }
+                }
+            }
+        }
+    }
+
+    /// Returns the keys of the partition's objects that the confirmed `latest` does not name. The
+    /// caller may delete all of them except those of its own uploads.
+    package func sweep(then: @escaping StoreClient.Then<[String]>) {
+        guard let catalog = latest, isConfirmed else {
+            preconditionFailure("a sweep requires a confirmed catalog")
+        }
+        // The objects are listed first: a later leader uploads only after its claim, which the
+        // second listing would then show.
+        loader.orphans(of: catalog) { [self] result in
+            result.continuing(then) { orphans in
+                confirm(catalog) { result in then(result.map { $0.superseded + orphans }) }
+            }
+        }
+    }
+
+    private func confirm(_ catalog: Catalog, then: @escaping StoreClient.Then<Commit>) {
+        loader.list { [self] result in
+            then(
+                result.tryMap { listing throws(StoreError) -> Commit in
+                    try check(listing)
+                    isConfirmed = true
+                    defer { dropped = [] }
+                    return Commit(
+                        found: .init(catalog: catalog, isConfirmed: true, listing: listing),
+                        dropped: dropped, superseded: listing.keys(supersededBy: catalog))
+                })
+        }
+    }
+
+    private func check(_ listing: CatalogListing) throws(StoreError) {
+        if PlantedBug.tierUnconfirmedCatalog.isPlanted { return }
+        let isListed = listing.entries.contains { $0.entry == .claim(id) }
+        guard listing.fences(id) || !isListed else { return }
+        isFenced = true
+        throw listing.fencing(id)
+            ?? StoreError(.unavailable, "the claim \(loader.layout.claimKey(id)) was deleted")
+    }
+}
+
+extension CatalogListing {
+    /// Returns the error for a writer that a later one has fenced, or `nil` if none has.
+    package func fencing(_ writer: WriterID) -> StoreError? {
+        guard !PlantedBug.tierUnconfirmedCatalog.isPlanted,
+            let later = entries.first(where: { $0.entry.writer > writer })
+        else { return nil }
+        return StoreError(
+            .unavailable,
+            "a later leader has written \(later.key), so this node's metadata is out of date")
+    }
+
+    /// Returns the keys of the earlier claims, catalogs and pages that `catalog` does not need.
+    package func keys(supersededBy catalog: Catalog) -> [String] {
+        let pages = Set(catalog.pages.map(\.key))
+        return entries.filter { listed in
+            switch listed.entry {
+            case .claim(let writer): writer < catalog.version.writer
+            case .catalog(let version): version < catalog.version
+            case .page(let version): version <= catalog.version && !pages.contains(listed.key)
+            }
+        }.map(\.key)
+    }
+}
+
+extension CatalogLoader {
+    /// Lists the partition's segment objects, and returns the keys that `catalog` does not name.
+    package func orphans(of catalog: Catalog, then: @escaping StoreClient.Then<[String]>) {
+        store.list(layout.segmentsPrefix(topic: catalog.topic)) { result in
+            result.continuing(then) { objects in
+                store.scheduler.inBackground {
+                    let named = catalog.referencedKeys
+                    return objects.map(\.key).filter {
+                        !named.contains($0) && BucketLayout.segmentKey(ofObject: $0) != nil
+                    }
+                } then: { (keys: [String]) in
+                    then(.success(PlantedBug.tierUnsweptUpload.isPlanted ? [] : keys))
+                }
+            }
+        }
+    }
+}
+
+extension Catalog {
+    /// Returns one entry for each segment that this catalog names and `next` does not.
+    fileprivate func segments(missingFrom next: Catalog) -> [RemoteSegment] {
+        if abandoned == next.abandoned, next.segments.starts(with: segments) { return [] }
+        var seen = Set((next.segments + next.abandoned.flatMap(\.segments)).map(\.key))
+        return (segments + abandoned.flatMap(\.segments)).filter { seen.insert($0.key).inserted }
+    }
+}
