@@ -64,6 +64,11 @@ package struct CatalogDraft {
             || abandoned != base.abandoned
     }
 
+    /// Returns the segment that is used for `offset`, or `nil` if there is none.
+    package func segment(holding offset: Offset) -> RemoteSegment? {
+        segments.index(holding: offset).map { segments[$0] }
+    }
+
     // MARK: Changes
 
     /// Adds the segment that contains `endOffset`, and uses it from there.

@@ -58,9 +58,9 @@ final class PartitionLeader {
         services.context.metrics.set(
             survey.config.tiering == nil ? nil : state, of: cell.topicPartition)
         let plan = plan()
-        if let writer, writer.latest != nil, let plan, plan.draft.gap == nil, mayWrite {
+        if writer?.latest != nil, let plan, mayWrite {
             if !plan.draft.isChanged { uploads?.accept(plan) }
-            uploads?.start(plan, isBackup: survey.isBackup) { writer.latest }
+            uploads?.start(plan, isBackup: survey.isBackup)
         }
         guard !isBusy, services.nowMs >= retry.nextMs, step(for: plan) != nil else { return }
         isBusy = true
@@ -104,7 +104,7 @@ final class PartitionLeader {
             now.saturatingDifference(segment.maxTimestamp) > retentionMs
                 || isBackup && now.saturatingDifference(sinceMs) > Self.abandonedBackupMs
         }
-        return draft.gap == nil ? uploads?.plan(draft, survey) : .init(draft: draft)
+        return uploads?.plan(draft, survey)
     }
 
     private func step(for plan: PartitionUploads.Plan?) -> Step? {
@@ -114,6 +114,9 @@ final class PartitionLeader {
             let isNeeded = hasSegments && survey.config.tiering != nil || known.isWithheld
             return isNeeded || isSweepDue ? .inspect : nil
         }
+        // Turning tiering off and on again resets the replica's knowledge.
+        let isReset = cell.locked { $0.log.config.tiering != nil && cell.remote == nil }
+        if isReset, !known.isWithheld { return .inspect }
         guard mayWrite else { return nil }
         if plan.draft.gap != nil || plan.draft.discarded != nil && writer?.latest != nil {
             return .commit
@@ -121,10 +124,11 @@ final class PartitionLeader {
         // A catalog drops the segments below the log start offset, so no in-sync replica may
         // become leader with a lower one.
         let isSettled =
-            survey.isStartSettled || plan.draft.logStartOffset <= base?.logStartOffset ?? .zero
-            && known.found?.catalog != nil
+            survey.isStartSettled
+            || plan.draft.logStartOffset <= base?.logStartOffset ?? .zero
+                && known.found?.catalog != nil
         if let writer, writer.latest != nil {
-            if !writer.isConfirmed || plan.draft.isChanged { return isSettled ? .commit : nil }
+            if !writer.isConfirmed || changesCatalog(plan) { return isSettled ? .commit : nil }
             return isSweepDue ? .sweep : nil
         }
         if writer != nil || needsClaim(plan) { return isSettled ? .claim : nil }
@@ -133,12 +137,17 @@ final class PartitionLeader {
 
     private func needsClaim(_ plan: PartitionUploads.Plan) -> Bool {
         if hasOrphans || !plan.pending.isEmpty || plan.draft.discarded != nil { return true }
-        guard known.found?.catalog != nil else {
+        guard let found = known.found, let catalog = found.catalog else {
             // A claim without a catalog means that an earlier leader did not finish its first.
             return !plan.draft.segments.isEmpty || !plan.draft.abandoned.isEmpty
                 || known.found?.listing.entries.isEmpty == false
         }
-        if known.found?.isConfirmed == false || known.adopted != nil { return true }
+        // Other nodes cannot confirm the catalog if a later leader has only claimed it.
+        let isConfirmable = found.isConfirmed && !found.listing.fences(catalog.version.writer)
+        return !isConfirmable || known.adopted != nil || changesCatalog(plan)
+    }
+
+    private func changesCatalog(_ plan: PartitionUploads.Plan) -> Bool {
         // The start of a log that is no longer tiered is of no use to a restore.
         let isUnused = base?.segments.isEmpty == true && base?.abandoned.isEmpty == true
         return plan.draft.isChanged && !(isUnused && survey.config.tiering == nil)

@@ -52,7 +52,7 @@ final class PartitionUploads {
         let segments = survey.closed.filter { $0.offsets.upperBound > draft.logStartOffset }
         if !survey.isBackup || !survey.copies { replacement = nil }
         cancelUnwanted(segments, draft, survey)
-        guard survey.copies else { return Plan(draft: draft) }
+        guard survey.copies, draft.gap == nil else { return Plan(draft: draft) }
         if survey.isBackup, replacement != nil || isOutdated(draft, survey) {
             return replace(draft, segments, survey)
         }
@@ -81,9 +81,7 @@ final class PartitionUploads {
     }
 
     /// Starts the first pending uploads. The claim must be in the store.
-    ///
-    /// - Parameter catalog: returns the catalog from which the next one will be derived.
-    func start(_ plan: Plan, isBackup: Bool, catalog: @escaping () -> Catalog?) {
+    func start(_ plan: Plan, isBackup: Bool) {
         guard services.nowMs >= retry.nextMs else { return }
         // Some uploads may run ahead while an earlier one or the catalog is being written.
         let window = retry.failures > 0 ? 1 : 2 * services.uploads.capacity
@@ -92,8 +90,9 @@ final class PartitionUploads {
             let upload = SegmentUpload(
                 segment, of: cell, epoch: epoch, isBackup: isBackup, services)
             uploads[segment.offsets.lowerBound] = upload
+            let existing = plan.draft.segment(holding: segment.offsets.upperBound + -1)
             services.uploads.run { [self] release in
-                upload.run(catalog: catalog) { [self] result in
+                upload.run(unlessIdenticalTo: existing) { [self] result in
                     complete(upload, result)
                     release()
                 }
@@ -172,7 +171,7 @@ final class PartitionUploads {
     ) -> Plan {
         var end = max(survey.closedEnd, replicatedEnd, draft.endOffset)
         if let replacement, replacement.cleaningCount == survey.cleaningCount {
-            end = replacement.end
+            end = max(replacement.end, draft.endOffset)
         }
         replacement = (end, survey.cleaningCount)
         var plan = Plan(draft: draft)

@@ -42,8 +42,8 @@ final class SegmentUpload {
 
     /// Runs the upload. It succeeds without a `copy` if it was cancelled or the log has changed.
     ///
-    /// - Parameter catalog: returns the catalog whose identical segments need no upload.
-    func run(catalog: @escaping () -> Catalog?, then: @escaping StoreClient.Then<Void>) {
+    /// - Parameter existing: the catalog's segment for the same offsets, if any.
+    func run(unlessIdenticalTo existing: RemoteSegment?, then: @escaping StoreClient.Then<Void>) {
         guard isWanted else { return then(.success(())) }
         let (cell, local, isBackup) = (cell, local, isBackup)
         services.context.scheduler.inBackground {
@@ -51,7 +51,7 @@ final class SegmentUpload {
         } then: { [self] (result: Result<SegmentFiles?, StoreError>) in
             result.continuing(then) { files in
                 guard let files else { return then(.success(())) }
-                if let existing = catalog()?.segment(identicalTo: files) {
+                if let existing, files.isIdentical(to: existing) {
                     copy = Copy(segment: existing, isComplete: files.isComplete)
                     isCataloged = true
                     return then(.success(()))
@@ -147,6 +147,12 @@ private struct SegmentFiles: Sendable {
         isComplete = records == offsets.upperBound - offsets.lowerBound
     }
 
+    func isIdentical(to entry: RemoteSegment) -> Bool {
+        let local = export.segment
+        return entry.offsets == local.offsets && entry.size == local.size && fingerprint != nil
+            && entry.fingerprint == fingerprint
+    }
+
     /// Returns the catalog entry and the parts of the `.indexes` object.
     func layOut(key: String) -> (RemoteSegment, [ObjectPart]) {
         var parts: [ObjectPart] = []
@@ -168,17 +174,5 @@ private struct SegmentFiles: Sendable {
             maxTimestamp: export.largestTimestamp, indexes: indexes)
         segment.fingerprint = fingerprint
         return (segment, parts)
-    }
-}
-
-extension Catalog {
-    fileprivate func segment(identicalTo files: SegmentFiles) -> RemoteSegment? {
-        let local = files.export.segment
-        guard let fingerprint = files.fingerprint,
-            let index = segmentIndex(of: local.offsets.upperBound + -1)
-        else { return nil }
-        let entry = segments[index]
-        let isSame = entry.offsets == local.offsets && entry.size == local.size
-        return isSame && entry.fingerprint == fingerprint ? entry : nil
     }
 }

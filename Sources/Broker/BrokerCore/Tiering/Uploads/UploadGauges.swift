@@ -23,7 +23,9 @@ struct UploadGauges {
             if measured?.catalog !== catalog {
                 measured = (catalog, catalog.segments.reduce(0) { $0 + $1.size })
             }
-            (state.remoteBytes, state.remoteSegments) = (measured?.bytes ?? 0, catalog.segments.count)
+            (state.remoteBytes, state.remoteSegments) = (
+                measured?.bytes ?? 0, catalog.segments.count
+            )
         }
         guard survey.copies else {
             due.removeAll()
