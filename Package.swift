@@ -395,7 +395,7 @@ let testTargets: [Target] = [
             "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "Coordinators",
             "KafkaConfig", "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
             "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "RemoteLog", "Replication",
-            "ShareStatus",
+            "ShareStatus", "TierStatus",
         ], data: ["Cluster/Golden"]),
     tests("Broker/BrokerMetrics", ["BrokerMetrics", "KafkaWire"]),
     tests(

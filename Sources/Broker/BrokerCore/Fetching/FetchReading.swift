@@ -58,7 +58,7 @@ extension PartitionReplica {
         return fetch
     }
 
-    /// Returns an empty result for an offset beyond the end of a read-only partition, or else `nil`.
+    /// Returns an empty result for an offset beyond the end of a read-only partition, else `nil`.
     /// The offset may exist in the source, so the consumer must wait instead of being reset.
     private func awaitingSource(_ interest: FetchInterest) throws(LogError) -> PartitionFetch? {
         guard log.config.isReadOnly, interest.fetchOffset > log.logEndOffset else { return nil }

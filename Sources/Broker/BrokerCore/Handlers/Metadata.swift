@@ -120,8 +120,7 @@ extension BrokerView {
     /// The last metadata log offset included in the image.
     var featuresEpoch: Int64 { imageOffset.rawValue }
 
-    /// Returns whether the topic's `cleanup.policy` allows DeleteRecords. Compact-only topics do
-    /// not.
+    /// Returns whether the topic allows DeleteRecords. Compact-only and read-only topics do not.
     func allowsDeleteRecords(topic: String) -> Bool {
         let configs = controller.topicConfigs(of: topic)
         return configs.list("cleanup.policy") != ["compact"]

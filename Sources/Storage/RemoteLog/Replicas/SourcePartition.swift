@@ -30,8 +30,8 @@ package struct SourceTopic: Equatable, Sendable, CustomStringConvertible {
 /// A partition in another cluster's store, as of one of its catalogs.
 package struct SourcePartition: Sendable {
     package let catalog: Catalog
-    /// From the log start offset to the last stable offset of the uploaded records. The transactions
-    /// below it have their markers in the store.
+    /// From the log start offset to the last stable offset of the uploaded records. The
+    /// transactions below it have their markers in the store.
     package let stableOffsets: Range<Offset>
 
     /// Creates a partition of which nothing is uploaded.

@@ -12,6 +12,7 @@ final class TestCluster {
     let clock = VirtualClock()
     private(set) var nodes: [Int32: TestNode] = [:]
     private var disks: [Int32: MemoryFileSystem] = [:]
+    private var stores: [Int32: TestStores] = [:]
     private var lines: [LineID: Line] = [:]
     private let voters: [Int32]
     private let customize: (Int32, inout NodeOptions) -> Void
@@ -35,9 +36,11 @@ final class TestCluster {
     }
 
     /// - Parameter nodes: The number of nodes. The first `voters` of them are also controllers.
+    /// - Parameter stores: Creates each node's remote stores, if the nodes have any.
     init(
         nodes count: Int32 = 3, voters: Int32 = 3,
-        customize: @escaping (Int32, inout NodeOptions) -> Void = { _, _ in }
+        customize: @escaping (Int32, inout NodeOptions) -> Void = { _, _ in },
+        stores: (() -> TestStores)? = nil
     ) throws {
         self.voters = Array(1...voters)
         self.customize = customize
@@ -50,6 +53,7 @@ final class TestCluster {
             ensemble.complete(
                 clusterID: "cluster-under-test--w", nodeID: BrokerID(id), in: disk, using: &random)
             disks[id] = disk
+            self.stores[id] = stores?()
         }
         for id in 1...count { try start(id) }
     }
@@ -64,7 +68,8 @@ final class TestCluster {
     func start(_ id: Int32) throws {
         guard let disk = disks[id] else { preconditionFailure("there is no node \(id)") }
         starts += 1
-        nodes[id] = try TestNode(on: disk, clock: clock, seed: starts) { options in
+        nodes[id] = try TestNode(on: disk, clock: clock, seed: starts, stores: stores[id]) {
+            options in
             options.nodeID = BrokerID(id)
             options.listeners = [.init(name: "PLAINTEXT", host: "node-\(id)", port: 9092)]
             options.controllerListener = .init(name: "CONTROLLER", host: "node-\(id)", port: 9093)

@@ -14,7 +14,8 @@ extension API {
 }
 
 /// DescribeConfigs (key 32): the effective values and their sources, from the published image. Log
-/// levels and the status of share-partitions (ADR 39) and tiered partitions are read from this node.
+/// levels and the status of share-partitions (ADR 39) and tiered partitions are read from this
+/// node.
 private struct DescribeConfigsHandler {
     unowned let loop: any RequestServices
 

@@ -97,7 +97,7 @@ final class SourceBindings {
         return found
     }
 
-    /// Requests the changes that a topic needs. Returns its problem, with the remedy, if it has one.
+    /// Requests the changes that a topic needs. Returns its problem, if any, with the remedy.
     private func bind(_ topic: ReadOnlyTopic) -> String? {
         let name = topic.source.name
         guard let source = sources?.topics[name] else {
