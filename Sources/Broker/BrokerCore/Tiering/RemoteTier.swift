@@ -2,7 +2,7 @@ import RemoteLog
 
 /// A replica's remote segments, as far as its node has verified them.
 struct RemoteTier: Sendable {
-    /// The confirmed catalog, cut to the offsets that agree with the replica's leader epochs.
+    /// The catalog, cut to the confirmed offsets that agree with the replica's leader epochs.
     let catalog: Catalog
     /// The store that holds the segments.
     let store: StoreRole

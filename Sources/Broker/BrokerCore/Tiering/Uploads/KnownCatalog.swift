@@ -24,14 +24,14 @@ final class KnownCatalog {
             services.store, topicID: cell.topicID, partition: cell.topicPartition.partition)
     }
 
-    /// Lists the store, and publishes the newest catalog if it is confirmed.
+    /// Lists the store, and publishes the newest catalog.
     func load(then: @escaping (StoreError?) -> Void) {
         waiting.append(then)
         startLoading()
     }
 
-    /// Whether the last `load` or `accept` found a catalog that it could not publish.
-    private(set) var isWithheld = false
+    /// Whether a later leader may still omit the last segments of the newest catalog.
+    var isUnconfirmed: Bool { found?.catalog != nil && found?.isConfirmed == false }
 
     /// Publishes a catalog that this node has written and confirmed.
     func accept(_ confirmed: CatalogLoader.Found) {
@@ -133,13 +133,14 @@ final class KnownCatalog {
 
     private func publish() {
         guard let found, let catalog = adopted ?? found.catalog else { return }
-        let (lineage, truncations, epoch) = cell.locked {
-            ($0.log.lineage, $0.log.truncationCount, $0.leaderEpoch)
+        let isLimited = isUnconfirmed
+        let (lineage, truncations, epoch) = cell.locked { replica -> (Lineage, Int, LeaderEpoch?) in
+            let log = replica.log
+            var lineage = log.lineage
+            // Reads need not wait for a confirmation: an earlier one covers these offsets.
+            if isLimited { lineage.endOffset = max(log.localStartOffset, log.uploadedEnd ?? .zero) }
+            return (lineage, log.truncationCount, replica.leaderEpoch)
         }
-        // A leader that may not write cannot get a confirmation, but its reads need none.
-        let isReadOnly = epoch != nil && services.ownership.generation == nil
-        isWithheld = found.catalog != nil && !found.isConfirmed && !isReadOnly
-        guard !isWithheld else { return }
         let draft = CatalogDraft(catalog, for: lineage, nowMs: services.context.scheduler.wallMs)
         let aligned = draft.aligned
         let isTrusted = found.isConfirmed && adopted == nil

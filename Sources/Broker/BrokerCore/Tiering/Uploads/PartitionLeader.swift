@@ -111,12 +111,12 @@ final class PartitionLeader {
         let isSweepDue = services.nowMs >= sweeps.nextMs && mayWrite
         guard let plan else {
             let hasSegments = survey.hasRemoteHead || !survey.closed.isEmpty
-            let isNeeded = hasSegments && survey.config.tiering != nil || known.isWithheld
+            let isNeeded = hasSegments && survey.config.tiering != nil || known.isUnconfirmed
             return isNeeded || isSweepDue ? .inspect : nil
         }
         // Turning tiering off and on again resets the replica's knowledge.
         let isReset = cell.locked { $0.log.config.tiering != nil && cell.remote == nil }
-        if isReset, !known.isWithheld { return .inspect }
+        if isReset { return .inspect }
         guard mayWrite else { return nil }
         if plan.draft.gap != nil || plan.draft.discarded != nil && writer?.latest != nil {
             return .commit

@@ -67,9 +67,8 @@ final class TieredPartition {
     /// Calls `then` once `cell.remote` reflects a listing of the store that began after this call.
     func refresh(then: @escaping (StoreError?) -> Void) {
         known.load { [self] error in
-            then(error ?? (known.isWithheld ? known.loader.unconfirmed : nil))
-            // A leader may have to write a catalog before it can serve the read.
-            if error == nil, known.isWithheld { wake() }
+            then(error)
+            if error == nil, known.isUnconfirmed, leader != nil { wake() }
         }
     }
 
