@@ -360,8 +360,10 @@ let testTargets: [Target] = [
         ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "PosixFiles"]),
     tests(
         "Storage/RemoteLog",
-        ["KafkaRecords", "KafkaText", "KafkaWire", "LogStorage", "RemoteLog", "TestSupport"],
-        data: ["Aiven/Golden"]),
+        [
+            "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage", "RemoteLog",
+            "TestSupport",
+        ], data: ["Aiven/Golden"]),
     tests(
         "Storage/StoreBackends",
         [
@@ -521,8 +523,9 @@ let testTargets: [Target] = [
     tests(
         "Tools/FileTools",
         [
-            "ClusterController", "FileTools", "KafkaProtocol", "KafkaRecords", "KafkaText",
-            "KafkaWire", "MetadataQuorum", "TestSupport", "ToolSupport", "ToolTestSupport",
+            "ClusterController", "Coordinators", "FileTools", "KafkaProtocol", "KafkaRecords",
+            "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "PosixFiles", "RemoteLog",
+            "TestSupport", "ToolSupport", "ToolTestSupport",
         ]),
     tests(
         "Tools/RecordTools",

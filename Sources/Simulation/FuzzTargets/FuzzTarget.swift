@@ -23,6 +23,7 @@ public struct FuzzTarget: Sendable {
         public static let all =
             messageTargets + recordTargets + codecTargets + fileTargets + logTargets
             + cacheTargets + followerTargets + manifestTargets + objectStoreTargets + mysqlTargets
+            + clusterBackupTargets
             + quorumTargets + quorumMemberTargets + peerTargets + coordinatorTargets + textTargets
             + securityTargets + clientTargets + metricsTargets + connectTargets
             + certificateTargets + restTargets + schemaTargets + amqpTargets + streamsTargets

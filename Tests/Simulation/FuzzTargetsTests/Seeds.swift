@@ -35,6 +35,7 @@ enum Seeds {
         for name in ["aws-response", "aws-profiles", "mysql-packets", "mysql-binlog", "mysql-ddl"] {
             all[name] = try Corpus.inputs(of: name)
         }
+        all["cluster-backup"] = try Corpus.inputs(of: "cluster-backup")
         all["log"] = try logs()
         all["append"] = try appends()
         all["follower"] = try followers()

@@ -1,0 +1,84 @@
+import Foundation
+import KafkaRecords
+import KafkaWire
+import RemoteLog
+import Testing
+
+@testable import FileTools
+
+/// Tests `martlet remote-storage describe` and `verify`.
+@Suite struct VerifyTests {
+    private let cluster: LostCluster
+    private let catalog: Catalog
+
+    init() throws {
+        cluster = try LostCluster()
+        let batches = try (Int64(0)..<4).map { try LostCluster.batch(at: $0) }
+        catalog = try cluster.upload(
+            "t", try cluster.addTopic("t"), [Array(batches[..<2]), Array(batches[2...])])
+    }
+
+    @Test func intactStoreIsDescribedAndPasses() {
+        let described = cluster.run("describe").text
+        #expect(described.contains("Cluster: lost, generation 0"))
+        #expect(described.contains(/\nt\s+0\s+0\s+4\s+2\s+\d+ bytes\s+\d+ days\s+tiered/))
+        let (code, text) = cluster.run("verify", "--deep")
+        #expect(code == 0 && text.hasPrefix("Checked 2 segments"), "\(text)")
+        #expect(cluster.run("verify", "--topic", "u").text.contains("no objects of topic u"))
+    }
+
+    @Test func missingAndShortObjectsAreNamed() throws {
+        let (first, second) = (catalog.segments[0], catalog.segments[1])
+        try FileManager.default.removeItem(atPath: cluster.path(of: first.indexesKey))
+        try cluster.put(second.logKey, try cluster.get(second.logKey).dropLast())
+        let (code, text) = cluster.run("verify")
+        #expect(code == 1 && text.contains("missing: \(first.indexesKey): offsets 0 to 1"))
+        #expect(text.contains("wrong size: \(second.logKey)"))
+    }
+
+    /// The CRC of a batch does not cover its base offset, whose last byte is byte 7.
+    @Test(arguments: [(".log", 7), (".log", 65), (".indexes", 20), (".rsm-manifest", 0)])
+    func onlyDeepCheckFindsChangedByte(suffix: String, position: Int) throws {
+        let key = catalog.segments[1].key + suffix
+        var bytes = try cluster.get(key)
+        bytes[position] ^= 0x20
+        try cluster.put(key, bytes)
+        #expect(cluster.run("verify").code == 0)
+        let (code, text) = cluster.run("verify", "--deep")
+        #expect(code == 1 && text.hasPrefix("corrupt: \(key)"), "\(text)")
+    }
+
+    @Test func damagedCatalogMakesNoOrphansAndStopsRestore() throws {
+        try cluster.put(catalog.layout.catalogKey(catalog.version), Array("{}".utf8))
+        let (code, text) = cluster.run("verify")
+        #expect(code == 1 && text.contains("1 missing or damaged, 0 orphaned"), "\(text)")
+        #expect(throws: (any Error).self) { try cluster.restore() }
+        #expect(try cluster.restore(1, "--exclude-topic", "t").contains("it was excluded"))
+    }
+
+    @Test func orphansHaveTheirOwnExitCode() throws {
+        let stray = catalog.layout.segmentKey(topic: "t", baseOffset: .zero, id: cluster.newID())
+        try cluster.put(stray + ".log", [1])
+        try cluster.upload("old", cluster.newID(), [[try LostCluster.batch(at: 0)]])
+        let (code, text) = cluster.run("verify")
+        #expect(code == 2 && text.contains("orphaned: \(stray).log"))
+        #expect(text.contains("0 missing or damaged, 6 orphaned"), "\(text)")
+    }
+
+    @Test(arguments: [1, 70, 1000])
+    func batchesSpanDownloads(chunkBytes: Int) throws {
+        let (store, scheduler) = (MemoryStore(), StoreScheduler(monotonicMs: 0, wallMs: 0))
+        let segment = catalog.segments[1]
+        store.objects[segment.logKey] = try cluster.get(segment.logKey)
+        var seen: [UInt8] = []
+        var isDone = false
+        let reader = SegmentBatches(segment, from: scheduler.client(), chunkBytes: chunkBytes) {
+            bytes, _, position in
+            #expect(position == seen.count)
+            seen += bytes
+        }
+        reader.read { isDone = (try? $0.get()) != nil }
+        store.drain(scheduler)
+        #expect(isDone && seen == store.objects[segment.logKey])
+    }
+}
