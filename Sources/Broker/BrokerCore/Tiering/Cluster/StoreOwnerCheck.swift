@@ -55,7 +55,7 @@ package enum StoreOwnerCheck {
     }
 
     /// Returns `martlet.remote.owner` from the metadata on disk, whether or not it is committed.
-    private static func storedConfig(
+    package static func storedConfig(
         in directory: String, _ fileSystem: any FileSystem
     ) throws(QuorumError) -> OwnerConfig? {
         var config: OwnerConfig?
