@@ -12,6 +12,8 @@ final class History {
     private var ends: [PartitionKey: Int64] = [:]
     /// The writes to the compacted topic, by offset. The last one may not be in the log yet.
     var keyedWrites: [(key: UInt8, isTombstone: Bool)] = []
+    /// The source of each read-only topic, whose records and deletions it shares.
+    var sources: [String: String] = [:]
     /// The number of completed operations.
     private(set) var operations = 0
 
@@ -55,7 +57,12 @@ final class History {
     }
 
     /// Returns the offset below which records may have been deleted on request.
-    func deletionLimit(of key: PartitionKey) -> Int64 { deletedBefore[key] ?? 0 }
+    func deletionLimit(of key: PartitionKey) -> Int64 { deletedBefore[source(of: key)] ?? 0 }
+
+    /// Returns the partition to which the records of `key` were written.
+    func source(of key: PartitionKey) -> PartitionKey {
+        sources[key.topic].map { PartitionKey(topic: $0, partition: key.partition) } ?? key
+    }
 
     /// Compares all acknowledged and read values with the final read of a new reader. Returns the
     /// violations.

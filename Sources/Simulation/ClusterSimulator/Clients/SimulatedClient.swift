@@ -37,7 +37,7 @@ final class SimulatedClient {
 
     /// The time after which a request without a response closes its connection, in ns.
     private var requestTimeout: Int64 {
-        (world.options.shares == nil && world.options.tiers == nil ? 10 : 3) * 1_000_000_000
+        (world.options.tiers != nil ? 2 : world.options.shares != nil ? 3 : 10) * 1_000_000_000
     }
 
     init(_ world: SimulatedWorld, _ name: String) {

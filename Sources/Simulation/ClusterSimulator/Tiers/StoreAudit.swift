@@ -10,7 +10,7 @@ extension TierChecker {
     /// total retention have happened, and no orphaned object remains.
     var obstacle: String? {
         if store.pendingChanges > 0 { return "a change of the store is in flight" }
-        for partition in partitions {
+        for partition in partitions where partition.topic != .mirror {
             if let text = obstacle(of: partition) { return "\(partition.key): \(text)" }
         }
         return orphan
@@ -71,7 +71,7 @@ extension TierChecker {
 
     /// Compares the records in the store with the replicas and with all that clients have seen.
     func auditStore() {
-        for partition in partitions {
+        for partition in partitions where partition.topic != .mirror {
             let replicas = partition.replicas
             guard let leader = replicas.first(where: { $0.leaderEpoch != nil }) else { continue }
             let stored = partition.storedBatches(in: store.memory)

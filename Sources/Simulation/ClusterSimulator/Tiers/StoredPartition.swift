@@ -71,10 +71,11 @@ final class StoredPartition {
             world.violation("\(key): offset \(offset) of epoch \(epoch) differs in \(source)")
         }
         guard topic?.keepsAcknowledgedRecords == true, !batch.header.isControl else { return }
+        let origin = world.history.source(of: key)
         for record in batch.records {
             guard let id = RecordID(record.value) else { continue }
-            if let fault = world.history.see(id, at: record.offset.rawValue, of: key) {
-                world.violation("\(fault), in \(source)")
+            if let fault = world.history.see(id, at: record.offset.rawValue, of: origin) {
+                world.violation("\(fault), in \(source) for \(key)")
             }
         }
     }

@@ -219,7 +219,7 @@ final class TierChecker {
         if world.trace.print != nil, replica.description != earlier?.description {
             world.trace.log(world.scheduler.now, "\(partition.key): \(replica)")
         }
-        if replica.localStart > max(replica.start, earlier?.end ?? 0) {
+        if partition.topic != .mirror, replica.localStart > max(replica.start, earlier?.end ?? 0) {
             world.tierCounts.count(.rebuiltFollower)
         }
         if !world.history.mayBeDeleted(before: replica.start, of: partition.key) {
@@ -238,7 +238,8 @@ final class TierChecker {
     /// Checks that the catalog has the records that a replica has deleted or may delete. After an
     /// unclean election, that holds only once the replica has truncated its log.
     private func checkCoverage(of replica: ReplicaState, _ partition: StoredPartition) {
-        guard partition.uncleanEpochs.isEmpty, !partition.isCompacted else { return }
+        guard partition.uncleanEpochs.isEmpty, !partition.isCompacted, partition.topic != .mirror
+        else { return }
         let from = max(replica.start, floor(of: partition))
         let end = max(replica.localStart, replica.uploadedEnd)
         let catalog = partition.catalog

@@ -48,14 +48,14 @@ struct TierFaults {
         case 1:
             world.fault("halt of \(node.name) during a store request")
             node.halt()
-            after(ms: 2200...4500) { node.resume() }
+            after(ms: 1700...4000) { node.resume() }
         default:
             let ways = world.nodes.filter { $0 !== node }.flatMap {
                 [SimulatedNetwork.Way(from: node.id, to: $0.id), .init(from: $0.id, to: node.id)]
             }
             world.fault("network isolates \(node.name) during a store request")
             world.network.block(ways)
-            after(ms: 2500...6000) { world.network.unblock(ways) }
+            after(ms: 2000...5000) { world.network.unblock(ways) }
         }
         return draws.chance(30) ? 0 : draws.draw(1...4000)
     }

@@ -16,9 +16,17 @@ struct TierPlan: Sendable {
         case switched
         /// The topic is repeatedly deleted and created.
         case brief
+        /// A read-only topic whose source is another of these topics.
+        case mirror
     }
 
     let topics: [Topic]
+    /// The source of the read-only topic; `nil` if there is none.
+    let mirrored: Topic?
+    /// Whether the unclean topic has total retention, which may delete any of its records.
+    let uncleanExpires: Bool
+    /// Whether only brokers crash or pause on their own, so that more failovers complete.
+    let sparesControllers: Bool
     let segmentBytes: Int
     /// `local.retention.bytes`; `nil` if local retention is by time.
     let localBytes: Int?
@@ -43,6 +51,8 @@ struct TierPlan: Sendable {
 
     static let localRetentionMs = 700
     static let retentionMs: Int64 = 6000
+    /// `broker.session.timeout.ms`.
+    static let sessionMs: Int64 = 1500
     static let maxSkewMs: Int64 = 1500
     /// The mean interval of a node's retention task, in ms.
     static let retentionCheckMs: Int64 = 500
@@ -51,8 +61,12 @@ struct TierPlan: Sendable {
     init(seed: UInt64) {
         let draws = Draws(seed: seed ^ 0x71E2_ED05)
         func drawn<T>(_ values: T...) -> T { values[Int(draws.draw(0...Int64(values.count - 1)))] }
-        let chosen = draws.pick(2, of: Topic.allCases)
+        var chosen = draws.pick(2, of: Topic.allCases.filter { $0 != .mirror })
+        mirrored = draws.chance(30) ? chosen.first { $0 == .log || $0 == .expiring } : nil
+        if mirrored != nil { chosen.append(.mirror) }
         topics = Topic.allCases.filter(chosen.contains)
+        uncleanExpires = draws.chance(30)
+        sparesControllers = draws.chance(80)
         segmentBytes = drawn(500, 900, 900, 1600, 1600, 6000)
         localBytes = drawn(nil, 1, 1200)
         retentionBytes = drawn(nil, 2000, 4000)
@@ -64,7 +78,7 @@ struct TierPlan: Sendable {
         latencyMs = drawn(2, 20, 80)
         errorPercent = drawn(0, 2, 10)
         outageMs = drawn(0, 3000, 6000)
-        depositionMs = drawn(0, 2500, 5000)
+        depositionMs = drawn(0, 3000, 6000)
     }
 
     func has(_ topic: Topic) -> Bool { topics.contains(topic) }
@@ -97,7 +111,7 @@ struct TierPlan: Sendable {
             "martlet.remote.backup.interval.ms": "1000",
             "offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
             "transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
-            "broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "500",
+            "martlet.remote.source.poll.ms": "500", "broker.heartbeat.interval.ms": "400",
             "replica.lag.time.max.ms": "1500", "metadata.max.idle.interval.ms": "5000",
             "leader.imbalance.check.interval.seconds": "3",
             "unclean.leader.election.interval.ms": "1000",
@@ -106,7 +120,7 @@ struct TierPlan: Sendable {
 
     /// A one-line description of the plan.
     var summary: String {
-        let names = topics.map(\.rawValue).joined(separator: " and ")
+        let names = topics.map(\.rawValue).joined(separator: "+")
         return "; tiered \(names), \(localRetention.0) \(localRetention.1), copy lag "
             + "\(copyLagMs) ms, upload interval \(uploadIntervalMs) ms, delete delay "
             + "\(deleteDelayMs) ms, \(parallelism) in parallel, new replicas copy "
@@ -128,7 +142,8 @@ extension SimulationOptions {
         deletesRecords = deletesRecords && plan.has(.log)
         transactionalProducers = plan.has(.txn) ? max(1, min(transactionalProducers, 2)) : 0
         transactions = 8...16
-        (crashMs, partitionMs, haltMs) = (crashMs / 2, partitionMs * 2, haltMs * 2)
+        // The store's faults come on top, and a cluster that is always down uploads nothing.
+        (partitionMs, haltMs) = (partitionMs * 2, haltMs * 2)
         if resetMs > 0 { resetMs = max(resetMs, 1500) }
         configs.merge(plan.nodeConfigs) { $1 }
         if plan.has(.keyed) {

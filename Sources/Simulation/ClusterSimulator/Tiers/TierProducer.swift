@@ -31,7 +31,7 @@ final class TierProducer {
     func start() {
         isDone = world.isHealed
         guard !isDone else { return }
-        world.scheduler.after(world.draw(1...250) * 1_000_000) { [self] in send() }
+        world.scheduler.after(world.draw(1...180) * 1_000_000) { [self] in send() }
     }
 
     private func send() {

@@ -13,6 +13,8 @@ final class TierReader {
     /// The number of requests after which the reader stops.
     private var requestsLeft: Int
     private let usesFollowers: Bool
+    /// The offset that the reader must reach, even if the high watermark is lower.
+    private let minEnd: Int64
     private var done: ((TierReader) -> Void)?
     /// The offset at which the reader started or was last reset, and the records since.
     private(set) var start: Int64
@@ -34,6 +36,7 @@ final class TierReader {
         requestsLeft = isFinal ? .max : 12
         usesFollowers = !isFinal && world.chance(30)
         let end = world.history.end(of: partition.key)
+        minEnd = isFinal ? world.history.end(of: world.history.source(of: partition.key)) : 0
         start = isFinal || world.chance(50) ? 0 : world.draw(0...end)
         position = start
     }
@@ -115,7 +118,7 @@ final class TierReader {
         if let record = batches.first?.records.last, leader != nil, world.chance(15) {
             lookUp(record)
         }
-        let isAtEnd = position >= max(data.highWatermark, world.history.end(of: key))
+        let isAtEnd = position >= max(data.highWatermark, minEnd)
         if isAtEnd { finish() } else if batches.isEmpty { again() } else { poll() }
     }
 

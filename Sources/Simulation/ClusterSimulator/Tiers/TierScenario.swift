@@ -28,6 +28,7 @@ final class TierScenario: Scenario {
         checker.start()
         for topic in plan.topics {
             if topic != .keyed, topic != .txn { reread(topic) }
+            if topic == .mirror { create(topic) {} }
             guard [.expiring, .unclean, .switched, .brief].contains(topic) else { continue }
             create(topic) { [self] in
                 let producer = TierProducer(world, topic)
@@ -50,6 +51,14 @@ final class TierScenario: Scenario {
                     ?? ("retention.ms", "\(TierPlan.retentionMs)"))
         } else if topic == .unclean {
             configs += [("unclean.leader.election.enable", "true"), ("min.insync.replicas", "1")]
+            if plan.uncleanExpires {
+                configs.append(("retention.bytes", "3000"))
+                world.history.mayDelete(
+                    before: .max, of: .init(topic: topic.rawValue, partition: 0))
+            }
+        } else if topic == .mirror, let source = plan.mirrored?.rawValue {
+            configs = [("martlet.remote.source.topic", source)]
+            world.history.sources[topic.rawValue] = source
         }
         uncreated += 1
         admin.create(topic.rawValue, partitions: 1, configs: configs) { [self] in
@@ -128,8 +137,8 @@ final class TierScenario: Scenario {
             let client = SimulatedClient(world, "final-tiered-\(partition.key)")
             TierReader(partition, client, isFinal: true) { [self] reader in
                 readers -= 1
-                let faults = world.history.check(
-                    reader.found, from: reader.start, of: partition.key)
+                let key = world.history.source(of: partition.key)
+                let faults = world.history.check(reader.found, from: reader.start, of: key)
                 for fault in faults.prefix(3) { world.violation(fault) }
             }.poll()
         }

@@ -75,7 +75,10 @@ final class TieringThread {
 
     private func start(_ work: StoreScheduler.Effect) {
         switch work {
-        case .request(let ticket, _, let request):
+        case .request(let ticket, let role, let request):
+            if role == .source, request.isChange {
+                node.world.violation("\(node.name) changes the store of a read-only topic")
+            }
             store.send(request, from: node) { [self] outcome in
                 post { [self] in core.completed(ticket, outcome, now: node.now) }
             }

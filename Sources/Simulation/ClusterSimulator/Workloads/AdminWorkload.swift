@@ -17,7 +17,8 @@ final class AdminWorkload {
         _ name: String, partitions: Int32, configs: [(String, String)],
         _ done: @escaping () -> Void
     ) {
-        let all = configs + (world.options.tiers?.topicConfigs ?? [])
+        let isReadOnly = name == TierPlan.Topic.mirror.rawValue
+        let all = configs + (isReadOnly ? [] : world.options.tiers?.topicConfigs ?? [])
         let topic = CreateTopicsRequest.CreatableTopic(
             name: name, numPartitions: partitions,
             replicationFactor: world.options.topology.replicationFactor,

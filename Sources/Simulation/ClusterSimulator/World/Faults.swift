@@ -22,7 +22,9 @@ struct Faults {
     }
 
     private func anyNode(_ condition: (SimulatedNode) -> Bool) -> SimulatedNode? {
-        world.pick(world.nodes.filter(condition))
+        let isSpared = options.tiers?.sparesControllers == true
+        let nodes = world.nodes.filter { !isSpared || options.topology.brokers.contains($0.id) }
+        return world.pick(nodes.filter(condition))
     }
 
     private func after(ms: ClosedRange<Int64>, _ action: @escaping () -> Void) {

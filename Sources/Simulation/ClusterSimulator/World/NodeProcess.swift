@@ -57,8 +57,10 @@ final class NodeProcess {
         controller = try NodeStart.start(
             options,
             settings: {
-                ControllerSettings(
+                var controller = ControllerSettings(
                     nodeID: node.id, clusterID: $0, staticConfigs: options.staticConfigs)
+                if settings.tiers != nil { controller.brokerSessionTimeoutMs = TierPlan.sessionMs }
+                return controller
             },
             environment: environment, seed: node.world.random.next(), clock: node.makeClock())
         let view = controller.currentView

@@ -232,7 +232,10 @@ final class SimulatedNode {
                 node.world.trace.record(
                     node.world.scheduler.now, "\(node.name) logs: \(event.words.text)")
             })
-        if world.store != nil { environment.stores.own = "the simulated store" }
+        if let plan = world.options.tiers {
+            environment.stores = RemoteStores(
+                own: "memory", source: plan.mirrored == nil ? nil : "memory")
+        }
         return environment
     }
 
