@@ -22,7 +22,8 @@ public struct FuzzTarget: Sendable {
         /// All targets, in the order of the layers that they test.
         public static let all =
             messageTargets + recordTargets + codecTargets + fileTargets + logTargets
-            + cacheTargets + followerTargets + manifestTargets + objectStoreTargets + mysqlTargets
+            + catalogTargets + cacheTargets + followerTargets + manifestTargets + objectStoreTargets
+            + mysqlTargets
             + clusterBackupTargets
             + quorumTargets + quorumMemberTargets + peerTargets + coordinatorTargets + textTargets
             + securityTargets + clientTargets + metricsTargets + connectTargets

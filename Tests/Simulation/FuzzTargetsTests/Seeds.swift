@@ -36,6 +36,7 @@ enum Seeds {
             all[name] = try Corpus.inputs(of: name)
         }
         all["cluster-backup"] = try Corpus.inputs(of: "cluster-backup")
+        all["remote-catalog"] = try Corpus.inputs(of: "remote-catalog")
         all["log"] = try logs()
         all["append"] = try appends()
         all["follower"] = try followers()

@@ -40,8 +40,10 @@ package struct CatalogDecoding {
     }
 
     /// Returns the catalog, given its pages by key.
-    package func catalog(pages: [String: CatalogPage]) throws(StoreError) -> Catalog {
-        var budget = Self.maxSegments
+    package func catalog(
+        pages: [String: CatalogPage], maxSegments: Int = maxSegments
+    ) throws(StoreError) -> Catalog {
+        var budget = maxSegments
         let segments = try segments(of: root, pages, &budget)
         var abandoned: [CatalogBranch] = []
         for branch in try root.objects("abandoned") {

@@ -1,0 +1,92 @@
+import KafkaProtocol
+import KafkaRecords
+import KafkaWire
+import LogStorage
+import RemoteLog
+import Testing
+
+@testable import BrokerCore
+
+/// Tests the copy of a compacted topic in the store.
+@Suite struct BackupUploadTests {
+    private let test: UploadingNode
+
+    init() throws {
+        test = try UploadingNode([
+            "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0",
+            "delete.retention.ms": "0",
+        ])
+    }
+
+    /// Produces one segment for each key. A key that starts with `-` is a tombstone for the rest.
+    private func produce(_ keys: String...) throws {
+        let filler = String(repeating: "x", count: 600)
+        for key in keys {
+            let records: [(key: String?, value: String?)] =
+                key.hasPrefix("-")
+                ? [(String(key.dropFirst()), nil), ("filler", filler)] : [(key, filler)]
+            let batch = try TestRecords.batch(records, timestamp: test.node.clock.now.wallMs)
+            let request = TestClient.produceRequest(batch, to: "t")
+            let response = try test.node.connect().call(request, version: 12)
+            try #require(response.responses[0].partitionResponses[0].errorCode == 0)
+        }
+    }
+
+    private func clean() {
+        let cleaner = NodeCleaner(environment: test.node.controller.environment, seed: 1)
+        test.node.carryOut(cleaner.round(test.node.view, now: test.node.clock.now.wallMs))
+    }
+
+    /// Returns the keys of the records in the newest catalog, with `-` before a tombstone.
+    private func storedKeys() throws -> [String] {
+        try test.catalog.segments.flatMap { segment in
+            try TestRecords.decode(try #require(test.stores.objects[segment.logKey]))
+        }.map { ($0.value == nil ? "-" : "") + String(decoding: $0.key ?? [], as: UTF8.self) }
+    }
+
+    @Test func uploadsButKeepsTheLogLocal() throws {
+        try produce("a", "b", "a", "c")
+        test.node.uploadAndTrim()
+        #expect(try storedKeys() == ["a", "b", "a"] && test.starts == [0, 0])
+        #expect(try test.catalog.isBackup)
+    }
+
+    @Test(arguments: [false, true]) func uploadsOnlyWhatTheCleanerChanged(restarts: Bool) throws {
+        try produce("a", "b", "c", "d", "b", "e")
+        test.run(seconds: 3)
+        test.stores.requests = []
+        clean()
+        if restarts { try test.kill() }
+        test.run(seconds: 8)
+        #expect(try storedKeys() == ["a", "c", "d", "b"] && test.uploaded == 0..<5)
+        #expect((1...2).contains(test.segmentWrites))
+        try test.stores.expectNoOrphans(test.topicID)
+        test.stores.requests = []
+        try produce("f")
+        test.run(seconds: 3)
+        #expect(try test.uploaded == 0..<6 && test.segmentWrites == 1)
+    }
+
+    /// The tombstone is compacted away before it is uploaded, so appending would restore its key.
+    @Test func deletedKeyNeverComesBack() throws {
+        try produce("a", "b", "c")
+        test.run(seconds: 3)
+        test.stores.fails = { _ in TestStores.down }
+        try produce("-a")
+        for key in ["d", "e", "f"] {
+            try produce(key)
+            clean()
+            test.run(seconds: 1)
+        }
+        try test.kill()
+        test.stores.fails = { _ in nil }
+        test.stores.holds = { $0.writes(".log") || $0.writes("catalog-") }
+        var states: Set<[String]> = []
+        for _ in 0..<20 {
+            test.node.releaseHeld()
+            test.run(seconds: 1)
+            states.insert(try storedKeys())
+        }
+        #expect(states == [["a", "b"], ["b", "c", "filler", "d", "e"]])
+    }
+}

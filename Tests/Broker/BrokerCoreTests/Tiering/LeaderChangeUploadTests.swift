@@ -1,0 +1,91 @@
+import KafkaWire
+import LogStorage
+import RemoteLog
+import Replication
+import Testing
+
+@testable import BrokerCore
+
+/// Tests uploads on a cluster in which nodes 2 and 3 replicate the topic `t`.
+@Suite struct LeaderChangeUploadTests {
+    private let topic: ReplicatedTopic
+    private let stores: TestStores
+    private let topicID: KafkaUUID
+
+    init() throws {
+        let bucket = MemoryStore()
+        topic = try ReplicatedTopic(
+            replicas: [2, 3],
+            configs: [
+                "remote.storage.enable": "true", "internal.segment.bytes": "200",
+                "local.retention.bytes": "1", "retention.ms": "-1",
+                "unclean.leader.election.enable": "true",
+            ], nodeConfigs: ["broker.session.timeout.ms": "3000"]
+        ) { TestStores(own: bucket) }
+        stores = TestStores(own: bucket)
+        topicID = try #require(topic.cell(2)).topicID
+    }
+
+    private func produce(_ sequences: Range<Int32>, producer: Int64 = 7) throws {
+        for sequence in sequences { try topic.produce(sequence, producer: producer) }
+    }
+
+    private func awaitLocalStart(_ offset: Int64, on node: Int32) throws {
+        try topic.cluster.run { try topic.log(node).localStartOffset >= Offset(offset) }
+    }
+
+    @Test func followerDeletesOnlyWhatAConfirmedCatalogHolds() throws {
+        let (leader, follower) = (try topic.stores(2), try topic.stores(3))
+        leader.fails = { $0.writes(".log") ? TestStores.down : nil }
+        try produce(0..<7)
+        try topic.run(ms: 3000)
+        topic.cluster[3].maintain { $0.applyRetention(now: topic.cluster.clock.now.wallMs) }
+        #expect(try topic.log(3).localStartOffset == .zero)
+        leader.fails = { _ in nil }
+        try awaitLocalStart(6, on: 3)
+        #expect(try topic.log(3).logStartOffset == .zero)
+        #expect(!follower.requests.contains { $0.writes("/") })
+    }
+
+    @Test func deposedLeadersLateCatalogIsIgnoredAndSwept() throws {
+        try produce(0..<5)
+        try awaitLocalStart(4, on: 2)
+        let old = try topic.stores(2)
+        old.holds = { $0.writes("catalog-") }
+        try produce(5..<9)
+        try topic.cluster.run { !old.held.isEmpty }
+        topic.cluster.isolated = [2]
+        try topic.awaitSync(of: [3])
+        try awaitLocalStart(8, on: 3)
+        old.holds = { _ in false }
+        topic.cluster[2].releaseHeld()
+        #expect(try topic.log(2).uploadedEnd == Offset(4))
+        try topic.run(ms: 10_000)
+        try stores.expectNoOrphans(topicID)
+        #expect(try topic.values(0..<9) == (0..<9).map { "7:\($0)" })
+    }
+
+    /// KAFKA-15241, followed by the unclean election of the first leader.
+    @Test func uncleanLeadersServeTheirOwnRecords() throws {
+        try produce(0..<3)
+        topic.cluster.kill(3)
+        try topic.awaitSync(of: [2])
+        try produce(3..<9)
+        try awaitLocalStart(8, on: 2)
+        topic.cluster.kill(2)
+        try topic.cluster.start(3)
+        try topic.awaitSync(of: [3])
+        try produce(0..<8, producer: 8)
+        try awaitLocalStart(10, on: 3)
+        let second: [String?] = (0..<3).map { "7:\($0)" } + (0..<8).map { "8:\($0)" }
+        #expect(try topic.values(0..<11) == second)
+        #expect(topic.hasReported("offsets 3 to 7 of t-0 are not in this leader's log", on: 3))
+        try topic.run(ms: 5000)
+        topic.cluster.kill(3)
+        try topic.cluster.start(2)
+        try topic.awaitSync(of: [2])
+        #expect(try topic.values(0..<9) == (0..<9).map { "7:\($0)" })
+        try topic.run(ms: 5000)
+        try stores.expectNoOrphans(topicID)
+    }
+}

@@ -1,0 +1,239 @@
+import KafkaProtocol
+import KafkaRecords
+import KafkaWire
+import LogStorage
+import RemoteLog
+import Testing
+
+@testable import BrokerCore
+
+/// Tests when and how a leader uploads segments.
+@Suite struct UploadTests {
+    @Test func uploadsClosedSegmentsInAivensLayout() throws {
+        let test = try UploadingNode(["local.retention.bytes": "-1"])
+        try test.produce(4)
+        test.run(seconds: 4)
+        #expect(try test.uploaded == 0..<3 && test.starts == [0, 0])
+        for segment in try test.catalog.segments {
+            let local = try test.cell.locked { $0.log }.read(
+                from: segment.offsets.lowerBound, maxBytes: 1 << 20, upTo: Offset(4),
+                atLeastOneBatch: true)
+            #expect(try test.stores.objects[segment.logKey] == local.slice?.bytes())
+            let manifest = try SegmentManifest(
+                parsing: try #require(test.stores.objects[segment.manifestKey]),
+                segmentKey: segment.key)
+            #expect(manifest.indexesBytes == test.stores.objects[segment.indexesKey]?.count)
+        }
+        try test.stores.expectNoOrphans(test.topicID)
+    }
+
+    @Test func idlePartitionOnlySweepsAtGrowingIntervals() throws {
+        let test = try UploadingNode()
+        try test.produce(3)
+        test.run(seconds: 20)
+        test.stores.requests = []
+        test.node.run(ms: 200_000, step: 1000)
+        // Each of the sweeps at about 30, 62 and 126 s has two listings.
+        #expect(test.requests.count == 6)
+    }
+
+    @Test func restartedLeaderClaimsOnlyWhenItHasSomethingToWrite() throws {
+        let test = try UploadingNode()
+        try test.produce(3)
+        test.run(seconds: 6)
+        try test.kill()
+        test.stores.requests = []
+        test.run(seconds: 10)
+        #expect(!test.requests.isEmpty && !test.requests.contains { $0.writes("/") })
+        try test.produce(1)
+        test.run(seconds: 6)
+        #expect(try test.uploaded == 0..<3 && test.segmentWrites == 1)
+        try test.stores.expectNoOrphans(test.topicID)
+    }
+
+    @Test func busyPartitionDoesNotWaitForTheTaskInterval() throws {
+        let test = try UploadingNode(broker: ["remote.log.manager.task.interval.ms": "30000"])
+        try test.produce(1)
+        for count in Int64(1)...5 {
+            try test.produce(1)
+            test.run(seconds: 2)
+            #expect(try test.uploaded == 0..<count)
+        }
+    }
+
+    @Test func limitsParallelUploads() throws {
+        let test = try UploadingNode(broker: ["remote.log.manager.copier.thread.pool.size": "3"])
+        test.stores.holds = { $0.writes(".log") }
+        try test.produce(11)
+        test.run(seconds: 5)
+        #expect(try test.stores.held.count == 3 && test.uploaded.isEmpty)
+        for _ in 0..<4 { test.node.releaseHeld() }
+        #expect(try test.uploaded == 0..<10 && test.segmentWrites == 10)
+    }
+
+    @Test func catalogWaitsForTheOldestUpload() throws {
+        let test = try UploadingNode()
+        test.stores.holds = { $0.writes("/00000000000000000001-") }
+        try test.produce(5)
+        test.run(seconds: 10)
+        #expect(try test.uploaded == 0..<1 && test.starts == [0, 1])
+        test.stores.holds = { _ in false }
+        test.node.releaseHeld()
+        test.run(seconds: 5)
+        #expect(try test.uploaded == 0..<4 && test.segmentWrites == 4)
+        try test.stores.expectNoOrphans(test.topicID)
+    }
+
+    @Test func quotaSpacesUploads() throws {
+        let test = try UploadingNode(broker: [
+            "remote.log.manager.copy.max.bytes.per.second": "335",
+            "remote.log.manager.copy.quota.window.num": "1",
+        ])
+        try test.produce(11)
+        test.run(seconds: 10)
+        #expect((5...6).contains(test.segmentWrites))
+        test.run(seconds: 12)
+        #expect(try test.uploaded == 0..<10)
+    }
+
+    @Test func copyLagDelaysUploadsUntilEitherLimit() throws {
+        let test = try UploadingNode([
+            "local.retention.bytes": "-1", "remote.copy.lag.ms": "20000",
+            "remote.copy.lag.bytes": "2000",
+        ])
+        try test.produce(5)
+        test.run(seconds: 19)
+        #expect(try test.uploaded == 0..<2)
+        test.run(seconds: 3)
+        #expect(try test.uploaded == 0..<4)
+    }
+
+    @Test func disabledCopyKeepsTheCatalogAndUploadsNothing() throws {
+        let test = try UploadingNode(["local.retention.bytes": "-2"])
+        try test.produce(3)
+        test.run(seconds: 3)
+        try test.alter(["remote.log.copy.disable": "true"])
+        try test.produce(3)
+        test.run(seconds: 5)
+        #expect(try test.uploaded == 0..<2)
+        try test.alter(["remote.log.copy.disable": "false"])
+        test.run(seconds: 3)
+        #expect(try test.uploaded == 0..<5)
+    }
+
+    @Test func openTransactionStopsUploads() throws {
+        let test = try UploadingNode()
+        try test.produce(2)
+        let client = test.node.connect()
+        _ = try client.call(
+            FindCoordinatorRequest(keyType: 1, coordinatorKeys: ["x"]), version: 4)
+        let producer = try client.call(
+            InitProducerIDRequest(transactionalID: "x", transactionTimeoutMs: 60_000), version: 4)
+        try #require(producer.errorCode == 0)
+        let options = RecordBatchBuilder.Options(
+            producerID: ProducerID(producer.producerID), producerEpoch: producer.producerEpoch,
+            baseSequence: 0, isTransactional: true)
+        let batch = try TestRecords.batch([String(repeating: "x", count: 600)], options)
+        var request = TestClient.produceRequest(batch, to: "t")
+        request.transactionalID = "x"
+        try #require(
+            try client.call(request, version: 12).responses[0].partitionResponses[0].errorCode == 0)
+        try test.produce(3)
+        test.run(seconds: 5)
+        #expect(try test.uploaded == 0..<2)
+        let end = EndTxnRequest(
+            transactionalID: "x", producerID: producer.producerID,
+            producerEpoch: producer.producerEpoch, committed: false)
+        try #require(try client.call(end).errorCode == 0)
+        test.run(seconds: 3)
+        #expect(try test.uploaded == 0..<5)
+    }
+
+    /// KAFKA-19530 and KAFKA-19995.
+    @Test(arguments: [false, true]) func lagRisesWhileTheStoreIsDown(hangs: Bool) throws {
+        let test = try UploadingNode()
+        try test.produce(2)
+        test.run(seconds: 3)
+        #expect(test.gauges?.copyLagSegments == 0 && test.gauges?.remoteSegments == 1)
+        if hangs {
+            test.stores.holds = { _ in true }
+        } else {
+            test.stores.fails = { _ in TestStores.down }
+        }
+        var dueSince: Set<Int64?> = []
+        for count in 1...3 {
+            try test.produce(1)
+            test.node.uploadAndTrim()
+            #expect(test.gauges?.copyLagSegments == count)
+            dueSince.insert(test.gauges?.copyDueSinceMs)
+        }
+        #expect(dueSince.count == 1 && !dueSince.contains(nil))
+        #expect(try test.starts == [0, 1] && test.hasReported("the store is down") != hangs)
+        (test.stores.holds, test.stores.fails) = ({ _ in false }, { _ in nil })
+        test.node.releaseHeld()
+        test.run(seconds: 5)
+        #expect(try test.starts == [0, 4] && test.gauges?.copyDueSinceMs == nil)
+    }
+
+    /// KAFKA-17062, KAFKA-17428 and KAFKA-15802: a crash at each write of an upload, which takes
+    /// effect after the next process has finished.
+    @Test(arguments: ["claim-", ".log", ".indexes", ".rsm-manifest", "catalog-"])
+    func removesWhatACrashedUploadLeaves(object: String) throws {
+        let test = try UploadingNode()
+        try test.produce(2)
+        test.run(seconds: 3)
+        if object == "claim-" { try test.kill() }
+        test.stores.holds = { $0.writes(object) }
+        try test.produce(2)
+        test.run(seconds: 3)
+        #expect(try test.uploaded == 0..<1 && test.starts == [0, 1])
+        test.stores.holds = { _ in false }
+        let late = try test.stores.held.map { held -> StoreRequest in
+            guard case .put(let key, let parts) = held.request else { return held.request }
+            return .put(key, [.bytes(try MemoryStore.content(of: parts))])
+        }
+        try #require(!late.isEmpty)
+        try test.kill()
+        test.run(seconds: 10)
+        for request in late { _ = try test.stores.perform(request).get() }
+        test.run(seconds: 25)
+        #expect(try test.uploaded == 0..<3 && test.starts == [0, 3])
+        try test.stores.expectNoOrphans(test.topicID)
+    }
+
+    /// KAFKA-16711.
+    @Test func continuesAfterAMoveToAnotherDirectory() throws {
+        let test = try UploadingNode(directories: ["/a", "/b"])
+        try test.produce(3)
+        test.run(seconds: 3)
+        let target = try test.cell.logDirectory == "/a" ? "/b" : "/a"
+        #expect(try ReplicaMoveTests.alter(test.node, to: target, topic: "t") == KafkaError.none)
+        let mover = ReplicaMover(environment: test.node.controller.environment)
+        for _ in 0..<5 { ReplicaMoveTests.run(test.node, mover) }
+        try #require(try test.cell.logDirectory == target)
+        try test.produce(3)
+        test.run(seconds: 3)
+        #expect(try test.uploaded == 0..<5 && test.starts == [0, 5] && test.segmentWrites == 5)
+    }
+
+    @Test(arguments: [false, true])
+    func lostOrCorruptCatalogStopsUploadsAndDeletesNothing(isLost: Bool) throws {
+        let test = try UploadingNode()
+        try test.produce(4)
+        test.run(seconds: 6)
+        let catalog = try test.catalog
+        let key = catalog.layout.catalogKey(catalog.version)
+        let bytes = test.stores.objects[key]
+        test.stores.objects[key] = isLost ? nil : Array("{}".utf8)
+        let before = test.stores.objects.filter { $0.key.contains("\(test.topicID)/") }
+        try test.kill()
+        try test.produce(2)
+        test.run(seconds: 15)
+        #expect(test.stores.objects.filter { $0.key.contains("\(test.topicID)/") } == before)
+        #expect(try test.starts == [0, 3])
+        #expect(test.hasReported(isLost ? "offsets 0 to 2 are neither" : "\(key) is corrupt"))
+        test.stores.objects[key] = bytes
+        test.run(seconds: 5)
+        #expect(try test.uploaded == 0..<5)
+    }
+}
