@@ -23,6 +23,7 @@ private struct Opening {
         config.compact = flags & 2 == 2
         config.indexIntervalBytes = flags & 4 == 4 ? 1 : 4096
         config.segmentBytes = flags & 8 == 8 ? 1024 : 1 << 20
+        if flags & 16 == 16 { config.tiering = TieringConfig() }
         recoveryPoint = Offset(max(0, input.number()))
         logStartOffset = Offset(max(0, input.number()))
         cleanedOffset = Offset(max(0, input.number()))
@@ -75,6 +76,9 @@ private func fileName(_ kind: UInt8, _ base: Offset) -> String {
     let kinds = SegmentFileKind.allCases
     let states = SegmentFileName.State.allCases
     let choice = Int(kind & 0x1F)
+    if choice == 29 { return "restart-epochs" }
+    if choice == 30 { return "restart-\(base)-\(base.rawValue / 2)" }
+    if choice == 31 { return "remote-log-start-checkpoint" }
     guard choice < kinds.count * states.count else {
         return choice & 1 == 0 ? "leader-epoch-checkpoint" : PartitionMetadataFile.fileName
     }
@@ -99,7 +103,7 @@ private func read(_ log: PartitionLog, isChecked: Bool) {
         log.logStartOffset <= log.logEndOffset, "the log end offset is below the log start offset")
     require(
         log.flushedOffset <= log.logEndOffset, "the flushed offset is beyond the log end offset")
-    var next = log.logStartOffset
+    var next = log.localStartOffset
     while next < log.logEndOffset {
         guard
             let found = try? log.read(

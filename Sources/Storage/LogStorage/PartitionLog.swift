@@ -27,7 +27,10 @@ public final class PartitionLog {
     }
     private(set) var appendConfig: AppendConfig
     /// The earliest offset that clients can read, from either tier (`localStartOffset`).
-    public internal(set) var logStartOffset: Offset
+    public internal(set) var logStartOffset: Offset { didSet { updateLocalStart() } }
+    /// The earliest offset that can be read from local disk. It is stored because every fetch needs
+    /// it.
+    package private(set) var localStartOffset = Offset.zero
     /// The offset of the next record to be appended.
     public internal(set) var logEndOffset: Offset
     /// All lower offsets are durable. Crash recovery starts here.
@@ -53,7 +56,12 @@ public final class PartitionLog {
     /// The latest time passed to the log, in milliseconds since the epoch.
     var now: Int64
     /// The segments, sorted by base offset. The last one is active. Never empty.
-    var segments: [LogSegment] { didSet { shareAccess() } }
+    var segments: [LogSegment] {
+        didSet {
+            shareAccess()
+            updateLocalStart()
+        }
+    }
     let access = ReadAccess()
     var producers: ProducerTable
     /// The offsets of the producer snapshots on disk, ascending.
@@ -108,6 +116,11 @@ public final class PartitionLog {
         unsynced = loaded.unsynced
         setAside = loaded.setAside
         shareAccess()
+        updateLocalStart()
+    }
+
+    private func updateLocalStart() {
+        localStartOffset = max(logStartOffset, segments[0].baseOffset)
     }
 
     private func shareAccess() {

@@ -72,6 +72,16 @@ import Testing
         ("replica.alter.log.dirs.io.max.bytes.per.second", "10 ", "10"),
         ("transaction.partition.verification.enable", " False", "false"),
         ("unclean.leader.election.enable", "TRUE ", "true"),
+        ("follower.fetch.last.tiered.offset.enable", "TRUE ", "true"),
+        ("log.local.retention.bytes", "10 ", "10"), ("log.local.retention.ms", "10 ", "10"),
+        ("log.remote.copy.lag.bytes", "10 ", "10"), ("log.remote.copy.lag.ms", "10 ", "10"),
+        ("martlet.remote.upload.interval.ms", "10 ", "10"),
+        ("remote.fetch.max.wait.ms", "10 ", "10"),
+        ("remote.list.offsets.request.timeout.ms", "10 ", "10"),
+        ("remote.log.manager.copier.thread.pool.size", "12 ", "12"),
+        ("remote.log.manager.copy.max.bytes.per.second", "10 ", "10"),
+        ("remote.log.manager.fetch.max.bytes.per.second", "10 ", "10"),
+        ("remote.log.reader.threads", "12 ", "12"),
     ]
 
     @Test func acceptedConfigIsEffectiveAndDescribed() throws {
@@ -91,7 +101,9 @@ import Testing
     }
 
     @Test func rejectsUnsupportedDynamicConfig() throws {
-        let taken = Set(Self.taken.map(\.key))
+        // `TieringRuleTests` covers the two keys that depend on a remote store.
+        let taken = Set(
+            Self.taken.map(\.key) + ["martlet.remote.new.topics", "martlet.remote.owner"])
         var cluster = try TestCluster()
         for definition in BrokerConfigs.all where !definition.isReadOnly {
             let key = definition.name

@@ -56,6 +56,14 @@ import Testing
         return found
     }
 
+    @Test func swapMakesAnExportObsolete() throws {
+        let (log, _) = try filledLog(try TestLog.fileSystem())
+        let export = try #require(try log.exportSegment(at: .zero))
+        try run(try work(on: log), on: log)
+        #expect(!log.isCurrent(export) && log.cleaningCount > 0)
+        #expect(log.isCurrent(try #require(try log.exportSegment(at: .zero))))
+    }
+
     /// Memory for fewer keys than there are, and buffers that hold one batch or a part of one.
     @Test(arguments: [(1 << 20, 1), (1 << 20, 100), (5 * OffsetMap.bytesPerEntry, 1 << 20)])
     func smallBuffersNeedMoreSteps(map: Int, buffer: Int) throws {

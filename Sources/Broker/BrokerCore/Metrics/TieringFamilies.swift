@@ -116,16 +116,16 @@ extension NodeMetrics {
         return [
             MetricFamily(
                 MetricName("log_remote", tasks, "RemoteLogManagerTasksAvgIdlePercent"), .gauge,
-                "Fraction of the upload slots that are free, 0 to 1.", values.uploads.idleRatio),
+                "Fraction of upload slots that are free, 0 to 1.", values.uploads.idleRatio),
             MetricFamily(
                 MetricName("log_remote", readers, "RemoteLogReaderAvgIdlePercent"), .gauge,
-                "Fraction of the download slots that are free, 0 to 1.", values.downloads.idleRatio),
+                "Fraction of download slots that are free, 0 to 1.", values.downloads.idleRatio),
             .gauge(
                 "log_remote", readers, "RemoteLogReaderTaskQueueSize",
                 "Downloads that are waiting for a slot.", values.downloads.queued),
             MetricFamily(
                 MetricName("log_remote", tasks, "RemoteLogReaderFetchRateAndTimeMs"),
-                "Milliseconds that a download took; quantiles of the last minute.", .one, [summary]),
+                "Download time in ms; quantiles of the last minute.", .one, [summary]),
             .counter(
                 "server", "DelayedRemoteFetchMetrics", "ExpiresPerSec",
                 "Fetch requests that timed out while waiting for a download.",

@@ -6,9 +6,6 @@ package struct ClosedSegment: Sendable, Equatable {
     package let offsets: Range<Offset>
     /// The size of the `.log` file in bytes. It can be 0 after compaction.
     package let size: Int
-    /// The log's `cleaningCount` when the segment was last rewritten; 0 if it was not since the
-    /// log was opened.
-    package let revision: Int
     /// Whether the segment is on disk. Otherwise a flush is due (`needsFlushForTiering`).
     package let isDurable: Bool
 }
@@ -34,14 +31,6 @@ package struct SegmentExport: Sendable {
     package var epochCheckpoint: [UInt8] {
         Array(CheckpointText.text(epochs.map { "\($0.epoch) \($0.startOffset)" }).utf8)
     }
-
-    /// The leader epochs of the segment's own offsets.
-    package var segmentEpochs: [EpochStart] {
-        var own = LeaderEpochCache()
-        for entry in epochs { own.assign(entry.epoch, at: entry.startOffset) }
-        own.truncate(fromStart: segment.offsets.lowerBound)
-        return own.entries
-    }
 }
 
 extension PartitionLog {
@@ -53,7 +42,7 @@ extension PartitionLog {
     private func closedSegment(at index: Int) -> ClosedSegment {
         let (segment, end) = (segments[index], segments[index + 1].baseOffset)
         return ClosedSegment(
-            offsets: segment.baseOffset..<end, size: segment.size, revision: segment.revision,
+            offsets: segment.baseOffset..<end, size: segment.size,
             isDurable: end <= syncedClosedEnd)
     }
 

@@ -13,11 +13,8 @@ struct TierState {
 /// The two start offsets of a tiered log. The records from `logStartOffset` to `localStartOffset`,
 /// its remote head, exist only in the remote store. The leader epochs cover both tiers.
 extension PartitionLog {
-    /// The earliest offset that can be read from local disk. It is at least `logStartOffset`.
-    package var localStartOffset: Offset { max(logStartOffset, segments[0].baseOffset) }
-
     /// Whether some of the log's records exist only in the remote store.
-    package var hasRemoteHead: Bool { logStartOffset < segments[0].baseOffset }
+    package var hasRemoteHead: Bool { logStartOffset < localStartOffset }
 
     /// The offset below which the remote store is known to hold the log's records; `nil` if
     /// unknown. Local retention deletes only segments below it or below the log start offset.
