@@ -33,6 +33,9 @@ public final class PartitionReplica {
     var epochStartOffset = Offset.zero
     /// One past the last record that was acknowledged without waiting for the disk; 0 on followers.
     var acknowledgedEnd = Offset.zero
+    /// Set when a consumer's fetch finds no records. The poller of a read-only partition
+    /// resets it.
+    package var hasIdleConsumer = false
     var waiters = Waiters()
     var flush = FlushProgress()
 

@@ -53,7 +53,7 @@ extension PartitionReplica {
         var end = readCommitted ? fetch.lastStableOffset : highWatermark
         if PlantedBug.uncommittedRead.isPlanted { end = log.logEndOffset }
         fetch.listsAborted = readCommitted
-        let nextOffset = try read(interest, upTo: end, bounds, into: &fetch)
+        let nextOffset = try read(interest, upTo: end, bounds, isConsumer: true, into: &fetch)
         fetch.endsBeforeAcknowledged = nextOffset >= highWatermark && withholdsAcknowledged
         return fetch
     }
@@ -62,6 +62,7 @@ extension PartitionReplica {
     /// The offset may exist in the source, so the consumer must wait instead of being reset.
     private func awaitingSource(_ interest: FetchInterest) throws(LogError) -> PartitionFetch? {
         guard log.config.isReadOnly, interest.fetchOffset > log.logEndOffset else { return nil }
+        hasIdleConsumer = true
         var atEnd = interest
         atEnd.fetchOffset = log.logEndOffset
         return try checked(atEnd)
@@ -84,7 +85,7 @@ extension PartitionReplica {
         guard fetch.error == .none, fetch.divergingEpoch == nil else { return fetch }
         report()
         fetch.highWatermark = highWatermark
-        _ = try read(interest, upTo: log.logEndOffset, bounds, into: &fetch)
+        _ = try read(interest, upTo: log.logEndOffset, bounds, isConsumer: false, into: &fetch)
         return fetch
     }
 
@@ -140,10 +141,11 @@ extension PartitionReplica {
 
     /// Reads records below `end`. Returns the offset at which the next read continues.
     private func read(
-        _ interest: FetchInterest, upTo end: Offset, _ bounds: FetchBounds,
+        _ interest: FetchInterest, upTo end: Offset, _ bounds: FetchBounds, isConsumer: Bool,
         into fetch: inout PartitionFetch
     ) throws(LogError) -> Offset {
         guard interest.fetchOffset < end, bounds.maxBytes > 0 || bounds.atLeastOneBatch else {
+            if isConsumer { hasIdleConsumer = true }
             return interest.fetchOffset
         }
         let read = try log.read(

@@ -23,7 +23,8 @@ extension BrokerView {
                 status.copyBytes = Int64(
                     skipped.map(log.sizeInBytes(endingAbove:)) ?? log.sizeInBytes)
                 if let gauge = gauges[cell.topicPartition] {
-                    status.remoteBytes = Int64(gauge.remoteBytes)
+                    let isKnown = cell.remote != nil || gauge.remoteBytes > 0
+                    status.remoteBytes = isKnown ? Int64(gauge.remoteBytes) : nil
                     status.lagBytes = Int64(gauge.copyLagBytes)
                     status.lagMs = gauge.copyDueSinceMs.map { max(0, now - $0) } ?? 0
                 } else if let segments = cell.remote?.catalog.segments {

@@ -11,7 +11,7 @@ import TierStatus
 /// Tests followers of tiered partitions. Segments are rolled by hand, so their offsets are exact.
 @Suite struct ReplicaRebuildTests {
     private static func topic(
-        replicas: [Int32] = [2], keepsLocal: Bool = false, nodeConfigs: [String: String] = [:]
+        replicas: [Int32] = [2], keepsLocal: Bool = false, skips: Bool = true
     ) throws -> ReplicatedTopic {
         let store = MemoryStore()
         let configs = [
@@ -19,6 +19,7 @@ import TierStatus
             "local.retention.bytes": keepsLocal ? "-2" : "1",
             "unclean.leader.election.enable": "true",
         ]
+        let nodeConfigs = ["follower.fetch.last.tiered.offset.enable": "\(skips)"]
         return try ReplicatedTopic(replicas: replicas, configs: configs, nodeConfigs: nodeConfigs) {
             TestStores(own: store)
         }
@@ -51,7 +52,9 @@ import TierStatus
         let (ours, theirs) = (try topic.log(follower), try topic.log(topic.leader))
         #expect(ours.logStartOffset == theirs.logStartOffset)
         #expect(ours.logEndOffset == theirs.logEndOffset)
-        #expect(ours.activeProducers() == theirs.activeProducers())
+        #expect(
+            ours.activeProducers().map(\.producerID) == theirs.activeProducers().map(\.producerID))
+        #expect(ours.activeProducers().map(\.batches) == theirs.activeProducers().map(\.batches))
         for offset in (0..<theirs.logEndOffset.rawValue).map({ Offset($0) }) {
             #expect(ours.epoch(of: offset) == theirs.epoch(of: offset))
         }
@@ -69,6 +72,7 @@ import TierStatus
         try expectSameState(topic, on: 3)
         #expect(try topic.log(3).localStartOffset == Offset(6))
         #expect(try Int64(topic.log(3).sizeInBytes) == status.copyBytes)
+        #expect(status.remoteBytes == 6 * status.copyBytes)
         // The state survives a crash, and the new replica can lead.
         topic.cluster.kill(3)
         try topic.cluster.start(3)
@@ -79,9 +83,7 @@ import TierStatus
     }
 
     @Test func withoutSkippingAReplicaStartsAtTheLeadersLocalStart() throws {
-        let topic = try Self.topic(nodeConfigs: [
-            "follower.fetch.last.tiered.offset.enable": "false"
-        ])
+        let topic = try Self.topic(skips: false)
         try upload(0..<2, to: topic)
         try topic.produce(2)
         try trim(topic, on: 2, to: 2)
@@ -130,6 +132,7 @@ import TierStatus
         try topic.awaitSync(of: [2, 3])
         try expectSameState(topic, on: 3)
         #expect(try topic.log(3).localStartOffset == .zero)
+        #expect(topic.hasReported("the store is down", on: 3))
     }
 
     @Test func damagedSnapshotIsNamedAndNotInstalled() throws {

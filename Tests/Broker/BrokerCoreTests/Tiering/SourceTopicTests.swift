@@ -80,6 +80,9 @@ import Testing
             values = fetched.values
         }
         #expect(values == [Self.value(3)])
+        // So does a fetch that does not wait.
+        try upload(5..<6)
+        try topic.cluster.run { try topic.fetch(from: 4, waitMs: 0).values == [Self.value(4)] }
     }
 
     @Test func endOffsetSurvivesFailoverWhileTheStoreIsDown() throws {

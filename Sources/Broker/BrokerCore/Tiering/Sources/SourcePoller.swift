@@ -21,8 +21,8 @@ final class SourcePoller {
     /// When the next poll is due, in monotonic ms.
     private var dueMs = Int64.min
     private var failures = 0
-    /// The partition's traffic and high watermark at the last check for readers.
-    private var seen = (bytesOut: 0, fetchRequests: 0, highWatermark: Offset.zero)
+    /// The partition's `bytesOut` at the last check for readers.
+    private var bytesOut = 0
     /// The callbacks of the poll in flight; `nil` if there is none.
     private var current: [(StoreError?) -> Void]?
     /// The callbacks that need a poll which has yet to start.
@@ -53,15 +53,11 @@ final class SourcePoller {
     func pollIfRead() {
         guard current == nil else { return }
         let isWanted = cell.locked { replica in
-            let (traffic, before) = (cell.traffic, seen)
-            seen = (traffic.bytesOut, traffic.fetchRequests, replica.highWatermark)
-            // Followers fetch a partition only while they have yet to reach its end.
-            let isFetched =
-                traffic.fetchRequests != before.fetchRequests
-                && before.highWatermark == replica.log.logEndOffset
-            return replica.leaderEpoch != nil
-                && (isFetched || replica.hasWaitingConsumers || traffic.bytesOut != before.bytesOut
-                    || replica.isSourceUnknown(cell.remote))
+            defer { (bytesOut, replica.hasIdleConsumer) = (cell.traffic.bytesOut, false) }
+            let isRead =
+                replica.hasIdleConsumer || replica.hasWaitingConsumers
+                || cell.traffic.bytesOut != bytesOut
+            return replica.leaderEpoch != nil && (isRead || replica.isSourceUnknown(cell.remote))
         }
         if isWanted, isDue { poll { _ in } }
     }
