@@ -191,11 +191,20 @@ final class ShareCell: @unchecked Sendable {
             reader: "\(purpose) \(key.groupID)")
         loop.read(read, timeoutMs: ShareDownloads.timeoutMs, now: now) {
             [self, unowned loop] outcome, now in
-            run(on: loop, now) {
-                schedule.isDownloading = false
-                if let outcome, isLoaded { log.downloads.add(outcome, at: offset) }
-                logRevision += 1
+            guard case .failure = outcome else { return downloaded(outcome, at: offset, loop, now) }
+            loop.after(ShareDownloads.failureDelayMs, now: now) { [self] loop, now in
+                downloaded(outcome, at: offset, loop, now)
             }
+        }
+    }
+
+    private func downloaded(
+        _ outcome: RemoteOutcome?, at offset: Offset, _ loop: BrokerLoop, _ now: ClockReading
+    ) {
+        run(on: loop, now) {
+            schedule.isDownloading = false
+            if let outcome, isLoaded { log.downloads.add(outcome, at: offset) }
+            logRevision += 1
         }
     }
 

@@ -9,6 +9,8 @@ struct ShareDownloads {
     static let maxCount = 3
     /// The time in ms after which a download is requested again.
     static let timeoutMs: Int64 = 5000
+    /// The time in ms by which a failure is delayed, because share consumers retry immediately.
+    static let failureDelayMs: Int64 = 100
 
     /// Newest first.
     private var downloads: [DownloadedRecords] = []

@@ -217,6 +217,23 @@ final class ReaderCursor {
             (rest, room) = (rest - charge, room - charge)
         }
         setAhead(planned)
+        prefetchIndexes(from: index, share)
+    }
+
+    /// Downloads the offset indexes for one more window, so that no block waits for its index.
+    private func prefetchIndexes(from first: Int, _ share: Share) {
+        let (segments, size) = (request.catalog.segments, blockBytes(share))
+        var rest = window(share)
+        guard rest == share.window, rest >= size else { return }
+        for index in segments.indices.dropFirst(first + 1).prefix(Self.growth) {
+            guard rest > 0, segments[index].used.lowerBound < request.offsets.upperBound else {
+                return
+            }
+            rest -= segments[index].size
+            guard segments[index].size > size + size / 2 else { continue }
+            // This only starts the download. A read that needs the index reports a failure.
+            _ = try? indexes.index(.offset, of: request[index], for: id)
+        }
     }
 
     /// Returns the position from which a segment is read ahead.

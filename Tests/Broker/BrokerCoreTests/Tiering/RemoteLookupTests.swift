@@ -117,7 +117,9 @@ import Testing
         let key = try #require(stores.keys(endingIn: ".log").first { $0.hasPrefix("jobs") })
         let content = stores.objects.removeValue(forKey: key)
         let member = queue.member()
-        #expect(try member.fetch(waitMs: 500) == "KAFKA_STORAGE_ERROR")
+        #expect(try member.fetch(waitMs: 500) == nil)
+        queue.node.advance(ms: ShareDownloads.failureDelayMs)
+        #expect(try member.result() == "KAFKA_STORAGE_ERROR")
         stores.objects[key] = content
         queue.node.run(ms: 2000)
         #expect(try member.fetch(1, waitMs: 500) == "0-0 #1")

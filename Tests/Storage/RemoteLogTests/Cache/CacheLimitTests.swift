@@ -27,7 +27,7 @@ import Testing
         try partition.fill(200)
         for _ in 0..<2 { _ = try partition.read(Offset(100)) }
         partition.run(ms: 1000)
-        #expect(partition.requests.count == 2 && partition.downloadedBytes < 6200)
+        #expect(partition.requestCount == 2 && partition.downloadedBytes < 6200)
     }
 
     @Test(arguments: [0, 32 << 10])
@@ -123,7 +123,7 @@ import Testing
             }
             partition.run(ms: 500)
         }
-        #expect(results == 1 && partition.requests.count == 1)
+        #expect(results == 1 && partition.requestCount == 1)
     }
 
     @Test func retriesWithBackoffWhileTheStoreIsUnavailable() throws {
@@ -134,7 +134,7 @@ import Testing
         var read: Int?
         partition.consume(from: .zero, as: "a") { read = $0 }
         partition.run(ms: 20_000)
-        #expect(read == nil && partition.requests.count < 25)
+        #expect(read == nil && partition.requestCount < 25)
         var count = 0
         partition.fails = { _ in
             count += 1

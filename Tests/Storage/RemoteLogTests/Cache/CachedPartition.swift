@@ -19,7 +19,9 @@ final class CachedPartition: CacheHost {
     /// The time that each request takes, and the error with which it fails.
     var latencyMs: Int64 = 0
     var fails: (StoreRequest) -> StoreError? = { _ in nil }
-    var requests: [StoreRequest] = []
+    /// The number of requests, and the bytes of records among them.
+    private(set) var requestCount = 0
+    private(set) var downloadedBytes = 0
     var maxDownloads = 10
     var maxBytesPerSecond = Int.max
     /// The most downloads, bytes of the cache and open files at any time.
@@ -189,18 +191,12 @@ final class CachedPartition: CacheHost {
         switch effect {
         case .job(let ticket, let work): scheduler.finished(ticket, work())
         case .request(let ticket, _, let request):
-            requests.append(request)
+            requestCount += 1
+            if case .download(_, let range, _, _) = request { downloadedBytes += range.count }
             scheduler.after(ms: latencyMs) { [unowned self] in
                 scheduler.completed(
                     ticket, fails(request).map { .failure($0) } ?? store.perform(request))
             }
-        }
-    }
-
-    /// The bytes of records that were requested from the store.
-    var downloadedBytes: Int {
-        requests.reduce(0) { sum, request in
-            if case .download(_, let range, _, _) = request { sum + range.count } else { sum }
         }
     }
 
@@ -212,7 +208,6 @@ final class CachedPartition: CacheHost {
 
     func fileFactory() -> @Sendable () -> Result<any StorageFile, FileError> {
         fileCount += 1
-
         do throws(FileError) {
             let file = try disk.open("/\(fileCount).tmp", .create)
             try disk.remove("/\(fileCount).tmp")

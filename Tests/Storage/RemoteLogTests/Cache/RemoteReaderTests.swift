@@ -134,7 +134,7 @@ import Testing
         try partition.upload()
         let records = try partition.read(.zero, listsAborted: true)
         #expect(records.aborted == [] && records.localOffset == nil)
-        #expect(partition.requests.count == 1)
+        #expect(partition.requestCount == 1)
     }
 
     @Test func clearsTheEpochsOfAnotherClustersBatches() throws {
@@ -211,7 +211,7 @@ import Testing
         try partition.fill(2)
         partition.store.objects = [:]
         for _ in 0..<5 { #expect(partition.failure(at: .zero)?.kind == .notFound) }
-        #expect(partition.requests.count == 1)
+        #expect(partition.requestCount == 1)
     }
 
     /// KAFKA-18787
@@ -225,6 +225,29 @@ import Testing
         #expect(try partition.read(.zero).offsets == Offset(0)..<Offset(2))
     }
 
+    /// The transaction index has one entry more than a request downloads.
+    @Test func searchesAllPartsOfALargeTransactionIndex() throws {
+        let partition = try CachedPartition()
+        try partition.append(producer: 1)
+        try partition.upload()
+        let count = IndexCache.partEntries + 1
+        var writer = WireWriter(capacity: 34 * count)
+        for marker in 1...Int64(count) {
+            let isLast = marker == count
+            writer.write(Int16(0))
+            for value in [isLast ? 1 : 2, isLast ? 0 : marker, marker, isLast ? marker + 1 : 0] {
+                writer.write(value)
+            }
+        }
+        var segment = partition.segments[0]
+        segment.offsets = Offset(0)..<Offset(1 << 20)
+        (segment.used, segment.indexes.transaction) = (segment.offsets, 0..<34 * count)
+        partition.segments = [segment]
+        writer.withUnsafeBytes { partition.store.objects[segment.indexesKey] = Array($0) }
+        let records = try partition.read(.zero, listsAborted: true)
+        #expect(records.aborted?.map(\.producerID) == [ProducerID(1)] && records.localOffset == nil)
+    }
+
     @Test func readsIndexesThatTakeSeveralRequests() throws {
         let partition = try CachedPartition()
         try partition.fill(20)
@@ -236,6 +259,6 @@ import Testing
         segment.indexes.offset = 0..<padding.count + index.count - 72
         partition.segments = [segment]
         #expect(try partition.read(Offset(15)).block?.firstOffset == Offset(10))
-        #expect(partition.requests.count == 3)
+        #expect(partition.requestCount == 3)
     }
 }

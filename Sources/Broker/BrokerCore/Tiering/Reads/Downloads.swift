@@ -181,7 +181,7 @@ final class Downloads {
     // MARK: Catalogs
 
     private static func notListed(_ offset: Offset) -> StoreError {
-        StoreError(.unavailable, "no confirmed catalog in the remote store lists offset \(offset)")
+        StoreError(.unavailable, "no catalog in the remote store lists offset \(offset)")
     }
 
     /// Runs `attempt` with the partition's catalog. If there is none, or it lacks an offset or
