@@ -156,6 +156,10 @@ final class ClusterChecker {
             checkStart(start, of: partition, of: topic, on: id)
             replica.locked {
                 guard $0.leaderEpoch != nil else { return }
+                // Expiry in its source moves a read-only partition's start, and with it the high
+                // watermark, without waiting for the followers.
+                let isReadOnly = world.history.sources[topic.name] != nil
+                if isReadOnly, $0.highWatermark.rawValue == start { return }
                 highWatermarks[key] = max(highWatermarks[key] ?? .zero, $0.highWatermark)
             }
         }
