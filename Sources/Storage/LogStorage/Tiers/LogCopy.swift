@@ -20,10 +20,3 @@ extension PartitionLog {
         }
     }
 }
-
-extension LogRestart {
-    /// Returns whether `bytes` are the contents of an intact `.snapshot` file.
-    package static func isValid(producerSnapshot bytes: [UInt8]) -> Bool {
-        (try? ProducerSnapshot.decode(bytes)) != nil
-    }
-}

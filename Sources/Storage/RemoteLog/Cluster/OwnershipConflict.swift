@@ -8,7 +8,7 @@ package enum OwnershipConflict: Equatable, Sendable {
     case formattedAgain
     /// A cluster with this id was restored from the store, and replaces this one.
     case replaced(by: String)
-    /// The restore assigns replicas to this node, but has not written them.
+    /// The restored cluster needs this node's replicas or metadata, but it was formatted instead.
     case nodeNotRestored
 
     /// Creates the conflict of a cluster with the store's newest owner.
@@ -46,9 +46,9 @@ package enum OwnershipConflict: Equatable, Sendable {
                 + "this cluster. Stop this node; to add it to the restored cluster, empty its log "
                 + "directories and run martlet remote-storage restore"
         case .nodeNotRestored:
-            return "this cluster was restored from the remote store \(location), but this node's "
-                + "replicas were not. Empty its log directories, and run martlet remote-storage "
-                + "restore instead of martlet storage format"
+            return "this cluster was restored from the remote store \(location), but this node was "
+                + "not. Empty its log directories, and run martlet remote-storage restore instead "
+                + "of martlet storage format"
         }
     }
 }

@@ -192,17 +192,27 @@ package final class StoreVerification {
         }
         reader.read { [self] result in
             passing(result, segment.logKey, then) {
-                client.get(segment.indexesKey) { [self] result in
-                    let checked = result.tryMap { bytes throws(StoreError) in
-                        try Self.checkIndexes(bytes, of: segment, positions)
-                    }
-                    passing(checked, segment.indexesKey, then) { then(.success(())) }
+                checkIndexes(of: segment, positions) { [self] result in
+                    passing(result, segment.indexesKey, then) { then(.success(())) }
                 }
             }
         }
     }
 
-    private static func checkIndexes(
+    private func checkIndexes(
+        of segment: RemoteSegment, _ positions: Set<Int>, then: @escaping StoreClient.Then<Void>
+    ) {
+        client.get(segment.indexesKey) { [client] result in
+            let checked = result.tryMap { bytes throws(StoreError) in
+                try Self.checkOffsetIndex(bytes, of: segment, positions)
+            }
+            checked.continuing(then) {
+                client.producerSnapshot(of: segment) { result in then(result.map { _ in () }) }
+            }
+        }
+    }
+
+    private static func checkOffsetIndex(
         _ bytes: [UInt8], of segment: RemoteSegment, _ positions: Set<Int>
     ) throws(StoreError) {
         let offsets = IndexContents.offsets(
@@ -211,10 +221,6 @@ package final class StoreVerification {
         for entry in offsets
         where !positions.contains(entry.position) || !segment.offsets.contains(entry.offset) {
             throw StoreError(.corrupt, "its entry for offset \(entry.offset) matches no batch")
-        }
-        let snapshot = Array(bytes[segment.indexes.producerSnapshot.clamped(to: bytes.indices)])
-        guard snapshot.isEmpty || LogRestart.isValid(producerSnapshot: snapshot) else {
-            throw StoreError(.corrupt, "its producer snapshot is invalid")
         }
     }
 

@@ -50,8 +50,13 @@ package enum StoreOwnerCheck {
             return OwnershipConflict(clusterID: clusterID, token: config?.token, owner: owner)
         }
         let node = options.nodeID.rawValue
-        let isMissing = owner.brokers.contains(node) && !objects.isRestored(node, by: owner.token)
-        return isMissing ? .nodeNotRestored : nil
+        guard !objects.isRestored(node, by: owner.token) else { return nil }
+        // An empty broker could become a partition's first leader, and an empty controller could
+        // write the first metadata records.
+        let isStarting = objects.newestBackup?.isPlan == true
+        let isNeeded =
+            owner.brokers.contains(node) || options.isController && isStarting && config == nil
+        return isNeeded ? .nodeNotRestored : nil
     }
 
     /// Returns `martlet.remote.owner` from the metadata on disk, whether or not it is committed.

@@ -106,18 +106,8 @@ final class ReplicaRestore {
     private func loadSnapshot(
         of segment: RemoteSegment?, then: @escaping StoreClient.Then<[UInt8]?>
     ) {
-        guard let segment, !segment.indexes.producerSnapshot.isEmpty else {
-            return then(.success(nil))
-        }
-        context.client.get(segment.indexesKey, range: segment.indexes.producerSnapshot) { result in
-            result.continuing(then) { bytes in
-                guard !LogRestart.isValid(producerSnapshot: bytes) else {
-                    return then(.success(bytes))
-                }
-                let reason = "the object \(segment.indexesKey) has a corrupt producer snapshot"
-                then(.failure(StoreError(.corrupt, reason)))
-            }
-        }
+        guard let segment else { return then(.success(nil)) }
+        context.client.producerSnapshot(of: segment) { result in then(result.map { $0?.bytes }) }
     }
 
     private func copy(_ segment: RemoteSegment, then: @escaping StoreClient.Then<Void>) {
