@@ -13,7 +13,7 @@ import Testing
         files = try TestLog.fileSystem()
         log = try TestLog.open(files, TestLog.tiered)
         let producer = TestProducer(id: 7, isTransactional: true)
-        try log.appendSegments(2, by: producer, at: 700)
+        try log.appendSegments(2, by: producer)
         try log.append(try testMarker(commit: false, of: producer), origin: .coordinator, epoch: 2)
         try log.appendSegments(2, epoch: 3)
     }
