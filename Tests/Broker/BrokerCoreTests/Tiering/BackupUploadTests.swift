@@ -58,13 +58,13 @@ import Testing
         clean()
         if restarts { try test.kill() }
         test.run(seconds: 8)
-        #expect(try storedKeys() == ["a", "c", "d", "b"] && test.uploaded == 0..<5)
-        #expect((1...2).contains(test.segmentWrites))
+        #expect(try storedKeys() == ["a", "c", "d", "b", "e"] && test.uploaded == 0..<6)
+        #expect((2...3).contains(test.segmentWrites))
         try test.stores.expectNoOrphans(test.topicID)
         test.stores.requests = []
-        try produce("f")
+        try produce("f", "g")
         test.run(seconds: 3)
-        #expect(try test.uploaded == 0..<6 && test.segmentWrites == 1)
+        #expect(try test.uploaded == 0..<7 && test.segmentWrites == 1)
     }
 
     /// The tombstone is compacted away before it is uploaded, so appending would restore its key.
@@ -87,6 +87,6 @@ import Testing
             test.run(seconds: 1)
             states.insert(try storedKeys())
         }
-        #expect(states == [["a", "b"], ["b", "c", "filler", "d", "e"]])
+        #expect(states == [["a", "b"], ["b", "c", "filler", "d", "e", "f"]])
     }
 }

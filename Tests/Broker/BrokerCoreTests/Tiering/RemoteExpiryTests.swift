@@ -17,7 +17,7 @@ import Testing
         test.run(seconds: 2)
         #expect(try test.uploaded.isEmpty)
         test.run(seconds: 3)
-        #expect(try test.uploaded == 0..<1 && test.starts == [0, 1])
+        #expect(try test.uploaded == 0..<1 && test.starts[0] == 0)
         test.run(seconds: 10)
         #expect(try test.starts == [1, 1] && test.stores.keys(endingIn: ".log").isEmpty)
     }

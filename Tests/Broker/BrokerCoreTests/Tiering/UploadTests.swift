@@ -201,6 +201,39 @@ import Testing
         try test.stores.expectNoOrphans(test.topicID)
     }
 
+    @Test func leaderThatLostItsLogKeepsTheUploadedSegments() throws {
+        let test = try UploadingNode()
+        try test.produce(5)
+        test.run(seconds: 3)
+        let uploaded = try test.catalog.segments
+        try test.node.fileSystem.removeTree("/data/t-0")
+        try test.kill()
+        try test.produce(3)
+        test.run(seconds: 10)
+        #expect(try test.uploaded == 0..<2 && test.catalog.abandoned.map(\.segments) == [uploaded])
+        #expect(test.hasReported("offsets 0 to 3 of t-0 are not in this leader's log"))
+        try test.stores.expectNoOrphans(test.topicID)
+    }
+
+    @Test func olderCatalogIsAGapUntilTheOperatorAcceptsTheLoss() throws {
+        let test = try UploadingNode()
+        try test.produce(3)
+        test.run(seconds: 6)
+        let older = test.stores.objects
+        try test.produce(2)
+        test.run(seconds: 6)
+        test.stores.objects = older
+        try test.kill()
+        test.run(seconds: 10)
+        #expect(test.hasReported("offsets 2 to 3 are neither on this node nor in a catalog"))
+        #expect(try test.starts == [0, 4] && test.stores.keys(endingIn: ".log").count == 2)
+        try test.deleteRecords(before: 4)
+        try test.produce(1)
+        test.run(seconds: 8)
+        #expect(try test.uploaded == 4..<5)
+        try test.stores.expectNoOrphans(test.topicID)
+    }
+
     /// KAFKA-16711.
     @Test func continuesAfterAMoveToAnotherDirectory() throws {
         let test = try UploadingNode(directories: ["/a", "/b"])
@@ -231,7 +264,7 @@ import Testing
         test.run(seconds: 15)
         #expect(test.stores.objects.filter { $0.key.contains("\(test.topicID)/") } == before)
         #expect(try test.starts == [0, 3])
-        #expect(test.hasReported(isLost ? "offsets 0 to 2 are neither" : "\(key) is corrupt"))
+        #expect(test.hasReported(isLost ? "the records before offset 3" : "\(key) is corrupt"))
         test.stores.objects[key] = bytes
         test.run(seconds: 5)
         #expect(try test.uploaded == 0..<5)

@@ -59,36 +59,29 @@ final class KnownCatalog {
         scan.catalog(for: lineage, after: draft?.aligned) { [self] result in
             switch result {
             case .success(let catalog): then(.success(catalog))
-            case .failure(let error) where error.kind == .notFound && stored == nil:
-                requireNoSegments(lineage, then: then)
-            case .failure(let error) where error.kind == .notFound || error.kind == .corrupt:
-                // The leader reports the gap, and reads below it continue.
-                then(stored == nil ? .failure(error) : .success(nil))
-            case .failure(let error): then(.failure(error))
+            case .failure(let error) where error.kind != .notFound && error.kind != .corrupt:
+                then(.failure(error))
+            // The leader reports the gap, and reads below it continue.
+            case .failure where stored != nil: then(.success(nil))
+            case .failure(let error) where error.kind == .notFound: then(.success(empty(lineage)))
+            case .failure(let error):
+                then(.failure(Self.loss(error.description, end: lineage.localStartOffset)))
             }
         }
     }
 
     /// Returns the error for offsets that the partition's catalog should cover but does not.
     func gapError(_ gap: Range<Offset>) -> StoreError {
-        StoreError(
-            .corrupt,
+        Self.loss(
             "offsets \(gap.lowerBound) to \(gap.upperBound.rawValue - 1) are neither on this node "
-                + "nor in a catalog under \(loader.layout.catalogsPrefix); restore the store's "
-                + "missing objects, or accept the loss by deleting the records before offset "
-                + "\(gap.upperBound)")
+                + "nor in a catalog under \(loader.layout.catalogsPrefix)", end: gap.upperBound)
     }
 
-    /// Segments without any catalog mean that the catalogs were lost. A new catalog would let the
-    /// sweep delete them.
-    private func requireNoSegments(_ lineage: Lineage, then: @escaping StoreClient.Then<Catalog?>) {
-        let prefix = loader.layout.segmentsPrefix(topic: cell.topicPartition.topic)
-        services.store.list(prefix) { [self] result in
-            result.continuing(then) { objects in
-                let head = lineage.logStartOffset..<lineage.localStartOffset
-                then(objects.isEmpty ? .success(empty(lineage)) : .failure(gapError(head)))
-            }
-        }
+    private static func loss(_ cause: String, end: Offset) -> StoreError {
+        StoreError(
+            .corrupt,
+            "\(cause); restore the store's missing objects, or accept the loss by deleting the "
+                + "records before offset \(end)")
     }
 
     private func empty(_ lineage: Lineage) -> Catalog {

@@ -15,6 +15,8 @@ final class PartitionLeader {
     private static let abandonedBackupMs: Int64 = 604_800_000
 
     let epoch: LeaderEpoch
+    /// Whether the next survey should roll the active segment, whatever its age.
+    private(set) var needsRoll = false
     private let cell: PartitionCell
     private let known: KnownCatalog
     private let services: UploadServices
@@ -58,6 +60,7 @@ final class PartitionLeader {
         services.context.metrics.set(
             survey.config.tiering == nil ? nil : state, of: cell.topicPartition)
         let plan = plan()
+        needsRoll = plan?.needsRoll == true && mayWrite
         if writer?.latest != nil, let plan, mayWrite {
             if !plan.draft.isChanged { uploads?.accept(plan) }
             uploads?.start(plan, isBackup: survey.isBackup)

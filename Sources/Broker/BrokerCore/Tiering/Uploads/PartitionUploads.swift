@@ -13,6 +13,8 @@ final class PartitionUploads {
         var draft: CatalogDraft
         /// The segments to upload, oldest first.
         var pending: [ClosedSegment] = []
+        /// Whether a replacement of the backup needs records of the active segment.
+        var needsRoll = false
         fileprivate var included: [SegmentUpload] = []
         /// The log's `cleaningCount`, if the draft replaces the whole backup.
         fileprivate var replacedAt: Int?
@@ -175,7 +177,8 @@ final class PartitionUploads {
         }
         replacement = (end, survey.cleaningCount)
         var plan = Plan(draft: draft)
-        guard end <= survey.closedEnd else { return plan }
+        plan.needsRoll = end > survey.closedEnd
+        guard !plan.needsRoll else { return plan }
         let wanted = segments.prefix { $0.offsets.lowerBound < end }
         let missing = wanted.filter { uploads[$0.offsets.lowerBound]?.copy == nil }
         guard missing.isEmpty else {

@@ -56,6 +56,8 @@ struct ReplicaSurvey: Sendable {
     let nowMs: Int64
     /// Whether a leader applies total retention.
     let expires: Bool
+    /// Whether a leader rolls its active segment before the upload interval has passed.
+    let rolls: Bool
     /// Whether to apply local retention, because more segments are known to be uploaded.
     let trims: Bool
 
@@ -110,7 +112,8 @@ struct ReplicaSurvey: Sendable {
         let replica = cell.enter()
         defer { cell.leave() }
         guard replica.leaderEpoch == epoch else { return }
-        try replica.log.rollActiveSegment(olderThanMs: tiering.uploadIntervalMs, now: nowMs)
+        let ageMs = rolls ? .min : tiering.uploadIntervalMs
+        try replica.log.rollActiveSegment(olderThanMs: ageMs, now: nowMs)
     }
 
     /// Returns the end of the segments that are past total retention.

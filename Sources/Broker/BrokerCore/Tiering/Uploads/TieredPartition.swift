@@ -99,7 +99,8 @@ final class TieredPartition {
             cell: cell,
             maintenance: NodeMaintenance(view: context.view, environment: context.environment),
             durability: context.view.settings.durability, nowMs: context.scheduler.wallMs,
-            expires: expires, trims: mode == .tiered && uploadedEnd != trimmedEnd)
+            expires: expires, rolls: leader?.needsRoll == true,
+            trims: mode == .tiered && uploadedEnd != trimmedEnd)
         trimmedEnd = uploadedEnd
         context.scheduler.inBackground({ survey.run() }, then: { [self] in surveyed($0) })
     }
