@@ -107,8 +107,19 @@ final class ActiveController {
         return .none
     }
 
+    /// Returns the version in which to encode `records`. The first batch of a log sets it, and in a
+    /// restored cluster also holds the partitions.
+    private func metadataVersion(for records: [MetadataRecord]) -> MetadataVersion {
+        if let version = image.features.metadataVersion { return version }
+        for case .featureLevelRecord(let feature) in records
+        where feature.name == MetadataVersion.featureName {
+            if let version = MetadataVersion(rawValue: feature.featureLevel) { return version }
+        }
+        return image.metadataVersion
+    }
+
     private func append(_ records: [MetadataRecord]) -> KafkaError {
-        let version = image.metadataVersion
+        let version = metadataVersion(for: records)
         let lastOffset: Offset
         do throws(QuorumError) {
             lastOffset = try quorum.append(records, now: clock().quorumTime) {
