@@ -184,6 +184,7 @@ import Testing
         (403, "InvalidObjectState", .rejected, "lifecycle rule"),
         (301, "PermanentRedirect", .rejected, "martlet.remote.s3.region"),
         (503, "SlowDown", .unavailable, "s3://bucket/base/x"), (502, "", .unavailable, "502"),
+        (408, "", .unavailable, "408"),
     ])
     func classifiesErrors(status: Int, code: String, kind: StoreError.Kind, text: String)
         async throws
@@ -201,7 +202,7 @@ import Testing
         let server = try await ScriptedServer([found, found, .close, found, .close, .close])
         let store = try bucketStore(server.url)
         for _ in 0..<3 { #expect(await store.observe(.get("x", nil)) == .bytes([97])) }
-        #expect(server.connections < 4)
+        #expect(server.connections == 2)
         #expect(await store.observe(.get("x", nil)) == .failed(.unavailable))
     }
 

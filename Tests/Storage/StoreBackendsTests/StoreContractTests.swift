@@ -26,7 +26,7 @@ private let realEndpoint = ProcessInfo.processInfo.environment["MARTLET_TEST_S3_
     @Test(.enabled(if: realEndpoint != nil), arguments: ["crc32c", "md5", "none"])
     func realBucketMatchesMemoryStore(checksum: String) async throws {
         try await compare(
-            try realStore(checksum), folders: ["a", "a-b", ".a", "x y&z+"], steps: 150)
+            try realStore(checksum), folders: ["a", "a-b", "a.b", "x y&z+"], steps: 150)
     }
 
     @Test(.enabled(if: realEndpoint != nil))

@@ -29,9 +29,6 @@ final class StreamingConnection: ChannelInboundHandler, RemovableChannelHandler,
         let failure: HTTPFailure
     }
 
-    /// How long an unused connection stays open. Amazon S3 closes it after about 20 seconds.
-    private static let idleTimeout = TimeAmount.seconds(15)
-
     private struct Exchange {
         let request: StreamedRequest
         let promise: EventLoopPromise<Response>
@@ -52,7 +49,8 @@ final class StreamingConnection: ChannelInboundHandler, RemovableChannelHandler,
     private var timer: Scheduled<Void>?
 
     /// - Parameters:
-    ///   - timeout: the time without progress after which a request fails.
+    ///   - timeout: the time without progress after which a request fails. An unused connection
+    ///     is closed after half of it.
     ///   - allowsFiles: whether the channel can use `sendfile`, which TLS cannot.
     init(_ channel: any Channel, timeout: TimeAmount, allowsFiles: Bool) {
         (self.channel, self.timeout, self.allowsFiles) = (channel, timeout, allowsFiles)
@@ -162,7 +160,8 @@ final class StreamingConnection: ChannelInboundHandler, RemovableChannelHandler,
         // After an error, the store may not have read the rest of the request's body.
         let hasBody = done.request.upload != nil || !done.request.body.isEmpty
         let isReusable = head.isKeepAlive && (head.status.code < 300 || !hasBody)
-        restartTimer(Self.idleTimeout)
+        // By default this precedes Amazon S3, which closes an unused connection after 20 seconds.
+        restartTimer(.nanoseconds(timeout.nanoseconds / 2))
         done.promise.succeed((reply, isReusable))
     }
 

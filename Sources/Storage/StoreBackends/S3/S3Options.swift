@@ -115,6 +115,7 @@ struct S3Options: Sendable {
             return rejected("restore the archived object, and remove the bucket's lifecycle rule")
         case "NotImplemented":
             return rejected("check martlet.remote.s3.checksum and martlet.remote.s3.sse")
+        case nil where response.status == 408: return StoreError(.unavailable, error.description)
         case nil where error.kind == .rejected: return rejected("check \(keys.endpoint)")
         default: return failure(error)
         }
