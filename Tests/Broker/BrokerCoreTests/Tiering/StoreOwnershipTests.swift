@@ -2,6 +2,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaWire
 import LogStorage
+import MetadataQuorum
 import RemoteLog
 import Testing
 
@@ -135,6 +136,25 @@ import Testing
         stores.objects[uploaded] = [1]
         node.run(ms: 33_000, step: 1000)
         #expect(stores.objects[uploaded] == nil)
+    }
+
+    /// A restore's partitions have fields that the minimum `metadata.version` lacks.
+    @Test func bootstrapRecordsElectTheFirstReplica() throws {
+        let id = KafkaUUID(high: 4, low: 4)
+        var partition = PartitionRecord()
+        (partition.topicID, partition.partitionID, partition.replicas) = (id, 0, [1, 2])
+        (partition.leader, partition.leaderEpoch, partition.lastKnownElr) = (-1, 1000, [1])
+        let disk = MemoryFileSystem()
+        try TestNode(on: disk).stop()
+        let records = try BootstrapRecords.records(
+            at: .latestProduction,
+            additional: [.topicRecord(.init(name: "t", topicID: id)), .partitionRecord(partition)])
+        try QuorumFormat.write([], bootstrap: records, in: "/data", fileSystem: disk) {
+            MetadataVersion.latestProduction.version(of: $0)
+        }
+        try disk.removeTree("/data/__cluster_metadata-0")
+        let elected = try TestNode(on: disk).view.image.topics[id]?[0]
+        #expect(elected?.leader == 1 && elected?.leaderEpoch == 1001 && elected?.isr == [1])
     }
 
     @Test func backupHasNoSecrets() throws {

@@ -190,8 +190,11 @@ extension NodeController {
             restarted: lifecycle.epoch < 0 ? options.nodeID.rawValue : nil, clock: clock,
             report: environment.report)
         self.active = active
-        // A write failure surfaces through `ActiveController.fault`.
-        _ = active.write(openingRecords())
+        // A disk failure surfaces through `ActiveController.fault`. Without its bootstrap records,
+        // a restored node would set all its replicas aside.
+        if active.write(openingRecords()) == .unknownServerError {
+            return end("the first records of the active controller cannot be appended")
+        }
         if let previous = lastLeader, previous != options.nodeID {
             active.suspect(previous.rawValue)
         }

@@ -50,12 +50,14 @@ struct RestoredDirectories {
         }
     }
 
-    /// Writes the checkpoints of the replicas in a log directory, which must be durable.
+    /// Writes the checkpoints of the replicas in a log directory, which must be closed.
     func writeCheckpoints(_ logs: [TopicPartition: Range<Offset>], in path: String) throws {
         let (starts, ends) = (logs.mapValues(\.lowerBound), logs.mapValues(\.upperBound))
         try OffsetCheckpoint(.logStartOffset, in: path, fileSystem: fileSystem).write(starts)
         try OffsetCheckpoint(.recoveryPoint, in: path, fileSystem: fileSystem).write(ends)
         try OffsetCheckpoint(.highWatermark, in: path, fileSystem: fileSystem).write(ends)
+        // The logs need no recovery, but the broker has no earlier epoch.
+        try CleanShutdownFile(in: path, fileSystem: fileSystem).write(brokerEpoch: -1)
     }
 
     /// Formats the directories, and releases their locks.
