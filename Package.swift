@@ -12,6 +12,7 @@ let swiftTargets: [Target] = [
     core("Wire/KafkaProtocol", ["KafkaWire"]),
     core("Wire/KafkaRecords", ["CCompression", "KafkaWire"]),
     core("Wire/ShareStatus", ["KafkaText"]),
+    core("Wire/TierStatus", ["KafkaText", "KafkaWire"]),
     core("Formats/Parquet", ["KafkaRecords", "KafkaText"]),
     core("Formats/SchemaLanguages", ["KafkaText", "KafkaWire"]),
     core("Network/CertificateFormats", ["KafkaText"]),
@@ -57,7 +58,6 @@ let swiftTargets: [Target] = [
             "KafkaTLS", "KafkaText", "LogStorage", "NIOCore", "NIOSSL", "ObjectStore", "PosixFiles",
             "RemoteLog", "SimpleHTTP",
         ]),
-    core("Storage/TierStatus", ["KafkaText", "KafkaWire"]),
     core(
         "Cluster/ClusterController",
         ["KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire"]),

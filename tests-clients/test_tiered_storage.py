@@ -108,8 +108,8 @@ def test_a_missing_object_is_named_and_not_skipped(node, store):
     [first] = store.glob(f"{TOPIC}-*/0/{0:020}-*.log")
     content = first.read_bytes()
     first.unlink()
-    verified = subprocess.run(
-        [BINARY, "remote-storage", "verify", "--location", store], capture_output=True, text=True, check=False)
+    command = [BINARY, "remote-storage", "verify", "--override", f"martlet.remote.storage={store}"]
+    verified = subprocess.run(command, capture_output=True, text=True, check=False)
     assert verified.returncode == 1 and first.name in verified.stdout, verified.stdout + verified.stderr
     consumer = confluent_kafka.Consumer({
         "bootstrap.servers": node.bootstrap, "group.id": "unused", "auto.offset.reset": "latest", "log_level": 0})
