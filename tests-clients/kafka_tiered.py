@@ -23,7 +23,8 @@ from messages import Connection, load_apis
 from tiered import EARLIEST_LOCAL, LATEST, LATEST_TIERED
 
 GOLDEN = pathlib.Path(__file__).parent / "golden"
-ARCHIVE, ENCRYPTED, RESPONSES = (GOLDEN / f"aiven-{name}" for name in ("node.tar.xz", "encrypted.tar.xz", "responses.json"))
+ARCHIVE, ENCRYPTED = GOLDEN / "aiven-node.tar.xz", GOLDEN / "aiven-encrypted.tar.xz"
+RESPONSES = GOLDEN / "aiven-responses.json"
 PLUGIN = os.environ.get("KAFKA_TIERED_PLUGIN")
 APIS = load_apis()
 FIRST_TIMESTAMP = 1_700_000_000_000
@@ -40,7 +41,8 @@ CREATIONS = [
     ON, ON | {"cleanup.policy": ""}, ON | {"cleanup.policy": "compact"}, ON | {"cleanup.policy": "compact,delete"},
     ON | {"local.retention.ms": "-3"}, ON | COPY_OFF, {"local.retention.ms": "20", "retention.ms": "10"},
     *(ON | {f"local.retention.{unit}": local, f"retention.{unit}": total} | more
-      for unit in ("ms", "bytes") for local, total in (("10", "10"), ("11", "10"), ("9", "10"), ("-1", "10"), ("9", "-1"))
+      for unit in ("ms", "bytes")
+      for local, total in (("10", "10"), ("11", "10"), ("9", "10"), ("-1", "10"), ("9", "-1"))
       for more in ({}, COPY_OFF)),
     *(ON | {f"remote.copy.lag.{unit}": lag, f"local.retention.{unit}": "10"}
       for unit in ("ms", "bytes") for lag in ("-2", "-1", "10", "11")),
@@ -115,7 +117,7 @@ def first_batch(node: Node, topic: str, offset: int) -> list[Any]:
     if result["errorCode"]:
         return [result["errorCode"]]
     base, length = struct.unpack_from(">qi", result["records"])
-    (attributes,), (producer,) = struct.unpack_from(">h", result["records"], 21), struct.unpack_from(">q", result["records"], 43)
+    attributes, producer = struct.unpack_from(">h20xq", result["records"], 21)
     is_aborted = not attributes & 0x20 and any(
         one["producerID"] == producer and one["firstOffset"] <= base for one in result["abortedTransactions"] or [])
     marks = [result[name] for name in ("logStartOffset", "lastStableOffset", "highWatermark")]

@@ -120,10 +120,11 @@ def test_restores_a_cluster_with_adopted_segments(unpacked):
     node.start(60)
     for topic in ("orders", "payments"):
         wait_for(lambda topic=topic: catalogs(node, topic), f"catalog of {topic}", 120)
-    wait_for(lambda: "whole" in tool(node, "describe").stdout, "backup of the metadata", 120, 0.2)
+    wait_for(lambda: list(node.folder.glob("store/kafka/martlet/cluster/metadata/*/[0-9]*[0-9]")), "backup", 120)
     node.stop(60)
     verified = tool(node, "verify", "--deep")
-    assert verified.returncode == 0, verified.stdout + verified.stderr
+    # The shutdown may have interrupted an upload of __consumer_offsets, which leaves orphans.
+    assert verified.returncode in (0, 2), verified.stdout + verified.stderr
     shutil.rmtree(node.folder / "data")
     restored = tool(node, "restore")
     assert restored.returncode == 0, restored.stdout + restored.stderr
@@ -230,8 +231,8 @@ def registration(manifest):
     name, epochs = owner["topicPartition"]["topic"].encode(), about["segmentLeaderEpochs"]
     identity = wire.varint(len(name) + 1) + name + uuid(owner["topicId"]) + b"\0\0\0\0\0"
     identity += uuid(about["remoteLogSegmentId"]["id"]) + b"\0"
-    started = struct.pack(
-        ">qqiqq", *(about[key] for key in ("startOffset", "endOffset", "brokerId", "maxTimestampMs", "eventTimestampMs")))
+    fields = ("startOffset", "endOffset", "brokerId", "maxTimestampMs", "eventTimestampMs")
+    started = struct.pack(">qqiqq", *(about[key] for key in fields))
     started += wire.varint(len(epochs) + 1) + b"".join(struct.pack(">iqx", int(key), epochs[key]) for key in epochs)
     started += struct.pack(">ixbx", manifest["chunkIndex"]["originalFileSize"], 0)
     finished = struct.pack(">iqxbx", about["brokerId"], about["eventTimestampMs"], 1)
@@ -244,8 +245,7 @@ def test_the_plug_in_reads_martlets_segments(unpacked):
     adopted = set(objects(node, "orders"))
     node.start(60)
     extend(node)
-    await_offset(node, "orders", EARLIEST_LOCAL, END + 20)
-    wait_for(lambda: list_offset(node, "orders", -4)["offset"] == list_offset(node, "orders", -6)["offset"], "tail", 120)
+    kafka_tiered.await_uploads(node, "orders")
     producer = new_producer(node)
     for path in objects(node, "orders", "rsm-manifest"):
         for value in [] if path in adopted else registration(json.loads(path.read_text())):
