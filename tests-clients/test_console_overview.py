@@ -4,6 +4,7 @@ import re
 
 from playwright.sync_api import expect
 
+import tiered
 from connect_worker import ConnectWorker
 from console_browser import Gateway, User
 from console_fixtures import (  # noqa: F401
@@ -14,6 +15,7 @@ from console_fixtures import (  # noqa: F401
     shared_node,
 )
 from martlet_server import free_port, wait_for
+from share_queues import create_topic
 
 
 def test_empty_pages_say_what_to_do_first(browser, tmp_path):
@@ -63,6 +65,21 @@ def test_the_overview_shows_health_charts_and_findings(user, node, tmp_path):
     check_looks(user, "topic-charts")
     user.open("groups/analytics/charts", "analytics")
     expect(chart).to_have_accessible_name("Consumer lag: 40 records")
+
+
+def test_a_tiered_topic_shows_local_and_remote_sizes(browser, tmp_path):
+    node = ConsoleNode(tmp_path / "node", tiered.in_directory(tmp_path / "store"))
+    try:
+        node.start(60)
+        create_topic(node, "archive", config=tiered.SMALL_SEGMENTS)
+        tiered.write(node, "archive", range(50))
+        user = User(browser, node)
+        sizes = re.compile(r"B local, \d+ kB remote")
+        for path, table in (("topics", "topics"), ("topics/archive/partitions", "partitions")):
+            expect(user.open(path).get_by_role("table", name=table)).to_contain_text(sizes, timeout=120_000)
+        user.leave()
+    finally:
+        node.stop()
 
 
 def test_a_topic_lists_its_consumers(user, node):

@@ -1,13 +1,15 @@
 """Read-only topics that serve another cluster's store, and the tools' view of tiered partitions."""
 
 import json
+import shutil
+import subprocess
 
 import confluent_kafka
 import pytest
 
 import readers
 import tiered
-from martlet_server import wait_for
+from martlet_server import BINARY, wait_for
 from share_queues import create_topic, martlet
 from tiered import LATEST, LATEST_TIERED, SMALL_SEGMENTS
 
@@ -80,6 +82,19 @@ def test_a_waiting_consumer_receives_only_committed_records_and_writes_are_rejec
     assert writer.flush(120) == 0
     assert [error.code() for error in errors] == [confluent_kafka.KafkaError.POLICY_VIOLATION]
     assert readers.with_confluent(reader.bootstrap, "copy", 1) == []
+
+
+def test_a_read_only_topic_continues_after_its_source_is_restored(source, reader):
+    tiered.write(source, "orders", range(TAIL), 2)
+    tiered.await_offsets(reader, "copy", LATEST, TAIL, 2)
+    source.kill()
+    shutil.rmtree(source.folder / "data")
+    command = [BINARY, "remote-storage", "restore", *source.command()[2:]]
+    subprocess.run(command, capture_output=True, timeout=180, check=True)
+    source.start(60)
+    tiered.write(source, "orders", range(TAIL, 2 * TAIL), 2)
+    tiered.await_offsets(reader, "copy", LATEST, 2 * TAIL, 2)
+    tiered.check(reader, "copy", range(2 * TAIL), 2)
 
 
 def test_rebalance_counts_only_the_records_that_are_not_uploaded(new_cluster, tmp_path):

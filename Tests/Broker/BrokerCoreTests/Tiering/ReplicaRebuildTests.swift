@@ -82,6 +82,14 @@ import TierStatus
         #expect(try topic.values(0..<7) == ["5:0", "5:1", "5:2", "7:0", "7:1", "7:2", "7:3"])
     }
 
+    @Test func replicaOfAPartitionWithoutUploadsJoinsWithoutDelay() throws {
+        let topic = try Self.topic()
+        try topic.produce(0)
+        try topic.reassign(to: [2, 3])
+        try topic.cluster.run(ms: 2000) { topic.inSync == [2, 3] }
+        try expectSameState(topic, on: 3)
+    }
+
     @Test func withoutSkippingAReplicaStartsAtTheLeadersLocalStart() throws {
         let topic = try Self.topic(skips: false)
         try upload(0..<2, to: topic)

@@ -122,6 +122,24 @@ import Testing
         #expect(data?.abortedTransactions?.map(\.firstOffset) == [1])
     }
 
+    @Test func followsTheCompactionOfItsSource() throws {
+        let configs = ["cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"]
+        try writer.createTieredTopic("keyed", configs: configs)
+        for (number, key) in ["a", "b", "a", "c"].enumerated() {
+            let records: [(key: String?, value: String?)] = [(key, Self.value(number))]
+            let batch = try TestRecords.batch(records, timestamp: source.clock.now.wallMs)
+            _ = try writer.call(TestClient.produceRequest(batch, to: "keyed"), version: 12)
+        }
+        source.run(ms: 3000)
+        let topic = try readOnlyTopic(of: "keyed")
+        try awaitEnd(3, of: topic)
+        let cleaner = NodeCleaner(environment: source.controller.environment, seed: 1)
+        source.carryOut(cleaner.round(source.view, now: source.clock.now.wallMs))
+        source.run(ms: 10_000)
+        try topic.cluster.run { try topic.fetch(from: 0).values.first == Self.value(1) }
+        #expect(try topic.offset(-1) == .success(3) && !topic.hasReported("has lost", on: 1))
+    }
+
     @Test func followsTheSourcesLogStart() throws {
         try upload(0..<4)
         let topic = try readOnlyTopic(replicas: [1, 2])
