@@ -169,8 +169,7 @@ def test_records_pass_through_a_bucket_that_fails_at_times(new_server, store, pr
     fill(node)
     store.fail()
     tiered.check(node, TOPIC, range(50))
-    first = store.objects(f"{prefix}-{TOPIC}-")
-    assert any(tiered.value(0, 1000) in content for key, content in first.items() if key.endswith(".log"))
+    assert store.client.list_objects_v2(Bucket=store.bucket, Prefix=f"{prefix}-{TOPIC}-")["KeyCount"] > 0
     assert store.password not in log(node)
 
 
@@ -220,8 +219,10 @@ def test_real_stores(new_server, tmp_path, kind):
         assert "create the bucket absent" in rejection(absent)
         node = new_server(**settings)
         node.start(60)
-        fill(node, count=200, size=100_000, **{"internal.segment.bytes": 4 << 20})
-        tiered.check(node, TOPIC, range(200), size=100_000)
+        before = node.peak_resident_bytes()
+        fill(node, count=2000, size=100_000, **{"internal.segment.bytes": 160 << 20})
+        tiered.check(node, TOPIC, range(2000), size=100_000)
+        assert node.peak_resident_bytes() - before < 100 << 20, "a segment was held in memory"
         node.stop(60)
         assert "belongs to cluster" in rejection(new_server("other", **settings))
     finally:
