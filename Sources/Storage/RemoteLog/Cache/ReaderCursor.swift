@@ -181,8 +181,9 @@ final class ReaderCursor {
     /// Pins the blocks after the current one, and queues those that are missing. All readers
     /// together read ahead by at most half of the cache.
     func readAhead(_ share: Share) {
+        // While the next segment's index is downloading, `current` is still in the previous one.
         guard let current, let place, place.segment == current.source.id,
-            var index = request.catalog.segmentIndex(of: offset)
+            var index = request.catalog.segmentIndex(of: offset), request[index].id == place.segment
         else { return }
         switch current.state {
         case .failed, .removed: return setAhead([])
