@@ -52,7 +52,8 @@ extension StoreRequest {
     fileprivate var operation: String {
         switch self {
         case .put: "PUT"
-        case .get, .download: "GET"
+        case .get(_, nil): "GET"
+        case .get(_, let range?), .download(_, let range, _, _): "GET bytes \(range) of"
         case .list, .listFolders: "LIST"
         case .delete: "DELETE"
         }

@@ -92,7 +92,9 @@ final class SimulatedWorld {
     func violation(_ text: String) {
         trace.record(scheduler.now, "VIOLATION: \(text)")
         if violations.isEmpty { details = tierChecker?.report(on: text) ?? [] }
-        if violations.count < 10 { violations.append(text) }
+        if violations.count < 10, store == nil || !violations.contains(text) {
+            violations.append(text)
+        }
     }
 
     // MARK: Lifecycle
