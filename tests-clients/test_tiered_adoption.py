@@ -8,6 +8,7 @@ import json
 import shutil
 import struct
 import subprocess
+import uuid
 
 import pytest
 
@@ -16,7 +17,8 @@ import tiered
 import wire
 from cluster import KAFKA_HOME, Apache, Martlet
 from kafka_tiered import TOPICS, consumed, list_offset, new_producer, write
-from martlet_server import BINARY, wait_for
+from martlet_server import BINARY, free_port, wait_for
+from object_store import ObjectStore
 from test_unserved_state import fingerprint
 from tiered import EARLIEST, EARLIEST_LOCAL, LATEST_TIERED
 
@@ -113,6 +115,36 @@ def test_continues_and_expires_an_adopted_log(unpacked):
     assert consumed(node, "orders") == numbered(END, END + 30)
     node.stop(60)
     assert kafkas_metadata.read_bytes() == before
+
+
+@pytest.fixture
+def bucket():
+    bucket = ObjectStore()
+    # A node that is killed resets its connections.
+    bucket.proxy.handle_error = lambda *_: None
+    yield bucket
+    bucket.close()
+
+
+def test_adopts_a_bucket_and_then_starts_without_it(bucket, unpacked):
+    prefix = uuid.uuid4().hex + "-"
+    plug_in = {
+        "key.prefix": prefix, "storage.backend.class": "io.aiven.kafka.tieredstorage.storage.s3.S3Storage",
+        "storage.s3.bucket.name": bucket.bucket, "storage.s3.region": "us-east-1",
+        "storage.s3.endpoint.url": bucket.url, "storage.aws.access.key.id": bucket.user,
+        "storage.aws.secret.access.key": bucket.password}
+    node = unpacked(**{f"rsm.config.{key}": value for key, value in plug_in.items()})
+    shutil.rmtree(node.folder / "data/payments-0")
+    for path in objects(node, "orders"):
+        key = prefix + str(path.relative_to(node.folder / "store/kafka"))
+        bucket.client.put_object(Bucket=bucket.bucket, Key=key, Body=path.read_bytes())
+    node.start(120)
+    assert consumed(node, "orders") == numbered(kafka_tiered.DELETED, END)
+    node.stop(120)
+    node.write_config({"rsm.config.storage.s3.endpoint.url": f"http://127.0.0.1:{free_port()}"})
+    node.start(120)
+    assert list_offset(node, "orders", EARLIEST)["offset"] == kafka_tiered.DELETED
+    assert node.output.read_text().count("verifying the remote segments") == 1
 
 
 def test_restores_a_cluster_with_adopted_segments(unpacked):
@@ -223,14 +255,14 @@ def test_goes_back_to_kafka_while_martlets_segments_are_local(unpacked):
 
 def registration(manifest):
     """Returns the two values of __remote_log_metadata with which Kafka records an upload."""
-    def uuid(text):
+    def decoded(text):
         return base64.urlsafe_b64decode(text + "==")
 
     about = manifest["remoteLogSegmentMetadata"]
     owner = about["remoteLogSegmentId"]["topicIdPartition"]
     name, epochs = owner["topicPartition"]["topic"].encode(), about["segmentLeaderEpochs"]
-    identity = wire.varint(len(name) + 1) + name + uuid(owner["topicId"]) + b"\0\0\0\0\0"
-    identity += uuid(about["remoteLogSegmentId"]["id"]) + b"\0"
+    identity = wire.varint(len(name) + 1) + name + decoded(owner["topicId"]) + b"\0\0\0\0\0"
+    identity += decoded(about["remoteLogSegmentId"]["id"]) + b"\0"
     fields = ("startOffset", "endOffset", "brokerId", "maxTimestampMs", "eventTimestampMs")
     started = struct.pack(">qqiqq", *(about[key] for key in fields))
     started += wire.varint(len(epochs) + 1) + b"".join(struct.pack(">iqx", int(key), epochs[key]) for key in epochs)

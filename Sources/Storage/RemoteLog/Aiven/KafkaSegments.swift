@@ -3,7 +3,7 @@ import LogStorage
 
 /// The segments that Apache Kafka left in one partition's part of a store.
 ///
-/// A manifest does not say whether Kafka considers its segment valid, so these include failed,
+/// A manifest does not record whether Kafka considers its segment valid, so these include failed,
 /// overlapping and half-deleted copies, and those of leaders that lost an unclean election.
 struct KafkaSegments: Sendable {
     /// A segment that cannot be read.
