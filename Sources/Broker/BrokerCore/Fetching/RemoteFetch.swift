@@ -81,7 +81,7 @@ extension FetchHandler {
         return fetch
     }
 
-    /// Requests the remote records that a pass has missed, and responds with what is ready or else
+    /// Requests the remote records that a pass has missed, and responds with the ready records or
     /// waits. As in Apache Kafka, `remote.fetch.max.wait.ms` replaces the client's own wait.
     @inline(never)
     func respondOrAwait(

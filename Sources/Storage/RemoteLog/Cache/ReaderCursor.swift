@@ -30,7 +30,7 @@ final class ReaderCursor {
     private var offset: Offset
     /// The position at or before the first batch that ends after `offset`.
     private var place: (segment: StoredSegment.ID, position: Int)?
-    /// Whether `place` comes from an index entry that no batch has confirmed yet.
+    /// Whether `place` is from an index entry that no batch has confirmed yet.
     private var isUnconfirmed = false
     private var current: BlockCache.Entry?
     private var ahead: [BlockCache.Entry] = []
