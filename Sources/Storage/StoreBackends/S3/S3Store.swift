@@ -110,7 +110,7 @@ final class S3Store: RemoteStore {
         throw Self.isMissing(response) ? .missing(name(key)) : options.failure(action, response)
     }
 
-    /// A 404 without S3's error code may come from a load balancer, and proves nothing.
+    /// A load balancer may also send a 404, so this requires S3's error code.
     private static func isMissing(_ response: HTTPReply) -> Bool {
         response.status == 404 && XMLContent(response.body).errorCode == "NoSuchKey"
     }

@@ -92,7 +92,7 @@ package struct StoreSettings: Sendable {
         own = StoreOptions(.directory(path))
     }
 
-    /// Kafka rejects unknown directories in `log.dirs`, and the cache is emptied at startup.
+    /// Kafka rejects unknown directories in `log.dirs`, and a store must contain only objects.
     private static func checkSeparate(
         _ store: String, _ config: BrokerConfig, _ workingDirectory: String
     ) throws(ConfigError) {
