@@ -157,6 +157,8 @@ import TierStatus
         #expect(try topic.log(3).logEndOffset == .zero)
     }
 
+    /// KAFKA-15241
+    ///
     /// The new leader's local log starts within a segment that its election cuts, so no snapshot
     /// describes it. The old leader has diverged below its own local start.
     @Test func deposedLeaderIsRebuiltFromACutSegment() throws {

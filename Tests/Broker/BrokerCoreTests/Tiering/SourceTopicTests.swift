@@ -137,7 +137,10 @@ import Testing
         source.carryOut(cleaner.round(source.view, now: source.clock.now.wallMs))
         source.run(ms: 10_000)
         try topic.cluster.run { try topic.fetch(from: 0).values.first == Self.value(1) }
-        #expect(try topic.offset(-1) == .success(3) && !topic.hasReported("has lost", on: 1))
+        // The cleaned copy also includes the segment that was active.
+        try awaitEnd(4, of: topic)
+        #expect(try topic.values(1..<4) == (1..<4).map(Self.value))
+        #expect(!topic.hasReported("has lost", on: 1))
     }
 
     @Test func followsTheSourcesLogStart() throws {
