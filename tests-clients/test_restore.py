@@ -26,7 +26,8 @@ def store(tmp_path):
 
 @pytest.fixture
 def settings(store):
-    return tiered.in_directory(store) | {"martlet.remote.upload.interval.ms": 100, "group.initial.rebalance.delay.ms": 0}
+    return tiered.in_directory(store) | {
+        "martlet.remote.upload.interval.ms": 100, "group.initial.rebalance.delay.ms": 0}
 
 
 def remote_storage(node, *arguments):

@@ -131,7 +131,7 @@ package final class BackupWriter {
                 }
                 guard let first else { return then(.success(false)) }
                 client.loadClaim(first.key) { result in
-                    // A damaged claim is no evidence, and must not prevent backups.
+                    // A damaged claim proves nothing, and must not prevent backups.
                     if case .failure(let error) = result, error.kind == .corrupt {
                         return then(.success(false))
                     }

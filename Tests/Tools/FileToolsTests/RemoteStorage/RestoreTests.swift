@@ -251,6 +251,25 @@ import ToolSupport
         expectFailure("--exclude-topic t") { try cluster.restore() }
     }
 
+    @Test(arguments: [100_000, 120_000])
+    func metadataMustFitIntoOneBatch(partitions count: Int) throws {
+        var plan = ClusterBackup(clusterID: "c", metadataOffset: 0)
+        plan.records = try BootstrapRecords.records(at: .latestProduction)
+        let partition = ClusterBackup.Partition(replicas: [1, 2, 3], leaderEpoch: 1000)
+        plan.topics = [
+            .init(
+                name: "t", id: KafkaUUID(high: 9, low: 9), configs: [:],
+                partitions: Array(repeating: partition, count: count))
+        ]
+        guard count == 100_000 else {
+            return expectFailure("the limit is") {
+                _ = try RestoredMetadata(plan, owner: LostCluster.token)
+            }
+        }
+        let metadata = try RestoredMetadata(plan, owner: LostCluster.token)
+        #expect(metadata.image.topics.partitionCount == count)
+    }
+
     @Test func replicasMoveToOtherOrFewerBrokers() {
         var renamed = ReplicaAssignment(from: [1, 2, 3], to: [2, 7, 8])
         #expect(renamed.replicas(for: [3, 1, 2]) == [8, 7, 2])
