@@ -4,7 +4,7 @@ import LogStorage
 import RemoteLog
 import Replication
 
-/// Polls the source of one read-only partition, and applies what it finds to the replica.
+/// Polls the source of one read-only partition, and applies the result to the replica.
 final class SourcePoller {
     /// The interval in ms at which a waiting request checks the high watermark.
     private static let commitCheckMs: Int64 = 10
