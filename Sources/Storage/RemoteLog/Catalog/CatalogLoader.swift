@@ -63,20 +63,6 @@ package struct CatalogLoader {
         load(known: known) { result in then(result.map(\.catalog)) }
     }
 
-    /// Loads the newest catalog, or `nil` if there is none. Fails with `unavailable` while a new
-    /// leader has claimed the partition but not written a catalog.
-    package func confirmed(known: Catalog? = nil, then: @escaping StoreClient.Then<Catalog?>) {
-        load(known: known) { result in
-            confirm(result) { result in
-                then(
-                    result.flatMap { found in
-                        found.isConfirmed || found.catalog == nil
-                            ? .success(found.catalog) : .failure(unconfirmed)
-                    })
-            }
-        }
-    }
-
     /// Loads the newest catalog and checks whether it is confirmed.
     package func inspect(after earlier: Found? = nil, then: @escaping StoreClient.Then<Found>) {
         load(known: earlier?.catalog) { result in
@@ -88,11 +74,6 @@ package struct CatalogLoader {
                 earlier?.isConfirmed == true || !found.listing.fences(catalog.version.writer)
             then(.success(found))
         }
-    }
-
-    /// The error for a catalog that cannot be confirmed yet.
-    package var unconfirmed: StoreError {
-        StoreError(.unavailable, "the new leader has not written to \(layout.catalogsPrefix) yet")
     }
 
     /// Lists the partition's claims, catalogs and pages.

@@ -68,6 +68,7 @@ package final class CatalogWriter {
             version: CatalogVersion(writer: id, sequence: sequence),
             writtenMs: store.scheduler.wallMs, isBackup: isBackup)
         let encoding = CatalogEncoding(next, reusing: storedPages, pageSize: pageSize)
+        do throws(StoreError) { try checkReadable(encoding) } catch { return then(.failure(error)) }
         dropped += latest?.segments(missingFrom: next) ?? []
         (latest, isConfirmed) = (encoding.catalog, false)
         inParallel(encoding.newPages, limit: Self.parallelPages) { page, done in
@@ -95,6 +96,18 @@ package final class CatalogWriter {
                 confirm(catalog) { result in then(result.map { $0.superseded + orphans }) }
             }
         }
+    }
+
+    /// A catalog that no node can read would strand all segments. The first one may contain adopted
+    /// entries, so it is parsed; later ones can only outgrow the limits.
+    private func checkReadable(_ encoding: CatalogEncoding) throws(StoreError) {
+        let catalog = encoding.catalog
+        let count = catalog.abandoned.reduce(catalog.segments.count) { $0 + $1.segments.count }
+        let isLarge =
+            count > CatalogDecoding.maxSegments || encoding.bytes.count > StoredObject.maxBytes
+        guard isLarge || latest?.version.writer != id else { return }
+        let pages = Dictionary(catalog.pages.map { ($0.key, $0) }) { $1 }
+        _ = try CatalogDecoding(encoding.bytes, key: encoding.key).catalog(pages: pages)
     }
 
     private func confirm(_ catalog: Catalog, then: @escaping StoreClient.Then<Commit>) {

@@ -47,6 +47,22 @@ import Testing
         #expect(!follower.requests.contains { $0.writes("/") })
     }
 
+    /// KAFKA-15351 and KAFKA-15352: no in-sync replica has a start below the catalog's.
+    @Test func catalogDropsSegmentsOnlyAfterTheFollowersHaveTheStart() throws {
+        try produce(0..<7)
+        try awaitLocalStart(6, on: 3)
+        topic.cluster.isolated = [3]
+        let cell = try #require(topic.cell(2))
+        _ = cell.raiseLogStart(to: Offset(4), inEpoch: try #require(cell.locked { $0.leaderEpoch }))
+        try topic.run(ms: 1500)
+        try #require(topic.inSync == [2, 3])
+        #expect(try stores.catalog(topicID)?.logStartOffset == .zero)
+        topic.cluster.isolated = []
+        try topic.run(ms: 3000)
+        #expect(try stores.catalog(topicID)?.logStartOffset == Offset(4))
+        #expect(try topic.log(3).logStartOffset == Offset(4))
+    }
+
     @Test func deposedLeadersLateCatalogIsIgnoredAndSwept() throws {
         try produce(0..<5)
         try awaitLocalStart(4, on: 2)

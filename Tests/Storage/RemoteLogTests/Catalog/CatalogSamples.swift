@@ -93,7 +93,12 @@ final class CatalogProcess {
     }
 
     func newest() throws -> Catalog? { try run { loader.newest(then: $0) } }
-    func confirmed() throws -> Catalog? { try run { loader.confirmed(then: $0) } }
+
+    /// Returns the newest catalog, or `nil` if it cannot be confirmed.
+    func confirmed() throws -> Catalog? {
+        let found = try run { loader.inspect(then: $0) }
+        return found.isConfirmed ? found.catalog : nil
+    }
 }
 
 extension [RemoteSegment] {

@@ -84,7 +84,7 @@ import Testing
         #expect(throws: StoreError.self) { try old.commit(adding: 1) }
         let reader = CatalogProcess(store)
         #expect(try reader.newest()?.endOffset == Offset(20))
-        #expect(throws: reader.loader.unconfirmed) { try reader.confirmed() }
+        #expect(try reader.confirmed() == nil)
         try new.commit()
         #expect(try reader.confirmed()?.endOffset == Offset(10))
     }
@@ -140,6 +140,16 @@ import Testing
             return nil
         }
         #expect(throws: StoreError.self) { try old.sweep() }
+    }
+
+    @Test func doesNotWriteACatalogThatCannotBeRead() throws {
+        let leader = Leader(store, epoch: 1)
+        try leader.open()
+        var invalid = Samples.segment(0..<10)
+        invalid.size = -1
+        leader.writer.start(from: Samples.catalog([invalid]))
+        #expect(throws: StoreError.self) { try leader.commit() }
+        #expect(try CatalogProcess(store).newest() == nil)
     }
 
     @Test func writerStopsOnceItsTopicIsDeleted() throws {

@@ -9,7 +9,7 @@ final class KnownCatalog {
     let loader: CatalogLoader
     /// The newest catalog that this node has seen; `nil` before the first listing.
     private(set) var found: CatalogLoader.Found?
-    /// That catalog with the segments that only Apache Kafka knows, if there is no catalog or it
+    /// That catalog with the segments that only Apache Kafka knows, if none is stored or it
     /// does not reach the local log.
     private(set) var adopted: Catalog?
     private let cell: PartitionCell

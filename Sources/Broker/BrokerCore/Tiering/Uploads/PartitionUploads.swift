@@ -6,7 +6,7 @@ import RemoteLog
 ///
 /// A tiered log only appends. A backup also appends, but only segments from which compaction has
 /// removed nothing. Anything else replaces the whole catalog with this replica's segments, because
-/// an older value would come back if a tombstone were missing from the segments after it.
+/// an older value would reappear if a tombstone were missing from the segments after it.
 final class PartitionUploads {
     /// The next catalog, and the work that remains after it.
     struct Plan {

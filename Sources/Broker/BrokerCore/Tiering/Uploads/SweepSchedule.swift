@@ -2,7 +2,7 @@ import KafkaWire
 
 /// The times at which a leader looks for orphaned objects.
 ///
-/// Orphans come from crashes and failed writes, which may take effect at any later time. The
+/// Orphans result from crashes and failed writes, which may take effect at any later time. The
 /// interval therefore doubles after each sweep, and starts again after a failure.
 struct SweepSchedule {
     /// The longest interval as a multiple of the first: one day by default.
