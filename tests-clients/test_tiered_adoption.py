@@ -232,8 +232,9 @@ def switch(node, software):
     node.stop(120)
     node.software = software
     node.start(SLOW_START)
-    # Kafka fails remote reads until it has loaded its metadata.
-    await_offset(node, "orders", LATEST_TIERED, 0)
+    if isinstance(software, Apache):
+        # Kafka fails remote reads until it has loaded its metadata.
+        await_offset(node, "orders", LATEST_TIERED, 0)
 
 
 @needs_kafka
