@@ -16,12 +16,19 @@ extension CachedBlock {
         var batches = BatchBuffer(file, size: range.count)
         var marks: [Boundary] = []
         var end = Boundary(position: 0, offset: Offset(-1))
+        var previous = end
         var (firstOffset, isLast, hasTransactions) = (segment.used.upperBound, false, false)
         while end.position < range.count {
             let header: RecordBatchHeader
             do throws(StoreError) {
                 header = try batches.verifiedHeader(at: end.position)
-                try checkOffsets(of: header, after: end.offset, in: segment)
+                try checkOffsets(of: header, in: segment)
+                guard header.baseOffset >= end.offset else {
+                    // Either batch may have the damaged offset, which would make a reader skip.
+                    end = previous
+                    marks.removeAll { $0.position > end.position }
+                    throw StoreError(.corrupt, "the offsets of two batches are out of order")
+                }
             } catch {
                 guard error.kind == .corrupt else { throw error }
                 guard end.position == 0 else { break }
@@ -37,6 +44,7 @@ extension CachedBlock {
             }
             if store == .source, header.magic == 2 { batches.clearEpoch(at: end.position) }
             hasTransactions = hasTransactions || header.isTransactional
+            previous = end
             end = Boundary(position: end.position + header.sizeInBytes, offset: header.nextOffset)
             if end.position - marks[marks.count - 1].position >= markBytes { marks.append(end) }
         }
@@ -49,11 +57,10 @@ extension CachedBlock {
 
     /// Checks a batch's offsets, of which the CRC does not cover the base.
     private static func checkOffsets(
-        of header: RecordBatchHeader, after previous: Offset, in segment: RemoteSegment
+        of header: RecordBatchHeader, in segment: RemoteSegment
     ) throws(StoreError) {
         let (first, last, cut) = (header.baseOffset, header.lastOffset, segment.used.upperBound)
-        guard first >= previous, first <= last, segment.offsets.contains(last),
-            last < cut || first >= cut
+        guard first <= last, segment.offsets.contains(last), last < cut || first >= cut
         else {
             throw StoreError(.corrupt, "a batch has the unexpected offsets \(first) to \(last)")
         }

@@ -179,6 +179,17 @@ import Testing
         #expect(partition.failure(at: .zero)?.kind == .corrupt)
     }
 
+    /// The damaged offset is within the segment, so only its neighbour reveals it.
+    @Test(arguments: [(UInt8(15), Int64(10)), (5, 9)])
+    func aDamagedBaseOffsetNeverSkipsRecords(damaged: UInt8, end: Int64) throws {
+        let partition = try CachedPartition(capacity: 1 << 30)
+        try partition.fill(20)
+        let segment = partition.segments[0]
+        partition.store.objects[segment.logKey]?[segment.size / 2 + 7] = damaged
+        #expect(try partition.read(.zero).offsets == Offset(0)..<Offset(end))
+        #expect(partition.failure(at: Offset(end))?.kind == .corrupt)
+    }
+
     /// KAFKA-15511
     @Test func aWrongIndexEntryNeverHidesRecords() throws {
         let partition = try CachedPartition()
