@@ -20,6 +20,8 @@ struct PartitionFetch {
     /// Whether the read reached the high watermark while later records, already acknowledged to
     /// their producer, are still withheld because they are not synced to disk.
     var endsBeforeAcknowledged = false
+    /// Whether `error` is from a remote read, for which `RemoteFetch` decides when to respond.
+    var isRemoteError = false
 
     static func failed(_ error: KafkaError) -> PartitionFetch { PartitionFetch(error: error) }
 
@@ -128,15 +130,12 @@ struct FetchResults {
         let isUnknown = fetch.error == .unknownTopicID || fetch.error == .unknownTopicOrPartition
         if !isUnknown || pauses {
             known += 1
-            if fetch.isUrgent { mustRespond = true }
+            if fetch.isUrgent, !fetch.isRemoteError { mustRespond = true }
         }
         return hasChanged
     }
 
     /// Whether the response can be sent now: `minBytes` is reached, a partition has an error, a
     /// divergence or a preferred read replica to report, or no requested partition exists.
-    var isEnough: Bool { mustRespond || known == 0 || hasMinBytes }
-
-    /// Whether the records reach the request's `minBytes`.
-    var hasMinBytes: Bool { bytes >= minBytes }
+    var isEnough: Bool { mustRespond || known == 0 || bytes >= minBytes }
 }

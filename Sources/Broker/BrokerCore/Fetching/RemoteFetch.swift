@@ -21,11 +21,9 @@ final class RemoteFetch {
     /// The number of jobs whose cached results have not arrived. Even a fetch with enough local
     /// records waits for them, or its remote partitions would starve (KAFKA-14915).
     fileprivate var lookups = 0
-    /// Whether remote records or a new error are ready to be sent.
+    /// Whether remote records or a new error are ready to be sent. An error that was known before
+    /// the request does not end the wait, because the Java consumer retries without a backoff.
     fileprivate var hasResult = false
-    /// Whether an error was known before the request. It does not end the wait, so that a client
-    /// that retries immediately does not cause a busy loop.
-    fileprivate var repeatsError = false
     /// The earliest deadline that was set (monotonic, ns).
     fileprivate var deadline = Int64.max
 }
@@ -55,7 +53,7 @@ extension FetchHandler {
         state.remote = remote
         let key = RemoteFetch.Key(cell, offset)
         switch remote.outcomes[key] {
-        case .failure(let error): return .failed(error.code)
+        case .failure(let error): return PartitionFetch(error: error.code, isRemoteError: true)
         case .success(let download):
             do throws(DownloadedRecords.Failure) {
                 let read = try download.read(
@@ -103,8 +101,7 @@ extension FetchHandler {
         let maxWaitMs = Int64(state.request.maxWaitMs)
         // Without a download in progress, or with local records, the client's wait is the limit.
         let keepsOwnWait = remote.lookups == 0 && (remote.pending.isEmpty || found.bytes > 0)
-        let isEnough =
-            remote.hasResult || (remote.repeatsError ? found.hasMinBytes : found.isEnough)
+        let isEnough = remote.hasResult || found.isEnough
         if expired || (remote.lookups == 0 && isEnough) || (keepsOwnWait && maxWaitMs <= 0) {
             if expired, !remote.pending.isEmpty { loop.view.tieringMetrics?.countExpired(.fetch) }
             state.cancel(ticket)
@@ -134,8 +131,7 @@ extension FetchHandler {
             let key = RemoteFetch.Key(read.cell, read.offset)
             remote.pending.remove(key)
             remote.outcomes[key] = outcome
-            guard case .failure = outcome else { continue }
-            if areCached { remote.repeatsError = true } else { remote.hasResult = true }
+            if case .failure = outcome, !areCached { remote.hasResult = true }
         }
         loop.emit(.wake([ticket]))
     }
