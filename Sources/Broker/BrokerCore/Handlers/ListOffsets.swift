@@ -227,6 +227,9 @@ private struct OffsetLookup: Sendable {
         case -1: return isEndUnknown ? .failure(unknownEnd) : .success(at(end, epoch))
         case -4 where log.hasRemoteHead: return .success(at(log.localStartOffset, in: log))
         case -2, -4: return .success(at(log.logStartOffset, replica.earliestEpoch))
+        case -3 where log.hasRemoteHead, 0... where log.hasRemoteHead:
+            // The partition's leader or configs changed while other lookups waited for the store.
+            return .failure(unknownEnd)
         case -3: return below(try log.maxTimestampOffset())
         case -5, -6: return .success(uploaded(isLast: requested.timestamp == -5, replica, remote))
         default: return below(try log.offset(forTimestamp: requested.timestamp, upTo: end))

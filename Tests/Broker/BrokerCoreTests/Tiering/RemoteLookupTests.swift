@@ -78,6 +78,29 @@ import Testing
         #expect(try list(RemoteHead.timestamp(5), head) == "KAFKA_STORAGE_ERROR")
     }
 
+    @Test func aLookupNeverSkipsRecordsThatBecameRemoteWhileItWaited() throws {
+        let head = try RemoteHead()
+        let admin = head.node.connect()
+        try admin.createTieredTopic("u", configs: ["remote.storage.enable": "false"])
+        try admin.produceSegments(3, to: "u")
+        head.stores.holds = RemoteHead.readsSegment
+        let topics = ["u", "t"].map {
+            ListOffsetsRequest.ListOffsetsTopic(
+                name: $0, partitions: [.init(partitionIndex: 0, timestamp: 0)])
+        }
+        try head.client.send(ListOffsetsRequest(replicaID: -1, topics: topics), version: 11)
+        let enable = IncrementalAlterConfigsRequest(resources: [
+            .init(
+                resourceType: 2, resourceName: "u",
+                configs: [.init(name: "remote.storage.enable", configOperation: 0, value: "true")])
+        ])
+        try #require(try admin.call(enable).responses[0].errorCode == 0)
+        head.node.uploadAndTrim()
+        head.stores.holds = { _ in false }
+        head.node.releaseHeld()
+        #expect(try result(head) == "OFFSET_NOT_AVAILABLE")
+    }
+
     // MARK: Share groups
 
     /// Returns a share group whose topic has six records, one second apart. Five are remote.
