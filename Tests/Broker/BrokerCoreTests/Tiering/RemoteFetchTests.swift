@@ -229,6 +229,19 @@ final class RemoteHead {
         #expect(try head.node.fileSystem.list("/cache") == ["other"])
     }
 
+    /// A later start would refuse the local-only topics that have `remote.storage.enable=true`.
+    @Test func aNodeWithOnlyASourceLeavesNoTraceOfTiering() throws {
+        let head = try RemoteHead()
+        let topic = try ReplicatedTopic(nodes: 1, replicas: [1], configs: [SourceTopic.key: "t"]) {
+            TestStores(own: nil, source: head.stores.own)
+        }
+        try topic.cluster.run { try topic.offset(-1) == .success(4) }
+        #expect(try topic.values(0..<4).count == 4)
+        var traces = TieredStorageTraces()
+        try traces.read("/data", in: topic.cluster[1].fileSystem)
+        #expect(!traces.hasIndexCache)
+    }
+
     @Test func theQuotaDelaysDownloadsWithoutAnError() throws {
         let head = try RemoteHead(broker: [
             "remote.log.manager.fetch.max.bytes.per.second": "200",

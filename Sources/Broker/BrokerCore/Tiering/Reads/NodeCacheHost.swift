@@ -60,13 +60,10 @@ final class NodeCacheHost: CacheHost {
         fileCount += 1
         let file = CacheFile(
             directory: context.view.controller.brokerConfigs.text("martlet.remote.cache.dir"),
-            logDirectories: context.view.directories, node: context.view.settings.nodeID,
+            logDirectories: context.view.directories,
+            hasOwnStore: context.environment.stores.own != nil, node: context.view.settings.nodeID,
             number: fileCount, fileSystem: context.environment.fileSystem)
-        return {
-            do throws(FileError) { return .success(try file.create()) } catch {
-                return .failure(error)
-            }
-        }
+        return { Result { () throws(FileError) in try file.create() } }
     }
 
     func downloadStarted(bytes: Int) { quota.use(bytes, rate: rate, now: now) }
@@ -113,6 +110,9 @@ private struct CacheFile: Sendable {
     /// `martlet.remote.cache.dir`
     let directory: String?
     let logDirectories: any DirectoryAccess
+    /// Without a store of its own, a node must not create `remote-log-index-cache`, which its next
+    /// start would take as evidence of remote segments (`TieredStorageTraces`).
+    let hasOwnStore: Bool
     let node: BrokerID
     /// Counts the files of this process, from 1.
     let number: Int
@@ -121,7 +121,8 @@ private struct CacheFile: Sendable {
     /// Creates the file. The first one also removes those that a crash left with a name. Blocks.
     func create() throws(FileError) -> any StorageFile {
         let online = logDirectories.statuses().first { $0.error == .none }
-        guard let parent = directory ?? online.map({ $0.path + "/remote-log-index-cache" }) else {
+        let folder = hasOwnStore ? "/remote-log-index-cache" : ""
+        guard let parent = directory ?? online.map({ $0.path + folder }) else {
             throw FileError(
                 operation: "open", path: "remote-log-index-cache", code: 5,
                 message: "all log directories are offline")
