@@ -219,12 +219,9 @@ final class BlockCache {
         activeCount -= 1
         let (source, range) = (entry.source, entry.range)
         let verify: @Sendable () -> Result<CachedBlock, StoreError> = {
-            do throws(StoreError) {
-                return .success(
-                    try .verified(
-                        result.get(), range: range, of: source.segment, store: source.store))
-            } catch {
-                return .failure(error)
+            result.tryMap { file throws(StoreError) in
+                try CachedBlock.verified(
+                    file, range: range, of: source.segment, store: source.store)
             }
         }
         scheduler.inBackground(verify) { [self] in finish(entry, $0) }

@@ -100,12 +100,10 @@ final class IndexCache {
         scheduler.client(download.source.store).get(segment.indexesKey, range: part) {
             [self] result in
             let parse: @Sendable () -> Result<RemoteIndex, StoreError> = {
-                do throws(StoreError) {
+                result.tryMap { bytes throws(StoreError) in
                     var content = content
-                    try content.append(result.get(), kind, of: segment)
-                    return .success(content)
-                } catch {
-                    return .failure(error)
+                    try content.append(bytes, kind, of: segment)
+                    return content
                 }
             }
             scheduler.inBackground(parse) { [self] parsed in

@@ -86,14 +86,11 @@ package final class RemoteOffsetSearch {
         reader.read(step, as: id) { [self] result in
             let search: @Sendable () -> Result<(TimestampedOffset?, end: Offset), StoreError> = {
                 [decompressionLimit] in
-                do throws(StoreError) {
-                    let records = try result.get()
+                result.tryMap { records throws(StoreError) in
                     let found = try records.block?.record(
                         in: offsets, notBefore: timestamp, largest: largest,
                         limit: decompressionLimit)
-                    return .success((found, records.offsets.upperBound))
-                } catch {
-                    return .failure(error)
+                    return (found, end: records.offsets.upperBound)
                 }
             }
             reader.scheduler.inBackground(search) { [self] searched in

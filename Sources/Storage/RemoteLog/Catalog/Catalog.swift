@@ -81,11 +81,7 @@ package struct CatalogPage: Equatable, Sendable {
 extension [RemoteSegment] {
     /// Returns the index of the segment that is used for `offset`. The segments must be ascending.
     func index(holding offset: Offset) -> Int? {
-        var (low, high) = (0, count)
-        while low < high {
-            let middle = (low + high) / 2
-            if self[middle].used.upperBound <= offset { low = middle + 1 } else { high = middle }
-        }
-        return low < count && self[low].used.contains(offset) ? low : nil
+        let index = prefixLength { $0.used.upperBound <= offset }
+        return index < count && self[index].used.contains(offset) ? index : nil
     }
 }
