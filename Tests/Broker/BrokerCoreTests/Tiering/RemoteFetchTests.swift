@@ -176,7 +176,9 @@ final class RemoteHead {
         for key in head.stores.keys(endingIn: ".log") { head.stores.objects[key] = nil }
         #expect(try head.fetch([0], maxWaitMs: 500) == ["KAFKA_STORAGE_ERROR"])
         #expect(
-            try head.fetch([0, 9], maxWaitMs: 500) == ["KAFKA_STORAGE_ERROR", "OFFSET_OUT_OF_RANGE"])
+            try head.fetch([0, 9], maxWaitMs: 500) == [
+                "KAFKA_STORAGE_ERROR", "OFFSET_OUT_OF_RANGE",
+            ])
         #expect(try head.fetch([0, 5], maxWaitMs: 500) == nil)
         try head.node.connect().produce(["new"], to: "t", partition: 1)
         #expect(try head.response() == ["KAFKA_STORAGE_ERROR", "5"])

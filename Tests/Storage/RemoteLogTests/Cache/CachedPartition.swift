@@ -105,6 +105,18 @@ final class CachedPartition: CacheHost {
         }
     }
 
+    /// Replaces the uploaded objects with compressed chunks of `chunk` bytes.
+    func compress(chunk: Int) throws {
+        let bucket = KafkaBucket()
+        for (index, segment) in segments.enumerated() {
+            let content = try #require(store.objects[segment.logKey])
+            let compressed = try bucket.addCompressed(content, chunk: chunk)
+            store.objects[segment.logKey] = bucket.store.objects[compressed.logKey]
+            store.objects[segment.manifestKey] = bucket.store.objects[compressed.manifestKey]
+            segments[index].isCompressed = true
+        }
+    }
+
     private static func catalog(_ segments: [RemoteSegment]) -> Catalog {
         Catalog(
             topic: "t", topicID: KafkaUUID(high: 1, low: 2), partition: 0,

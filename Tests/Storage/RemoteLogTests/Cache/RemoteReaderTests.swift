@@ -40,6 +40,7 @@ import Testing
     func returnsTheSameBatchesAndAbortsAsTheLog(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let partition = try randomPartition(&random)
+        if seed % 3 == 0 { try partition.compress(chunk: Int(seed * seed) * 100) }
         let last = partition.catalog.endOffset.rawValue
         var offset = Offset.zero
         for _ in 0..<120 {
@@ -70,6 +71,7 @@ import Testing
     func findsTheSameTimestampsAsTheLog(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         let partition = try randomPartition(&random)
+        if seed % 3 == 0 { try partition.compress(chunk: 3000) }
         let log = partition.log
         #expect(try partition.find(-1, largest: true) == log.maxTimestampOffset())
         try log.deleteRecords(before: Offset(.random(in: 0..<200, using: &random)))
