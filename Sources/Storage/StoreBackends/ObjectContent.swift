@@ -57,34 +57,6 @@ extension StorageFile {
     }
 }
 
-extension StoreError {
-    /// A file ends before the part of it that is being uploaded.
-    static let truncatedUpload = StoreError(
-        .localFile, "a file was truncated while it was being uploaded")
-
-    /// Returns the error for a local file that is being uploaded or downloaded to.
-    static func local(_ error: FileError) -> StoreError {
-        StoreError(.localFile, error.description)
-    }
-
-    /// Returns the error for an object that does not exist.
-    static func missing(_ object: String) -> StoreError {
-        StoreError(.notFound, "the object \(object) does not exist")
-    }
-
-    /// Returns the error for an object that ends before a requested range does.
-    static func tooShort(_ object: String, for range: Range<Int>) -> StoreError {
-        StoreError(.corrupt, "the object \(object) ends before byte \(range.upperBound)")
-    }
-
-    /// Returns the error for a read into memory that exceeds `StoreRequest.maxReadBytes`.
-    static func tooLarge(_ object: String) -> StoreError {
-        StoreError(
-            .corrupt,
-            "cannot read more than \(StoreRequest.maxReadBytes) bytes of the object \(object)")
-    }
-}
-
 extension String {
     /// Returns whether the string sorts before another by its UTF-8 bytes, as keys do in S3.
     func precedesByBytes(_ other: String) -> Bool { utf8.lexicographicallyPrecedes(other.utf8) }

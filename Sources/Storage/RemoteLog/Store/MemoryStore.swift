@@ -34,14 +34,10 @@ package final class MemoryStore {
             switch part {
             case .bytes(let bytes): content += bytes
             case .file(let slice):
-                do throws(FileError) { content += try slice.bytes() } catch {
-                    throw StoreError(.localFile, error.description)
-                }
+                do throws(FileError) { content += try slice.bytes() } catch { throw .local(error) }
             }
         }
-        guard content.count == parts.reduce(0, { $0 + $1.count }) else {
-            throw StoreError(.localFile, "a file was truncated while it was being uploaded")
-        }
+        guard content.count == parts.reduce(0, { $0 + $1.count }) else { throw .truncatedUpload }
         return content
     }
 
@@ -53,7 +49,7 @@ package final class MemoryStore {
             let bytes = try read(key, range)
             // Bytes have no padding.
             do throws(FileError) { try unsafe file.write(bytes.span.bytes, at: position) } catch {
-                throw StoreError(.localFile, error.description)
+                throw .local(error)
             }
         case .list(let prefix):
             let found = objects.filter { $0.key.hasPrefix(prefix) }.sorted { $0.key < $1.key }
@@ -69,12 +65,10 @@ package final class MemoryStore {
     }
 
     private func read(_ key: String, _ range: Range<Int>?) throws(StoreError) -> [UInt8] {
-        guard let content = objects[key] else {
-            throw StoreError(.notFound, "the object \(key) does not exist")
-        }
+        guard let content = objects[key] else { throw .missing(key) }
         guard let range else { return content }
-        guard range.upperBound <= content.count else {
-            throw StoreError(.corrupt, "the object \(key) ends before byte \(range.upperBound)")
+        guard range.lowerBound >= 0, range.upperBound <= content.count else {
+            throw .tooShort(key, for: range)
         }
         return Array(content[range])
     }

@@ -90,3 +90,31 @@ package struct StoreError: Error, Equatable, CustomStringConvertible {
         (self.kind, self.description) = (kind, description)
     }
 }
+
+extension StoreError {
+    /// A file ends before the part of it that is being uploaded.
+    package static let truncatedUpload = StoreError(
+        .localFile, "a file was truncated while it was being uploaded")
+
+    /// Returns the error for a local file that is being uploaded or downloaded to.
+    package static func local(_ error: FileError) -> StoreError {
+        StoreError(.localFile, error.description)
+    }
+
+    /// Returns the error for an object that does not exist.
+    package static func missing(_ object: String) -> StoreError {
+        StoreError(.notFound, "the object \(object) does not exist")
+    }
+
+    /// Returns the error for an object that ends before a requested range does.
+    package static func tooShort(_ object: String, for range: Range<Int>) -> StoreError {
+        StoreError(.corrupt, "the object \(object) ends before byte \(range.upperBound)")
+    }
+
+    /// Returns the error for a read into memory that exceeds `StoreRequest.maxReadBytes`.
+    package static func tooLarge(_ object: String) -> StoreError {
+        StoreError(
+            .corrupt,
+            "cannot read more than \(StoreRequest.maxReadBytes) bytes of the object \(object)")
+    }
+}
