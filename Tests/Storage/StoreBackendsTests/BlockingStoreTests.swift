@@ -48,6 +48,18 @@ import Testing
         #expect(value == 7)
     }
 
+    @Test func runsOnlyTheTimersThatWereNotCancelled() {
+        let scheduler = StoreScheduler(monotonicMs: 0, wallMs: 0)
+        var fired: [Int64] = []
+        for delay in 0..<Int64(5000) {
+            let timer = scheduler.after(ms: delay) { fired.append(delay) }
+            if !delay.isMultiple(of: 1000) { scheduler.cancel(timer) }
+        }
+        scheduler.setTime(monotonicMs: 5000, wallMs: 0)
+        scheduler.advance()
+        #expect(fired == [0, 1000, 2000, 3000, 4000] && scheduler.nextDeadline == nil)
+    }
+
     @Test func failsWhenTheStoreDoesNotRespond() {
         let blocking = BlockingStore(Fake(batch: 2), timeoutMs: 10)
         let error = #expect(throws: StoreError.self) {

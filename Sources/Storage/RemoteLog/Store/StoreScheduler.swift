@@ -24,6 +24,9 @@ package final class StoreScheduler {
         static func < (a: Timer, b: Timer) -> Bool { (a.due, a.ticket) < (b.due, b.ticket) }
     }
 
+    /// The number of cancelled timers that the heap may keep, beyond one for each pending timer.
+    private static let maxCancelledTimers = 1024
+
     /// The monotonic time of the current event, in ms.
     package private(set) var monotonicMs: Int64
     /// The time of the current event, in ms since 1970. It may jump.
@@ -79,6 +82,10 @@ package final class StoreScheduler {
     /// Cancels a timer, unless it has run.
     package func cancel(_ timer: Ticket) {
         actions[timer] = nil
+        // A cancelled timer stays in the heap while an earlier one is pending, which may be days.
+        if timers.count > 2 * actions.count + Self.maxCancelledTimers {
+            timers = Heap(timers.unordered.filter { actions[$0.ticket] != nil })
+        }
         while let first = timers.min, actions[first.ticket] == nil { timers.removeMin() }
     }
 
