@@ -56,6 +56,8 @@ package final class BlockingStore {
         var result: Value?
         setTime()
         start(scheduler.client()) { result = $0 }
+        // The time that the caller's own code takes does not count towards the timeout.
+        setTime()
         var lastProgress = scheduler.monotonicMs
         while true {
             for effect in scheduler.takeEffects() { perform(effect) }
@@ -66,6 +68,7 @@ package final class BlockingStore {
             let limit = scheduler.isBusy ? timeoutMs.map { lastProgress + $0 } : nil
             let hasResults = receive(until: min(limit ?? .max, scheduler.nextDeadline ?? .max))
             if hasResults || limit == nil {
+                setTime()
                 lastProgress = scheduler.monotonicMs
             } else if let limit, limit <= scheduler.monotonicMs {
                 scheduler.stop()
