@@ -9,6 +9,11 @@ import Testing
 @Suite struct S3StoreTests {
     private typealias Response = ScriptedServer.Response
 
+    /// Settings with which an upload starts immediately and never times out.
+    private static let patient = [
+        "martlet.remote.s3.checksum": "none", "martlet.remote.s3.timeout.ms": "\(Int32.max)",
+    ]
+
     /// Returns the result of one request, and the HTTP requests that it caused.
     private func run(
         _ request: StoreRequest, _ responses: [Response], _ settings: [String: String] = [:]
@@ -74,6 +79,15 @@ import Testing
         let (outcome, requests) = try await run(
             .put("x", [.file(slice)]), [.status(200)], ["martlet.remote.s3.checksum": checksum])
         #expect(Observed(outcome) == .failed(.localFile) && requests.isEmpty)
+    }
+
+    @Test func failsAnUploadWhoseFileIsTruncatedWhileItWaits() async throws {
+        let file = try Scratch().file(pattern(16 << 20))
+        let parts = [ObjectPart](
+            repeating: .file(FileSlice(file: file, position: 0, count: 16 << 20)), count: 64)
+        let response = Response(stalled: { try? file.truncate(to: 0) })
+        let result = try await run(.put("x", parts), [response], Self.patient)
+        #expect(Observed(result.outcome) == .failed(.localFile))
     }
 
     @Test func handlesAResponseThatPrecedesTheEndOfTheUpload() async throws {

@@ -16,6 +16,8 @@ final class ScriptedServer: Sendable {
         var closes = false
         /// Whether it is sent before the request's body has been read.
         var isEarly = false
+        /// If set, the server stops reading after the request's head, and calls it.
+        var stalled: (@Sendable () -> Void)?
 
         static let silence = Response()
         static let close = Response(closes: true)
@@ -63,6 +65,10 @@ final class ScriptedServer: Sendable {
                 request = Request(head: head)
                 response = script.responses.withLock { $0.isEmpty ? .silence : $0.removeFirst() }
                 if response.isEarly { respond(on: context.channel) }
+                guard let stalled = response.stalled else { return }
+                _ = context.channel.setOption(.autoRead, value: false)
+                // The delay usually lets the client fill the socket's buffers first.
+                context.eventLoop.scheduleTask(in: .milliseconds(50), stalled)
             case .body(let bytes): request?.body += bytes.readableBytesView
             case .end:
                 if let request { script.requests.withLock { $0.append(request) } }

@@ -13,6 +13,10 @@ package protocol RequestBody: Sendable {
     func chunk(
         at position: Int, allowsFile: Bool, on loop: any EventLoop
     ) -> EventLoopFuture<BodyChunk>
+
+    /// Throws if a file no longer contains its part of the body. `sendfile` does not report that,
+    /// so NIO would retry it forever.
+    func checkFiles() throws
 }
 
 /// A part of a request's body.

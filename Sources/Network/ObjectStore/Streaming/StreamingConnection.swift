@@ -41,6 +41,9 @@ final class StreamingConnection: ChannelInboundHandler, RemovableChannelHandler,
         var collected: [UInt8] = []
     }
 
+    /// The interval at which the files of an upload are checked.
+    private static let fileCheckInterval = TimeAmount.milliseconds(100)
+
     let channel: any Channel
     private let timeout: TimeAmount
     private let allowsFiles: Bool
@@ -199,7 +202,10 @@ final class StreamingConnection: ChannelInboundHandler, RemovableChannelHandler,
 
     /// Progress only moves `deadline`, which is cheaper than scheduling a task for each read.
     private func scheduleTimer() {
-        timer = channel.eventLoop.scheduleTask(deadline: deadline) { [self] in
+        let isUpload = exchange?.request.upload != nil
+        let due = isUpload ? min(deadline, .now() + Self.fileCheckInterval) : deadline
+        timer = channel.eventLoop.scheduleTask(deadline: due) { [self] in
+            do { try exchange?.request.upload?.checkFiles() } catch { return fail(error) }
             guard deadline <= .now() else { return scheduleTimer() }
             fail(HTTPFailure(.timeout, "no progress for \(timeout.nanoseconds / 1_000_000) ms"))
         }

@@ -26,6 +26,8 @@ struct S3Upload: RequestBody {
         parts.allSatisfy { if case .file(let slice) = $0 { slice.isWhole } else { true } }
     }
 
+    func checkFiles() throws { if !isWhole { throw StoreError.truncatedUpload } }
+
     // MARK: Checksums
 
     /// Returns the header with which the store verifies the body.
