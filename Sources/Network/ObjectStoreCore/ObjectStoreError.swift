@@ -39,6 +39,8 @@ package struct ObjectStoreError: Error, Equatable, CustomStringConvertible {
         let code = response.errorCode ?? ""
         let message = response.element("Message")?.prefix(1000) ?? ""
         var reason = "\(request): \(status) \(code.prefix(100)) \(message)"
+        // Google Cloud Storage gives the cause only here.
+        if let details = response.element("Details") { reason += " \(details.prefix(1000))" }
         switch code {
         case "InternalError", "SlowDown", "ServiceUnavailable", "RequestTimeout",
             "OperationAborted", "Throttling", "ThrottlingException", "IDPCommunicationError":
@@ -46,10 +48,11 @@ package struct ObjectStoreError: Error, Equatable, CustomStringConvertible {
         case "ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired":
             kind = .expiredCredentials
         case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "InvalidTokenId",
-            "InvalidClientTokenId", "InvalidIdentityToken":
+            "InvalidClientTokenId", "InvalidIdentityToken", "InvalidSecurity":
             kind = .invalidCredentials
         case "NoSuchBucket": kind = .missingBucket
-        case "AuthorizationHeaderMalformed", "PermanentRedirect":
+        case "AuthorizationHeaderMalformed", "PermanentRedirect", "TemporaryRedirect",
+            "IllegalLocationConstraintException":
             kind = .wrongRegion
             if let region = response.element("Region") ?? region {
                 reason += "; the bucket is in region \(region.prefix(100))"

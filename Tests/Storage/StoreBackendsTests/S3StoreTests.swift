@@ -128,7 +128,10 @@ import Testing
             Response.error(501, "NotImplemented"), Response.error(404, "NoSuchKey")
         )
         #expect(try await observe(request, lacking, .status(204), missing) == .done)
+        let google = Response.error(400, "InvalidArgument")
+        #expect(try await observe(request, google, .status(204), missing) == .done)
         #expect(try await observe(request, .status(200, "<html>")) == .failed(.unavailable))
+        #expect(try await observe(request, .error(503, "SlowDown")) == .failed(.unavailable))
     }
 
     // MARK: Reading
@@ -169,6 +172,27 @@ import Testing
         #expect(try await observe(request, .partial("0-0/1", "a")) == .failed(.localFile))
     }
 
+    @Test func listsAnObjectWhoseReadIsDenied() async throws {
+        let (request, denied) = (StoreRequest.get("x", nil), Response.error(403, "AccessDenied"))
+        #expect(try await observe(request, denied, .listing(["base/xy"])) == .failed(.notFound))
+        #expect(try await observe(request, denied, .listing(["base/x"])) == .failed(.rejected))
+    }
+
+    /// The scripted server is the proxy, so the bucket's host name need not resolve.
+    @Test func putsTheBucketInTheHostName() async throws {
+        let server = try await ScriptedServer([.listing([]), .status(200)])
+        let proxy = "-Dhttp.proxyHost=127.0.0.1 -Dhttp.proxyPort=\(server.port)"
+        let store = try bucketStore(
+            "http://localhost:\(server.port)", ["martlet.remote.s3.path.style.access": "false"],
+            javaOptions: proxy + " -Dhttp.nonProxyHosts=")
+        #expect(await store.observe(.list("")) == .objects([]))
+        #expect(await store.observe(.get("a+b", nil)) == .bytes([]))
+        let host = "bucket.localhost:\(server.port)"
+        let targets = ["/?list-type=2&prefix=base%2F", "/base/a%2Bb"]
+        #expect(server.requests.map(\.head.uri) == targets.map { "http://\(host)\($0)" })
+        #expect(server.requests.allSatisfy { $0.head.headers["host"] == [host] })
+    }
+
     @Test func joinsAndSortsPages() async throws {
         let (outcome, requests) = try await run(
             .list("0"), [.listing(["base/0/a"], next: "t+1"), .listing(["base/0-b", "base/0/a"])])
@@ -197,6 +221,9 @@ import Testing
         (403, "AccessDenied", .rejected, "s3:GetObject"),
         (403, "InvalidObjectState", .rejected, "lifecycle rule"),
         (301, "PermanentRedirect", .rejected, "martlet.remote.s3.region"),
+        (307, "TemporaryRedirect", .rejected, "martlet.remote.s3.region"),
+        (400, "IllegalLocationConstraintException", .rejected, "martlet.remote.s3.region"),
+        (403, "InvalidSecurity", .rejected, "martlet.remote.s3.access.key.id"),
         (503, "SlowDown", .unavailable, "s3://bucket/base/x"), (502, "", .unavailable, "502"),
         (408, "", .unavailable, "408"),
     ])
@@ -204,7 +231,7 @@ import Testing
         async throws
     {
         let response = code.isEmpty ? Response.status(status) : .error(status, code)
-        let outcome = try await run(.get("x", nil), [response]).outcome
+        let outcome = try await run(.get("x", nil), [response, response]).outcome
         let error = #expect(throws: StoreError.self) { try outcome.get() }
         #expect(error?.kind == kind)
         #expect(error?.description.contains(text) == true)
@@ -218,6 +245,7 @@ import Testing
         for _ in 0..<3 { #expect(await store.observe(.get("x", nil)) == .bytes([97])) }
         #expect(server.connections == 2)
         #expect(await store.observe(.get("x", nil)) == .failed(.unavailable))
+        #expect(server.connections == 3)
     }
 
     /// KAFKA-19425: an upload that hangs must fail, so that it is reported and retried.

@@ -103,7 +103,8 @@ final class ScriptedServer: Sendable {
 
     deinit { listener.close(promise: nil) }
 
-    var url: String { "http://127.0.0.1:\(listener.localAddress?.port ?? 0)" }
+    var port: Int { listener.localAddress?.port ?? 0 }
+    var url: String { "http://127.0.0.1:\(port)" }
     /// The requests that have arrived completely.
     var requests: [Request] { script.requests.withLock { $0 } }
     var connections: Int { script.connections.load(ordering: .relaxed) }

@@ -84,11 +84,22 @@ import Testing
             settings([Self.key: "s3://b"], environment: ["AWS_REGION": "eu-west-1"]))
         #expect(amazon.bucket.region == "eu-west-1" && !amazon.bucket.usesPathStyle)
         #expect(amazon.bucket.credentials == .defaultChain)
-        #expect(try bucket(settings([Self.key: "s3://b.c"])).bucket.usesPathStyle)
+        for name in ["b.c", "b_c", "Old"] {
+            #expect(try bucket(settings([Self.key: "s3://\(name)"])).bucket.usesPathStyle)
+        }
         var values = [Self.key: "s3://b", "martlet.remote.s3.endpoint": "http://minio:9000"]
         #expect(try bucket(settings(values)).bucket.usesPathStyle)
         values["martlet.remote.s3.path.style.access"] = "false"
         #expect(try !bucket(settings(values)).bucket.usesPathStyle)
+    }
+
+    @Test func theDefaultChecksumSuitsTheService() throws {
+        var values = [Self.key: "s3://b"]
+        #expect(try bucket(settings(values)).checksum == .crc32c)
+        values["martlet.remote.s3.endpoint"] = "https://storage.googleapis.com"
+        #expect(try bucket(settings(values)).checksum == .md5)
+        values["martlet.remote.s3.checksum"] = "none"
+        #expect(try bucket(settings(values)).checksum == S3Options.Checksum.none)
     }
 
     // MARK: Directories

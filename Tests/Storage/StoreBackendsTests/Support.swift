@@ -28,7 +28,8 @@ func config(_ values: [String: String]) throws -> BrokerConfig {
 
 /// Returns a store at an endpoint of the test, with fixed credentials.
 func bucketStore(
-    _ endpoint: String, location: String = "s3://bucket/base", _ more: [String: String] = [:]
+    _ endpoint: String, location: String = "s3://bucket/base", _ more: [String: String] = [:],
+    javaOptions: String = ""
 ) throws -> any RemoteStore {
     let values = [
         "martlet.remote.s3.endpoint": endpoint, "martlet.remote.s3.access.key.id": "martlet",
@@ -37,7 +38,8 @@ func bucketStore(
     ]
     return try StoreOptions(
         location: location, key: "martlet.remote.storage", config(values.merging(more) { $1 }),
-        workingDirectory: "/", environment: ["AWS_EC2_METADATA_DISABLED": "true"]
+        workingDirectory: "/",
+        environment: ["AWS_EC2_METADATA_DISABLED": "true", "KAFKA_OPTS": javaOptions]
     ).open { _ in }
 }
 

@@ -34,7 +34,6 @@ struct S3Options: Sendable {
     ) throws(ConfigError) {
         self.keys = keys
         self.environment = environment
-        checksum = Checksum(rawValue: config.text("martlet.remote.s3.checksum") ?? "") ?? .crc32c
         connections = try ConnectionOptions(config, environment: environment)
         guard !name.isEmpty, PercentEncoding.encode(name) == name, name != ".", name != ".." else {
             throw .invalidValue(
@@ -55,15 +54,22 @@ struct S3Options: Sendable {
             throw .invalidValue(
                 name: keys.region, value: region, reason: "expected a region such as eu-west-1")
         }
-        guard !url.contains("@"), let address = ServiceAddress(url), HTTPEndpoint(url) != nil else {
+        guard !url.contains("@"), let address = ServiceAddress(url),
+            let host = HTTPEndpoint(url)?.host
+        else {
             throw .invalidValue(
                 name: keys.endpoint, value: url.contains("@") ? "[hidden]" : url,
                 reason: "expected a URL such as https://host:port, without credentials")
         }
+        // Of S3's checksum headers, Google Cloud Storage documents only Content-MD5.
+        let usual: Checksum = host.lowercased().hasSuffix(".googleapis.com") ? .md5 : .crc32c
+        let chosen = config.setting("martlet.remote.s3.checksum")
+        checksum = chosen.flatMap { Checksum(rawValue: $0) } ?? usual
         bucket = BucketOptions(name: name, region: region, endpoint: address)
-        // Amazon's wildcard certificate does not match a bucket name that contains a dot.
+        // Amazon's wildcard certificate matches only names that are one label of a host name.
+        let isLabel = name.allSatisfy { $0.isLowercase || $0.isNumber || $0 == "-" }
         bucket.usesPathStyle =
-            try config.switchSetting(keys.pathStyle) ?? (url != amazon || name.contains("."))
+            try config.switchSetting(keys.pathStyle) ?? (url != amazon || !isLabel)
         bucket.encryption = try Self.encryption(config)
         if let credentials = try Self.credentials(keys, config) {
             bucket.credentials = .keys(credentials)
@@ -97,7 +103,7 @@ struct S3Options: Sendable {
     // MARK: Errors
 
     /// Returns the error for a response. `action` describes the request.
-    func failure(_ action: String, _ response: HTTPReply) -> StoreError {
+    func failure(_ action: String, _ response: HTTPReply, isUpload: Bool = false) -> StoreError {
         let error = ObjectStoreError(action, response)
         func rejected(_ remedy: String) -> StoreError {
             StoreError(.rejected, "\(error); \(remedy)")
@@ -113,8 +119,9 @@ struct S3Options: Sendable {
         case "RequestTimeTooSkewed": return rejected("synchronize this machine's clock")
         case "InvalidObjectState":
             return rejected("restore the archived object, and remove the bucket's lifecycle rule")
-        case "NotImplemented":
-            return rejected("check martlet.remote.s3.checksum and martlet.remote.s3.sse")
+        case "NotImplemented", "InvalidArgument", "InvalidRequest", "ExcessHeaderValues":
+            let headers = "martlet.remote.s3.checksum and martlet.remote.s3.sse"
+            return rejected("check \(isUpload ? headers : keys.endpoint)")
         case nil where response.status == 408: return StoreError(.unavailable, error.description)
         case nil where error.kind == .rejected: return rejected("check \(keys.endpoint)")
         default: return failure(error)
@@ -137,7 +144,8 @@ struct S3Options: Sendable {
         case .invalidCredentials:
             remedy = "check \(keys.accessKey) and \(keys.secretKey), or the node's AWS credentials"
         case .missingBucket: remedy = "create the bucket \(bucket.name), or correct \(keys.bucket)"
-        case .wrongRegion: remedy = "set \(keys.region) to the bucket's region"
+        case .wrongRegion:
+            remedy = "set \(keys.region) to the bucket's region, and check \(keys.endpoint)"
         }
         return StoreError(.rejected, "\(error); \(remedy)")
     }

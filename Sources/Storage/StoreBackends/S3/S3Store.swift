@@ -10,6 +10,8 @@ import SimpleHTTP
 final class S3Store: RemoteStore {
     /// The maximum number of keys in one DeleteObjects request.
     static let maxKeysPerDeletion = 1000
+    /// The number of DELETE requests that one deletion sends in parallel.
+    private static let parallelDeletions = 16
     /// The maximum number of pages of a listing, each of up to 1,000 entries.
     static let maxListingPages = 20_000
 
@@ -48,14 +50,7 @@ final class S3Store: RemoteStore {
         case .download(let key, let range, let file, let position):
             _ = try await read(
                 key, S3Download(object: name(key), range: range, target: (file, position)))
-        case .list(let start):
-            var objects: [ListedObject] = []
-            try await list(start, query: []) { (page) throws(StoreError) in
-                for (key, size) in page.objects {
-                    objects.append(ListedObject(key: try relative(key, start), size: size))
-                }
-            }
-            return .objects(Self.sorted(objects, by: \.key))
+        case .list(let start): return .objects(try await objects(withPrefix: start))
         case .listFolders(let start):
             var folders: [String] = []
             try await list(start, query: [("delimiter", "/")]) { (page) throws(StoreError) in
@@ -87,7 +82,7 @@ final class S3Store: RemoteStore {
             throw upload.isWhole ? error : .truncatedUpload
         }
         guard response.status == 200, XMLContent(response.body).errorCode == nil else {
-            throw options.failure(action, response)
+            throw options.failure(action, response, isUpload: true)
         }
     }
 
@@ -107,7 +102,16 @@ final class S3Store: RemoteStore {
         if response.status == 416, let range = download.range {
             throw .tooShort(name(key), for: range)
         }
-        throw Self.isMissing(response) ? .missing(name(key)) : options.failure(action, response)
+        if Self.isMissing(response) { throw .missing(name(key)) }
+        // Amazon S3 denies the read of a missing object unless the policy allows a listing, and a
+        // condition on `s3:prefix` may not apply to a read.
+        if XMLContent(response.body).errorCode == "AccessDenied",
+            let listed = try? await objects(withPrefix: key),
+            !listed.contains(where: { $0.key.hasSameBytes(as: key) })
+        {
+            throw .missing(name(key))
+        }
+        throw options.failure(action, response)
     }
 
     /// A load balancer may also send a 404, so this requires S3's error code.
@@ -117,16 +121,29 @@ final class S3Store: RemoteStore {
 
     private func delete(_ keys: ArraySlice<String>) async throws(StoreError) {
         if keys.count > 1, try await deleteTogether(keys) { return }
-        for key in keys {
-            let action = "cannot delete \(name(key))"
-            let response = try await send(BucketRequest("DELETE", prefix + key), action)
-            guard (200..<300).contains(response.status) || Self.isMissing(response) else {
-                throw options.failure(action, response)
+        for start in stride(from: keys.startIndex, to: keys.endIndex, by: Self.parallelDeletions) {
+            let deletions = keys[start...].prefix(Self.parallelDeletions).map { key in
+                Task { await delete(key: key) }
             }
+            var failure: StoreError?
+            for deletion in deletions {
+                if let error = await deletion.value { failure = error }
+            }
+            if let failure { throw failure }
         }
     }
 
-    /// Returns `false` if the store lacks DeleteObjects.
+    private func delete(key: String) async -> StoreError? {
+        let action = "cannot delete \(name(key))"
+        do throws(StoreError) {
+            let response = try await send(BucketRequest("DELETE", prefix + key), action)
+            let isDeleted = (200..<300).contains(response.status) || Self.isMissing(response)
+            return isDeleted ? nil : options.failure(action, response)
+        } catch { return error }
+    }
+
+    /// Returns `false` if the objects must be deleted one by one, which reports each failure with
+    /// its status. Stores that lack DeleteObjects respond with various errors, such as 400.
     private func deleteTogether(_ keys: ArraySlice<String>) async throws(StoreError) -> Bool {
         let list = keys.map { "<Object><Key>\(XMLContent.escaped(prefix + $0))</Key></Object>" }
         var request = BucketRequest("POST", "", query: [("delete", "")])
@@ -138,19 +155,28 @@ final class S3Store: RemoteStore {
         let action = "cannot delete \(keys.count) objects of \(location)"
         let response = try await send(request, action)
         let content = XMLContent(response.body)
-        if response.status == 501 || response.status == 405 { return false }
         guard response.status == 200 else {
-            if content.errorCode == "NotImplemented" { return false }
-            throw options.failure(action, response)
+            let error = options.failure(action, response)
+            if error.kind == .rejected || response.status == 501 { return false }
+            throw error
         }
         guard content.opens("DeleteResult") else {
             throw StoreError(.unavailable, "\(action): the response is not a valid S3 result")
         }
-        // Deleting the failed objects one by one reports each cause with its status.
         return content.elements("Error").allSatisfy { $0.element("Code") == "NoSuchKey" }
     }
 
     // MARK: Listings
+
+    private func objects(withPrefix start: String) async throws(StoreError) -> [ListedObject] {
+        var objects: [ListedObject] = []
+        try await list(start, query: []) { (page) throws(StoreError) in
+            for (key, size) in page.objects {
+                objects.append(ListedObject(key: try relative(key, start), size: size))
+            }
+        }
+        return Self.sorted(objects, by: \.key)
+    }
 
     private func list(
         _ start: String, query: [(String, String)],
