@@ -132,11 +132,12 @@ final class ObjectFiles: Sendable {
     private func rename(_ temporary: String, to names: [String]) throws(FileError) {
         for attempt in 1... {
             do throws(FileError) {
-                try fileSystem.createDirectory(paths.path(names.dropLast()))
+                // Only while the temporary file exists, so that a removed root is not created.
+                if attempt > 1 { try fileSystem.createDirectory(paths.path(names.dropLast())) }
                 try fileSystem.rename(temporary, to: paths.path(names))
                 break
             } catch {
-                // A concurrent deletion may have removed the directory while it was empty.
+                // The directory is new, or a concurrent deletion removed it while it was empty.
                 guard error.isNotFound, attempt < Self.maxRenameAttempts,
                     try fileSystem.status(temporary) != nil
                 else { throw error }

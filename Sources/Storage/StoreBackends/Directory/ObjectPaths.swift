@@ -94,12 +94,13 @@ struct ObjectPaths: Sendable {
         return false
     }
 
-    /// Reads the directory again if an entry disappears meanwhile. A writer deletes a catalog only
-    /// after it has written the next one, and a listing must not miss both.
+    /// A writer deletes a catalog only after it has written the next one, and a listing must not
+    /// miss both. The directory is thus read twice, because reading a large one is not atomic, and
+    /// again if an entry disappears meanwhile.
     private func entries(of directory: Entry, prefix: String) throws(FileError) -> [Entry] {
         var entries: [Entry] = []
         for _ in 0..<Self.maxListAttempts {
-            let names = try names(in: directory).filter { name in
+            let names = try Set(names(in: directory) + names(in: directory)).filter { name in
                 guard Self.isSplit(name) else {
                     return (directory.key + name).utf8.starts(with: prefix.utf8)
                 }
