@@ -18,6 +18,8 @@ package struct RetryingStore: RemoteStore {
 
     package var location: String { base.location }
 
+    package func close() { base.close() }
+
     package func perform(
         _ request: StoreRequest, completion: @escaping @Sendable (StoreOutcome) -> Void
     ) {
@@ -46,6 +48,8 @@ struct ReadOnlyStore: RemoteStore {
     let base: any RemoteStore
 
     var location: String { base.location }
+
+    func close() { base.close() }
 
     func perform(_ request: StoreRequest, completion: @escaping @Sendable (StoreOutcome) -> Void) {
         switch request {

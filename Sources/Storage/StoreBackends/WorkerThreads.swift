@@ -2,8 +2,6 @@ import DequeModule
 import Foundation
 
 /// Runs blocking work on threads that start on demand and end when they are idle.
-///
-/// It needs no shutdown, so a thread that hangs on a network mount cannot delay that of the node.
 final class WorkerThreads: @unchecked Sendable {
     // Sendable: all mutable state is guarded by `condition`.
     private static let idleSeconds = 10.0
@@ -14,6 +12,7 @@ final class WorkerThreads: @unchecked Sendable {
     private var queue = Deque<@Sendable () -> Void>()
     private var threads = 0
     private var idleThreads = 0
+    private var isStopping = false
 
     init(name: String, maxThreads: Int) { (self.name, self.maxThreads) = (name, maxThreads) }
 
@@ -32,14 +31,26 @@ final class WorkerThreads: @unchecked Sendable {
         }
     }
 
+    /// Ends each thread as soon as no work is left, and waits for that until `deadline`. A thread
+    /// may hang on a network mount.
+    func stop(waitingUntil deadline: Date = .distantPast) {
+        condition.lock()
+        defer { condition.unlock() }
+        isStopping = true
+        condition.broadcast()
+        while threads > 0, deadline > Date(), condition.wait(until: deadline) {}
+    }
+
     /// Waits for work. Returns `nil` when the thread must end.
     private func next() -> (@Sendable () -> Void)? {
         condition.lock()
         defer { condition.unlock() }
         idleThreads += 1
-        while queue.isEmpty, condition.wait(until: Date(timeIntervalSinceNow: Self.idleSeconds)) {}
+        let deadline = Date(timeIntervalSinceNow: Self.idleSeconds)
+        while queue.isEmpty, !isStopping, condition.wait(until: deadline) {}
         idleThreads -= 1
         if queue.isEmpty { threads -= 1 }
+        if isStopping { condition.broadcast() }
         return queue.popFirst()
     }
 }

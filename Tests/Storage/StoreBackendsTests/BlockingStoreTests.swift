@@ -18,6 +18,8 @@ import Testing
             self.batch = batch
         }
 
+        func close() {}
+
         func perform(
             _ request: StoreRequest, completion: @escaping @Sendable (StoreOutcome) -> Void
         ) {

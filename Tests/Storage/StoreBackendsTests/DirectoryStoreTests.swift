@@ -91,6 +91,14 @@ import Testing
         #expect(try files.list("/store/.martlet-tmp") == [])
     }
 
+    @Test func aClosedStoreChangesNothing() async throws {
+        let store = DirectoryStore(objects(in: files), location: "/store")
+        #expect(await store.observe(.put("x", [])) == .done)
+        store.close()
+        #expect(await store.observe(.delete(["x"])) == .failed(.unavailable))
+        #expect(try files.status("/store/x") != nil)
+    }
+
     @Test func limitsReadsIntoMemory() async throws {
         let root = try Scratch()
         let store = try StoreOptions(.directory(root.path)).open { _ in }

@@ -248,6 +248,20 @@ import Testing
         #expect(server.connections == 3)
     }
 
+    @Test func closingFailsTheRequestsInFlightAndLaterOnes() async throws {
+        let (arrivals, arrived) = AsyncStream.makeStream(of: Void.self)
+        let stall = Response(stalled: { arrived.yield() })
+        let server = try await ScriptedServer([.status(200), stall])
+        let store = try bucketStore(server.url, Self.patient)
+        #expect(await store.observe(.get("x", nil)) == .bytes([]))
+        async let inFlight = store.outcome(.get("x", nil))
+        for await _ in arrivals { break }
+        store.close()
+        #expect(Observed(await inFlight) == .failed(.unavailable))
+        #expect(await store.observe(.get("x", nil)) == .failed(.unavailable))
+        #expect(server.connections == 1)
+    }
+
     /// KAFKA-19425: an upload that hangs must fail, so that it is reported and retried.
     @Test func aRequestWithoutProgressFails() async throws {
         let result = try await run(

@@ -30,6 +30,12 @@ struct NodeStores: Sendable {
     /// The locations of the stores.
     var locations: RemoteStores { RemoteStores(own: own?.location, source: source?.location) }
 
+    /// Closes the stores, as `RemoteStore.close` does.
+    func close() {
+        own?.close()
+        source?.close()
+    }
+
     /// Starts a request, as `RemoteStore.perform` does.
     func perform(
         _ request: StoreRequest, on role: StoreRole,

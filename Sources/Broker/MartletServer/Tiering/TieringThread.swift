@@ -51,11 +51,12 @@ final class TieringThread: @unchecked Sendable {
     /// Runs `work` after all previously submitted work, unless the thread is stopping.
     func submit(_ work: @escaping Work) { update { queue.append(work) } }
 
-    /// Stops the thread and waits for it. Requests in flight are abandoned.
+    /// Stops the thread and waits for it, and then closes the stores.
     func stop() {
         update { (stopping, queue, latestView) = (true, [], nil) }
         ended.lock(whenValue: true)
         ended.unlock()
+        stores.close()
     }
 
     private func update(_ change: () -> Void) {

@@ -24,6 +24,7 @@ final class ConnectionPool: Sendable {
     /// The maximum number of unused connections that stay open.
     private static let maxIdle = 64
     private static let maxConnectTimeout = TimeAmount.seconds(10)
+    private static let closedFailure = HTTPFailure(.cancelled, "the client is closed")
     /// The threads of all pools. They also write downloads to the page cache, so they are not
     /// shared with other clients.
     private static let loops = MultiThreadedEventLoopGroup(
@@ -35,6 +36,8 @@ final class ConnectionPool: Sendable {
     private let proxy: HostPort?
     private let timeout: TimeAmount
     private let idle = Mutex<[StreamingConnection]>([])
+    /// All connections, in use or not; `nil` once the pool is closed.
+    private let channels = Mutex<[ObjectIdentifier: any Channel]?>([:])
 
     /// Creates a pool without connecting.
     ///
@@ -64,10 +67,18 @@ final class ConnectionPool: Sendable {
                 // Continue on a new connection.
             }
         }
+        guard channels.withLock({ $0 != nil }) else { throw Self.closedFailure }
         do {
             return try await connect().flatMapErrorThrowing { throw HTTPFailure($0) }
                 .flatMap { self.send(request, on: $0) }.get()
         } catch let error as StreamingConnection.ClosedEarly { throw error.failure }
+    }
+
+    /// Closes the connections. The requests in flight and all later ones fail.
+    func close() {
+        let open = channels.withLock { exchange(&$0, with: nil) } ?? [:]
+        idle.withLock { $0 = [] }
+        for channel in open.values { channel.close(promise: nil) }
     }
 
     private var authority: String { HostPort(host: endpoint.host, port: endpoint.port).description }
@@ -100,10 +111,24 @@ final class ConnectionPool: Sendable {
             .channelOption(.maxMessagesPerRead, value: 2)
             .connect(host: proxy?.host ?? endpoint.host, port: proxy?.port ?? endpoint.port)
             .flatMap { [self] channel in
-                let ready = openTunnel(on: channel).flatMapThrowing { try self.prepare(channel) }
+                let ready = channel.eventLoop.makeCompletedFuture { try register(channel) }
+                    .flatMap { self.openTunnel(on: channel) }
+                    .flatMapThrowing { try self.prepare(channel) }
                 ready.whenFailure { _ in channel.close(promise: nil) }
                 return ready
             }
+    }
+
+    private func register(_ channel: any Channel) throws {
+        let id = ObjectIdentifier(channel)
+        try channels.withLock { channels in
+            guard channels != nil else { throw Self.closedFailure }
+            channels?[id] = channel
+        }
+        channel.closeFuture.whenComplete { [weak self] _ in
+            self?.channels.withLock { $0?[id] = nil }
+            self?.idle.withLock { $0.removeAll { $0.channel === channel } }
+        }
     }
 
     private func prepare(_ channel: any Channel) throws -> StreamingConnection {
@@ -113,9 +138,6 @@ final class ConnectionPool: Sendable {
         }
         let connection = StreamingConnection(channel, timeout: timeout, allowsFiles: tls == nil)
         try addHandlers(of: connection)
-        channel.closeFuture.whenComplete { [weak self] _ in
-            self?.idle.withLock { $0.removeAll { $0 === connection } }
-        }
         return connection
     }
 

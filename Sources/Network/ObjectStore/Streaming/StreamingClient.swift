@@ -64,6 +64,9 @@ package final class StreamingClient: Sendable {
         await signer.received(response, to: signed)
         return response
     }
+
+    /// Closes the connections. The requests in flight and all later ones fail.
+    package func close() { pool.close() }
 }
 
 /// Makes requests wait, in order, until a `RequestWindow` admits them.

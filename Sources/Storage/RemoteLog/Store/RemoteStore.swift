@@ -9,6 +9,9 @@ package protocol RemoteStore: Sendable {
     var location: String { get }
     /// Starts a request, and calls `completion` exactly once, on any thread. It does not retry.
     func perform(_ request: StoreRequest, completion: @escaping @Sendable (StoreOutcome) -> Void)
+    /// Makes the requests in flight and all later ones fail, and releases connections and threads.
+    /// It may block for a few seconds.
+    func close()
 }
 
 /// A request to a remote store.

@@ -1,7 +1,11 @@
+import Foundation
 import RemoteLog
 
 /// A remote store in a directory, which runs each request on one of its own threads.
 final class DirectoryStore: RemoteStore {
+    /// The maximum time for which `close` waits for the requests in flight.
+    private static let closeSeconds = 3.0
+
     let location: String
     private let objects: ObjectFiles
     // Separate threads, so that reads and small writes never wait for the copies of segments.
@@ -17,5 +21,11 @@ final class DirectoryStore: RemoteStore {
         var threads = others
         if case .put(_, let parts) = request, parts.hasFile { threads = uploads }
         threads.submit { [objects] in completion(objects.perform(request)) }
+    }
+
+    func close() {
+        objects.close()
+        let deadline = Date(timeIntervalSinceNow: Self.closeSeconds)
+        for threads in [uploads, others] { threads.stop(waitingUntil: deadline) }
     }
 }

@@ -22,6 +22,7 @@ final class ObjectFiles: Sendable {
     private let incarnation = Hex.encode((0..<8).map { _ in UInt8.random(in: 0...255) })
     private let writes = Atomic(0)
     private let nextCleanup = Mutex(Int64.min)
+    private let isClosed = Atomic(false)
 
     private var fileSystem: any FileSystem { paths.fileSystem }
     private var temporaryDirectory: String { paths.path([ObjectPaths.temporaryDirectory]) }
@@ -41,6 +42,7 @@ final class ObjectFiles: Sendable {
     /// Performs a request.
     func perform(_ request: StoreRequest) -> StoreOutcome {
         do throws(StoreError) {
+            try checkOpen()
             guard try stored({ try fileSystem.status(paths.root) })?.isDirectory == true else {
                 throw StoreError(
                     .rejected,
@@ -48,6 +50,14 @@ final class ObjectFiles: Sendable {
             }
             return .success(try response(to: request))
         } catch { return .failure(error) }
+    }
+
+    /// Makes later requests fail, and the writes that are still copying.
+    func close() { isClosed.store(true, ordering: .relaxed) }
+
+    private func checkOpen() throws(StoreError) {
+        guard isClosed.load(ordering: .relaxed) else { return }
+        throw StoreError(.unavailable, "the store \(paths.root) is closed")
     }
 
     private func response(to request: StoreRequest) throws(StoreError) -> StoreResponse {
@@ -115,6 +125,7 @@ final class ObjectFiles: Sendable {
             defer { file.close() }
             var position = 0
             try parts.forEachBlock { (block) throws(StoreError) in
+                try checkOpen()
                 try stored { try file.write(block: block, at: position) }
                 position += block.count
             }

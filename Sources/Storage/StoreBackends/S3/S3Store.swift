@@ -41,6 +41,11 @@ final class S3Store: RemoteStore {
         }
     }
 
+    func close() {
+        client.close()
+        disk.stop()
+    }
+
     private func response(to request: StoreRequest) async throws(StoreError) -> StoreResponse {
         switch request {
         case .put(let key, let parts): try await put(key, parts)
