@@ -201,6 +201,8 @@ ifndef ONLY
 	$(VENV)/bin/python bench/instructions.py
 	$(VENV)/bin/python bench/share_comparison.py
 	$(VENV)/bin/python bench/change_capture.py
+	$(MAKE) .build/minio
+	$(VENV)/bin/python bench/tiered_storage.py
 	$(PYTEST) -s -m timing
 endif
 
@@ -244,6 +246,7 @@ simulate-seeds: build-tests
 	$(call seeds,40,--swift-clients --short)
 	$(call seeds,100,--streams)
 	$(call seeds,40,--shares)
+	$(call seeds,60,--tiers)
 	$(call seeds,35)
 	$(call seeds,120,--alone)
 seeds = .build/release/simulate $2 --jobs $(JOBS) --seeds 1...$$(($1 * $(TIMES)))
@@ -265,6 +268,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	$(MAKE) simulate-seeds TIMES=5
 	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...20000
 	.build/release/simulate --shares --jobs $(JOBS) --seeds 1...20000
+	.build/release/simulate --tiers --jobs $(JOBS) --seeds 1...20000
 	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/test_streams.py
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/test_{streams_runtime,tls_stores,deployments}.py
@@ -272,6 +276,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	    tests-clients/test_{connector_soak,jms_amqp,connect_distributed,odd_text,frames}.py
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/test_{share_soak,connect_takeover,connect_lifecycle}.py \
 	    tests-clients/test_{postgres_differential,jdbc_original,elasticsearch,aws_credentials}.py
+	$(VENV)/bin/python -m pytest -s -m slow tests-clients/test_{remote_stores,tiered_soak}.py
 	SCHEMAS=300 $(VENV)/bin/python -m pytest tests-clients/test_s3_formats.py
 	MYSQL_HOME=$(CURDIR)/.build/mysql $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/test_mysql{,_differential,_kills}.py

@@ -21,7 +21,7 @@ extension BrokerConfigs {
         implemented(
             "martlet.remote.backup.interval.ms", .long, "60000", .atLeast(1), .low, .readOnly,
             "Minimum milliseconds between uploads of the cluster's metadata, which a restore "
-                + "needs."),
+                + "needs. Changes to topics, configs and ACLs wait at most 2 seconds."),
         implemented(
             "martlet.remote.delete.delay.ms", .long, "300000", .atLeast(0), .low, .readOnly,
             "Milliseconds that an object stays in the store after its catalog has dropped it, so "
@@ -53,14 +53,16 @@ extension BrokerConfigs {
         ).hidden,
         implemented(
             "martlet.remote.s3.endpoint", .string, nil, .nonEmptyString, .medium, .readOnly,
-            "URL of an S3-compatible service. The default is Amazon S3."),
+            "URL of an S3-compatible service. The default is `AWS_ENDPOINT_URL_S3`, "
+                + "`AWS_ENDPOINT_URL`, or else Amazon S3."),
         implemented(
             "martlet.remote.s3.region", .string, nil, .nonEmptyString, .medium, .readOnly,
-            "Region of the bucket. The default is `AWS_REGION`, or else us-east-1."),
+            "Region of the bucket. The default is `AWS_REGION`, `AWS_DEFAULT_REGION`, or else "
+                + "us-east-1."),
         implemented(
             "martlet.remote.s3.path.style.access", .boolean, nil, .any, .low, .readOnly,
             "Whether the bucket's name is in the URL's path instead of the host name. The default "
-                + "is true if an endpoint is set."),
+                + "is true if an endpoint is set or the name contains a period."),
         implemented(
             "martlet.remote.s3.access.key.id", .password, nil, .any, .medium, .readOnly,
             "Access key ID. Without it, the default chain of AWS credentials applies."),
@@ -84,6 +86,7 @@ extension BrokerConfigs {
             "Checksum that the store verifies for each upload."),
         implemented(
             "martlet.remote.s3.timeout.ms", .long, "30000", .atLeast(1), .low, .readOnly,
-            "Milliseconds without progress after which a request to the store fails."),
+            "Milliseconds without progress after which a request to the store fails. If it is set, "
+                + "startup waits this long for the store instead of 5 seconds."),
     ]
 }
