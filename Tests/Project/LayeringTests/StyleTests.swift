@@ -46,6 +46,8 @@ import Testing
         ("KafkaTLS", ["makeClientConfiguration", "makeServerConfiguration"]),
         ("PooledHTTP", ["import AsyncHTTPClient"]),
         ("SimpleHTTP", ["addHTTPClientHandlers"]),
+        // The streaming client of remote stores is the only other HTTP client (ADR 47).
+        ("ObjectStore", ["HTTPRequestEncoder", "HTTPResponseDecoder"]),
     ])
     func basicsHaveOneImplementation(owner: String, calls: [String]) {
         for file in SourceTree.sources where file.target != owner && !file.isGenerated {
