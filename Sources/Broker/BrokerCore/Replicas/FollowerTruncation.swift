@@ -7,7 +7,8 @@ import Replication
 ///
 /// The checkpointed recovery point is lowered first, because recovery trusts the data below that
 /// point without validating it. The cleaner checkpoint is lowered afterwards, before the follower
-/// appends records that have not been compacted.
+/// appends records that have not been compacted. So is the checkpointed log start offset, because
+/// recovery discards the records below it.
 struct FollowerTruncation: Sendable {
     /// Where a follower truncates its log: at the end of an epoch, at an offset, or entirely, to
     /// restart at an offset.
@@ -56,15 +57,19 @@ struct FollowerTruncation: Sendable {
     func run() -> BackgroundResult {
         var result = BackgroundResult(message: FetchResponse())
         do {
-            var isCut = false
+            var (isCut, start) = (false, Offset.zero)
             while !isCut {
                 let directory = cell.logDirectory
                 guard let (end, needsCheckpoint) = try prepare() else { return result }
                 sometimes(.recoveryPointLowered, when: needsCheckpoint)
                 if needsCheckpoint { try directories.checkpoint(.recoveryPoint, of: directory) }
                 isCut = try cell.betweenFlushes { () throws(LogError) in
-                    try cut(at: end, in: directory)
+                    start = cell.locked { $0.log.logStartOffset }
+                    return try cut(at: end, in: directory)
                 }
+            }
+            if cell.locked({ $0.log.logStartOffset }) < start {
+                try directories.checkpoint(.logStartOffset, of: cell.logDirectory)
             }
             if let directory = lowerCleanedOffset() {
                 try directories.checkpoint(.cleaner, of: directory)
