@@ -43,7 +43,7 @@ extension TierChecker {
             return "\(replica.localBytes) bytes remain on local disk: \(replica)"
         }
         guard partition.topic == .expiring else { return nil }
-        let size = catalog?.segments.reduce(0) { $0 + $1.size } ?? 0
+        let size = catalog?.segments.reduce(0) { $0 + $1.estimatedSize(of: $1.used) } ?? 0
         let limit = plan.retentionBytes.map { $0 + 2 * plan.segmentBytes } ?? 0
         return size > limit ? "\(size) bytes remain in the store" : nil
     }
@@ -102,7 +102,7 @@ extension TierChecker {
         }
         for replica in replicas {
             let source = "the local log of node \(replica.node)"
-            if replica.localStart > max(next, replica.start) {
+            if replica.localStart > max(next, replica.start, floor(of: partition)) {
                 world.violation("\(partition.key): the store ends at \(next), but \(replica)")
             }
             guard let batches = replica.localBatches else {

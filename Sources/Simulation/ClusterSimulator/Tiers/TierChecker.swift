@@ -131,6 +131,7 @@ final class TierChecker {
     private func reload(_ partition: StoredPartition) {
         let scheduler = StoreScheduler(monotonicMs: 0, wallMs: 0)
         let earlier = partition.catalog
+        allowSwitching()
         CatalogLoader(
             scheduler.client(), topicID: partition.topicID, partition: partition.key.partition
         ).newest(known: earlier) { [self] result in
@@ -161,7 +162,7 @@ final class TierChecker {
     }
 
     /// Returns the offset below which the partition's records may be missing from the store.
-    private func floor(of partition: StoredPartition) -> Int64 {
+    func floor(of partition: StoredPartition) -> Int64 {
         let start = partition.catalog?.logStartOffset.rawValue ?? 0
         guard partition.topic == .switched else { return start }
         return max(start, world.history.deletionLimit(of: partition.key))

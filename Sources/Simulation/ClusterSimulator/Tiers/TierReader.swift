@@ -126,8 +126,9 @@ final class TierReader {
 
     /// Handles an offset that the leader reports as out of range.
     private func reset(to image: PartitionImage) {
-        guard
-            partition.topic == .unclean || world.history.mayBeDeleted(before: position + 1, of: key)
+        // A read-only partition's new leader may end below its predecessor's start until it polls.
+        let needed = partition.topic == .mirror ? position : position + 1
+        guard partition.topic == .unclean || world.history.mayBeDeleted(before: needed, of: key)
         else {
             world.violation("\(key): offset \(position) is out of range on node \(image.leader)")
             return finish()

@@ -17,7 +17,8 @@ import Testing
         let batch = try TestRecords.batch(
             Array(repeating: (key: "k", value: "v"), count: 4), timestamp: node.clock.now.wallMs)
         let request = TestClient.produceRequest(batch, to: "words", partition: 0)
-        #expect(try client.call(request, version: 12).responses[0].partitionResponses[0].errorCode == 0)
+        #expect(
+            try client.call(request, version: 12).responses[0].partitionResponses[0].errorCode == 0)
         let cell = try #require(node.view.topic(named: "words")?[0])
         let (leader, epoch) = (BrokerID(2), LeaderEpoch(1))
         do {
