@@ -10,7 +10,7 @@ import Testing
 @Suite struct FollowerReadTests {
     private let topic: ReplicatedTopic
 
-    /// Node 2 leads. Each of the three records of node 3 is only in the store.
+    /// Node 2 leads. The first three of the four records of node 3 are only in the store.
     init() throws {
         let store = MemoryStore()
         let configs = [
@@ -27,7 +27,8 @@ import Testing
                 try log.rollActiveSegment(olderThanMs: 0, now: cluster.clock.now.wallMs)
             }
         }
-        try cluster.run {
+        try topic.produce(3)
+        try cluster.run(ms: 10_000) {
             cluster[3].maintain { $0.applyRetention(now: cluster.clock.now.wallMs) }
             return logs[1].localStartOffset == Offset(3)
         }
@@ -55,7 +56,7 @@ import Testing
         if restarts {
             topic.cluster.kill(3)
             try topic.cluster.start(3)
-            try topic.cluster.run { try fetch(from: 3).isEmpty }
+            try topic.cluster.run { try fetch(from: 3) == ["7:3"] }
         }
         for offset in 0..<Int64(3) { #expect(try fetch(from: offset) == ["7:\(offset)"]) }
         #expect(topic.leader == 2)
