@@ -26,6 +26,7 @@ KAFKA = json.loads(kafka_tiered.RESPONSES.read_text())
 # The recorded `orders` has the numbers from DELETED to END at their offsets, and is local from LOCAL_START.
 END, LOCAL_START = 60, 57
 SLOW_START = 240
+MARKER = "remote-records-need-martlet"
 needs_kafka = pytest.mark.skipif(
     KAFKA_HOME is None or kafka_tiered.PLUGIN is None, reason="KAFKA_HOME or KAFKA_TIERED_PLUGIN is not set")
 
@@ -254,6 +255,25 @@ def test_goes_back_to_kafka_while_martlets_segments_are_local(unpacked):
     assert consumed(node, "orders") == numbered(kafka_tiered.DELETED, END + 60)
 
 
+@needs_kafka
+def test_kafka_does_not_start_without_martlets_remote_segments(unpacked):
+    node = unpacked()
+    node.start(60)
+    extend(node)
+    kafka_tiered.await_uploads(node, "orders")
+    node.stop(120)
+    dumped = subprocess.run(
+        [BINARY, "dump-log", "--files", node.folder / "data/orders-0"], capture_output=True, timeout=120, check=False)
+    assert dumped.returncode == 0, dumped.stderr
+    node.software = Apache()
+    node.spawn()
+    assert node.process.wait(SLOW_START) == 1
+    assert MARKER in node.output.read_text()
+    node.software = Martlet()
+    node.start(60)
+    assert consumed(node, "orders") == numbered(kafka_tiered.DELETED, END + 30)
+
+
 def registration(manifest):
     """Returns the two values of __remote_log_metadata with which Kafka records an upload."""
     def decoded(text):
@@ -284,6 +304,7 @@ def test_the_plug_in_reads_martlets_segments(unpacked):
         for value in [] if path in adopted else registration(json.loads(path.read_text())):
             producer.produce("__remote_log_metadata", value, partition=0)
     assert producer.flush(120) == 0
+    (node.folder / "data/orders-0" / f"{MARKER}.txnindex").unlink()
     switch(node, Apache())
     assert consumed(node, "orders") == numbered(kafka_tiered.DELETED, END + 30)
     assert list_offset(node, "orders", kafka_tiered.FIRST_TIMESTAMP)["offset"] == kafka_tiered.DELETED

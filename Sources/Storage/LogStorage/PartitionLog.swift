@@ -6,10 +6,10 @@ public import KafkaWire
 /// Not thread-safe: the owner holds one lock per log. Only `FlushTicket.run()` and reads of a
 /// `FileSlice` run without the lock.
 ///
-/// Invariants: `logStartOffset` ≤ `localStartOffset` ≤ `logEndOffset`, and
-/// `flushedOffset` ≤ `logEndOffset`. A power
-/// failure loses nothing below `flushedOffset`. After a failed sync, or a failed write that could
-/// not be rolled back, the log rejects all reads and writes until it is reopened and recovered.
+/// Invariants: `logStartOffset` ≤ `localStartOffset` ≤ `logEndOffset`, and `flushedOffset` ≤
+/// `logEndOffset`. A power failure loses nothing below `flushedOffset`. After a failed sync, or a
+/// failed write that could not be rolled back, the log rejects all reads and writes until it is
+/// reopened and recovered.
 public final class PartitionLog {
     public let topicPartition: TopicPartition
     /// The id of the topic; `nil` only for a log that has no `partition.metadata`.

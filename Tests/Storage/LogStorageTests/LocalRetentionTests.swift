@@ -116,6 +116,28 @@ import Testing
         #expect(try TestLog.open(files.afterPowerCut(), TestLog.tiered).bounds == [4, 4, 6])
     }
 
+    @Test func marksTheLogOnlyWhileItHasRemoteHead() throws {
+        func isMarked() throws -> Bool {
+            try files.status("\(TestLog.directory)/\(RemoteHeadMarker.name)") != nil
+        }
+        let log = try filled()
+        try log.deleteRecords(before: Offset(1))
+        try log.trim(uploaded: nil)
+        #expect(try log.bounds == [1, 1, 6] && !isMarked())
+        try log.trim(uploaded: 3)
+        #expect(try isMarked())
+        try log.deleteRecords(before: Offset(3))
+        try log.trim(uploaded: 3)
+        #expect(try !isMarked())
+        let state = LogRestart(
+            offset: Offset(9), logStartOffset: Offset(3), epochs: [], producerSnapshot: nil)
+        try log.restart(state, now: 1000)
+        #expect(try isMarked())
+        log.config.tiering = nil
+        try log.flush()
+        #expect(try !isMarked())
+    }
+
     @Test func logWithRemoteHeadIsNeverCleaned() throws {
         let log = try filled()
         try log.trim(uploaded: 4)

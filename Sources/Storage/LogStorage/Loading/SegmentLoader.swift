@@ -47,7 +47,9 @@ struct SegmentLoader {
     /// Returns the log start offset, given the first segment's base offset.
     ///
     /// Apache Kafka does not write `RemoteStartFile`, and its checkpoint may be out of date. It
-    /// keeps the leader epochs of remote records, so they show how far the log extends.
+    /// keeps the leader epochs of remote records, so they show how far the log extends. If the log
+    /// was not tiered when it crashed, they can also cover deleted records. The leader then raises
+    /// the start again once it has listed the store.
     private func logStart(firstSegment: Offset) -> Offset {
         if PlantedBug.tierRaisedStart.isPlanted { return max(logStartOffset, firstSegment) }
         if remoteStart != nil { return logStartOffset }

@@ -42,6 +42,7 @@ extension PartitionLog {
         if config.tiering?.isCopyDisabled == true { try expireWithoutUploads(now, highWatermark) }
         let plan = try localRetentionPlan(now: now, highWatermark: highWatermark)
         for segment in segments.dropLast() { segment.closeFiles() }
+        try updateRemoteHeadMarker(deleting: plan.count)
         let result = plan.count > 0 ? try deleteSegments(plan, now: now) : RetentionResult()
         // Roll an expired active segment so that it can be uploaded (KAFKA-15047). While earlier
         // segments wait for the store, that would only create more small ones.
@@ -49,6 +50,18 @@ extension PartitionLog {
             try rollActiveSegment(olderThanMs: .min, now: now)
         }
         return result
+    }
+
+    /// Creates the marker before a deletion that leaves a remote head, and removes it once the log
+    /// has none. A remote head that was adopted from Apache Kafka has no marker until it grows.
+    private func updateRemoteHeadMarker(deleting count: Int) throws(LogError) {
+        try failingLog { () throws(FileError) in
+            if segments[count].baseOffset <= logStartOffset {
+                try RemoteHeadMarker.remove(in: directory, fileSystem)
+            } else if count > 0 {
+                try RemoteHeadMarker.create(in: directory, fileSystem)
+            }
+        }
     }
 
     /// Advances the log start offset past the local segments that exceed total retention. With

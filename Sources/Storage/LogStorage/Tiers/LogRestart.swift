@@ -119,6 +119,7 @@ struct RestartCommit {
             indexIntervalBytes: config.indexIntervalBytes, fileSystem: fileSystem, now: now)
         try RemoteStartFile.Change(directory: directory, start: start < offset ? start : nil)
             .apply(fileSystem)
+        if start < offset { try RemoteHeadMarker.create(in: directory, fileSystem) }
         // The file is missing if an interrupted attempt has already renamed it.
         if try fileSystem.status(path(Self.epochsName)) != nil {
             try fileSystem.rename(path(Self.epochsName), to: path(LeaderEpochCache.fileName))

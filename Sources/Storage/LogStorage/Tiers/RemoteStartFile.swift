@@ -8,7 +8,7 @@ import KafkaWire
 enum RemoteStartFile {
     static let name = "remote-log-start-checkpoint"
 
-    /// A write of the file or, without `start`, its removal.
+    /// A write of the file or, without `start`, its removal along with `RemoteHeadMarker`.
     struct Change: Sendable {
         let directory: String
         let start: Offset?
@@ -19,8 +19,9 @@ enum RemoteStartFile {
             if let start {
                 let text = CheckpointText.text(["\(start)"])
                 try fileSystem.replaceFile(path, with: Array(text.utf8))
-            } else if try fileSystem.status(path) != nil {
-                try fileSystem.remove(path)
+            } else {
+                try RemoteHeadMarker.remove(in: directory, fileSystem)
+                try fileSystem.removeTree(path)
             }
         }
     }

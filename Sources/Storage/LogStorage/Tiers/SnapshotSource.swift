@@ -27,7 +27,7 @@ package struct SnapshotSource: Sendable {
             let file = try fileSystem.open(SmallFile.path(directory, name.text), .read)
             let size = min(try file.size, ProducerSnapshot.sizeLimit)
             let bytes = try file.readBytes(at: 0, count: size)
-            guard let states = Self.decode(bytes) else { continue }
+            guard let states = try? ProducerSnapshot.decode(bytes) else { continue }
             if candidate == offset { return bytes }
             for state in states { table.store(state) }
             table.endOffset = candidate
@@ -44,10 +44,6 @@ package struct SnapshotSource: Sendable {
             table.forgetEnded(below: offset)
         }
         return ProducerSnapshot.encode(table.sorted)
-    }
-
-    private static func decode(_ bytes: [UInt8]) -> [ProducerState]? {
-        do throws(WireError) { return try ProducerSnapshot.decode(bytes) } catch { return nil }
     }
 }
 

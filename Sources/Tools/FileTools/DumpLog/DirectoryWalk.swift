@@ -16,7 +16,7 @@ enum DirectoryWalk {
             let child = path + "/" + name
             if try fileSystem.status(child)?.isDirectory == true {
                 found += try files(child)
-            } else if suffixes.contains(where: name.hasSuffix) {
+            } else if suffixes.contains(where: name.hasSuffix), name != RemoteHeadMarker.name {
                 found.append(child)
             }
         }
