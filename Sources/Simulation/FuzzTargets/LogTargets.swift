@@ -76,9 +76,10 @@ private func fileName(_ kind: UInt8, _ base: Offset) -> String {
     let kinds = SegmentFileKind.allCases
     let states = SegmentFileName.State.allCases
     let choice = Int(kind & 0x1F)
-    if choice == 29 { return "restart-epochs" }
-    if choice == 30 { return "restart-\(base)-\(base.rawValue / 2)" }
-    if choice == 31 { return "remote-log-start-checkpoint" }
+    if choice == 22 { return "restart-epochs" }
+    if choice == 23 { return "remote-log-start-checkpoint" }
+    // This file holds a producer snapshot, and `repair` treats this choice as one.
+    if choice == 24 { return "restart-\(base)-\(base.rawValue / 2)" }
     guard choice < kinds.count * states.count else {
         return choice & 1 == 0 ? "leader-epoch-checkpoint" : PartitionMetadataFile.fileName
     }

@@ -219,12 +219,21 @@ enum Seeds {
         let metadata =
             [0x1F, 0] + piece(Array("version: 0\ntopic_id: AAAAAAAAAAEAAAAAAAAAAg".utf8))
         let all = log + index + time + transaction + snapshot + epochs + metadata
-        return [
+        let remoteStart: [UInt8] = [23, 0] + piece(Array("0\n1\n3\n".utf8))
+        let newEpochs: [UInt8] = [22, 0] + piece(Array("0\n2\n0 0\n1 16\n".utf8))
+        let commit: [UInt8] = [0x80 | 24, 1, 20] + piece([0, 1, 0, 0, 0, 0] + producerEntries)
+        let tail: [UInt8] = second + epochs
+        let tiered: [[UInt8]] = [
+            opening(17) + tail + remoteStart, opening(16) + tail, opening(0) + tail + remoteStart,
+            opening(16) + all + newEpochs + commit,
+        ]
+        let local: [[UInt8]] = [
             opening(0) + log, opening(1) + log, opening(0) + log + second,
             opening(1) + all, opening(0) + all, opening(3) + all + second,
             opening(0) + log + [0x80 | 10, 0] + piece(try batch()),
             opening(0) + log + [0x80 | 15, 0] + piece(try batch()), opening(0),
         ]
+        return local + tiered
     }
 
     private static func appends() throws -> [[UInt8]] {
