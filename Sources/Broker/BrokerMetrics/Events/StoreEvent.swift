@@ -8,6 +8,8 @@ public enum StoreEvent: Sendable {
     case verifyingAdoption(replicas: Int)
     /// A replica that Apache Kafka tiered is adopted without its oldest records.
     case adoptedInPart(String)
+    /// A topic was created untiered although `martlet.remote.new.topics` is set.
+    case topicNotTiered(String, reason: String)
 
     var message: EventMessage {
         switch self {
@@ -30,6 +32,13 @@ public enum StoreEvent: Sendable {
                 [("replicas", "\(replicas)")])
         case .adoptedInPart(let warning):
             EventMessage("store-adopted-in-part", .storage, .warn, warning)
+        case .topicNotTiered(let topic, let reason):
+            EventMessage(
+                "topic-not-tiered", .config, .warn,
+                "created the topic \(topic) without tiered storage despite "
+                    + "martlet.remote.new.topics; set remote.storage.enable=true on it to tier it. "
+                    + reason,
+                [("topic", topic), ("reason", reason)])
         case .credentialsNotRenewed(let warning):
             EventMessage("store-credentials-not-renewed", .storage, .warn, warning)
         }

@@ -115,19 +115,42 @@ extension Controller {
     func withDefaultTiering(
         _ topic: CreateTopicsRequest.CreatableTopic
     ) -> CreateTopicsRequest.CreatableTopic {
-        guard brokerConfigs.flag(Self.newTopicsKey),
-            !topic.configs.contains(where: { [Self.enableKey, Self.sourceKey].contains($0.name) }),
-            !TopicName.backedUp.contains(topic.name), !mayHoldConnectorConfigs(topic)
-        else { return topic }
-        var tiered = topic
-        tiered.configs.append(.init(name: Self.enableKey, value: "true"))
-        do throws(DecisionFailure) {
-            _ = try creationConfigs(of: tiered)
-            return tiered
-        } catch {
-            // For example, the topic's retention is shorter than the default local retention.
+        guard usesDefaultTiering(topic), defaultTieringObstacle(for: topic) == nil else {
             return topic
         }
+        return Self.tiered(topic)
+    }
+
+    /// Returns why `martlet.remote.new.topics` leaves a topic untiered; `nil` if it tiers the topic
+    /// or does not apply to it.
+    package func defaultTieringObstacle(for topic: CreateTopicsRequest.CreatableTopic) -> String? {
+        guard usesDefaultTiering(topic) else { return nil }
+        if mayHoldConnectorConfigs(topic) {
+            return "It is compacted and has one partition, like the config topic of Kafka Connect, "
+                + "which holds secrets."
+        }
+        do throws(DecisionFailure) {
+            _ = try creationConfigs(of: Self.tiered(topic))
+            return nil
+        } catch {
+            // For example, the topic's retention is shorter than the default local retention.
+            return error.message ?? error.error.message
+        }
+    }
+
+    private func usesDefaultTiering(_ topic: CreateTopicsRequest.CreatableTopic) -> Bool {
+        brokerConfigs.flag(Self.newTopicsKey)
+            && !topic.configs.contains { $0.name == Self.enableKey || $0.name == Self.sourceKey }
+            && !TopicName.backedUp.contains(topic.name)
+            && !TopicName.neverTiered.contains(topic.name)
+    }
+
+    private static func tiered(
+        _ topic: CreateTopicsRequest.CreatableTopic
+    ) -> CreateTopicsRequest.CreatableTopic {
+        var tiered = topic
+        tiered.configs.append(.init(name: enableKey, value: "true"))
+        return tiered
     }
 
     /// Returns whether the topic could be the `config.storage.topic` of Kafka Connect, which holds

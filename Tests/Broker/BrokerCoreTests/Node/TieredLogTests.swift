@@ -3,6 +3,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaWire
 import LogStorage
+import RemoteLog
 import Replication
 import Testing
 
@@ -61,6 +62,45 @@ import Testing
         let request = TestClient.produceRequest(try TestRecords.batch(["x"]), to: "mirror")
         let result = try node.connect().call(request, version: 12).responses[0]
         #expect(result.partitionResponses[0].errorCode == KafkaError.kafkaStorageError.rawValue)
+    }
+
+    @Test func warnsWhenTheDefaultDoesNotTierNewTopic() throws {
+        let node = try TestNode(stores: TestStores()) {
+            $0.staticConfigs["martlet.remote.new.topics"] = "true"
+            $0.staticConfigs["log.local.retention.ms"] = "1000"
+        }
+        try node.connect().createTopic("plain")
+        try node.connect().createTopic("brief", configs: ["retention.ms": "999"])
+        let warnings = node.reports.all.filter { $0.contains("without tiered storage") }
+        #expect(warnings.count == 1)
+        #expect(warnings.allSatisfy { $0.contains("brief") && $0.contains("local.retention.ms") })
+    }
+
+    /// Martlet 0.1.0 accepted `remote.storage.enable=true` and kept all records locally. After a
+    /// kill, the leader epochs on disk still cover the segment that retention has deleted.
+    @Test(arguments: [true, false])
+    func tiersTopicThatWasCreatedWithoutStore(isKilled: Bool) throws {
+        let old = try TestNode()
+        let configs = [
+            "internal.segment.bytes": "1024", "retention.bytes": "1500",
+            "local.retention.bytes": "1",
+        ]
+        let id = try old.connect().createTopic("t", configs: configs)
+        try old.storeConfig("remote.storage.enable", "true", of: "t")
+        try old.connect().produceSegments(4, to: "t")
+        old.maintain { $0.applyRetention(now: old.clock.now.wallMs) }
+        #expect(try starts(old) == [1, 1])
+        if !isKilled { old.stop() }
+        let local = try TestNode(on: old.fileSystem.afterKill(), clock: old.clock, seed: 5)
+        #expect(try starts(local) == [1, 1])
+
+        let stores = TestStores()
+        let tiered = try TestNode(
+            on: old.fileSystem.afterKill(), clock: old.clock, seed: 6, stores: stores)
+        tiered.uploadAndTrim()
+        #expect(try starts(tiered) == [1, 3])
+        let catalog = try #require(try stores.catalog(id))
+        #expect(catalog.logStartOffset == Offset(1) && catalog.endOffset == Offset(3))
     }
 
     private func samples() -> [String: Double] {

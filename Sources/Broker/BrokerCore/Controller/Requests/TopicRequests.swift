@@ -1,3 +1,4 @@
+import BrokerMetrics
 import ClusterController
 import KafkaConfig
 import KafkaProtocol
@@ -18,7 +19,14 @@ extension API {
 /// CreateTopics (19), DeleteTopics (20), CreatePartitions (37) at the active controller.
 extension CreateTopicsRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
-        active.decide { $0.createTopics(self, context: context, using: &$1) }
+        let response = active.decide { $0.createTopics(self, context: context, using: &$1) }
+        guard !validateOnly else { return response }
+        let created = Set(response.topics.filter { $0.errorCode == 0 }.map(\.name))
+        for topic in topics where created.contains(topic.name) {
+            guard let reason = active.decider.defaultTieringObstacle(for: topic) else { continue }
+            active.report(.store(.topicNotTiered(topic.name, reason: reason)))
+        }
+        return response
     }
     var emptyResponse: CreateTopicsResponse {
         CreateTopicsResponse(topics: topics.map { .init(name: $0.name) })
