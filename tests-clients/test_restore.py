@@ -191,6 +191,28 @@ def test_three_nodes_are_restored_and_the_last_joins_late(new_cluster, settings,
     assert_restored(cluster, url)
 
 
+def test_a_restore_of_a_running_cluster_is_refused_or_undone(new_server, settings, store):
+    node = new_server(**settings)
+    node.start(60)
+    create_topic(node, TOPIC, config=SMALL_SEGMENTS)
+    tiered.write(node, TOPIC, range(COUNT))
+    await_upload(node, TOPIC)
+    wait_for(lambda: list(store.glob("martlet/cluster/metadata/*/0*[0-9]")), "first backup", 120)
+    beside = new_server("beside", **settings, listeners=node.overrides["listeners"])
+    assert "A node is running" in remote_storage(beside, "restore").stderr
+
+    elsewhere = new_server("elsewhere", **settings)
+    succeed(elsewhere, "restore")
+    tiered.write(node, TOPIC, range(COUNT, 2 * COUNT))
+    wait_for(lambda: "has replaced this cluster" in node.tail(10_000), "report of the restore", 120)
+    assert "Undid a restore" in succeed(node, "claim")
+    await_upload(node, TOPIC)
+    tiered.check(node, TOPIC, range(2 * COUNT))
+    elsewhere.spawn()
+    assert elsewhere.process.wait(120) == 1 and "belongs to cluster" in elsewhere.tail()
+    node.stop()
+
+
 def test_a_lost_store_is_replaced_only_on_command(new_server, settings, store):
     node = new_server(**settings)
     node.start(60)

@@ -148,7 +148,8 @@ def test_adopts_a_bucket_and_then_starts_without_it(bucket, unpacked):
     assert node.output.read_text().count("verifying the remote segments") == 1
 
 
-def test_restores_a_cluster_with_adopted_segments(unpacked):
+@pytest.mark.parametrize("has_catalogs", [True, False])
+def test_restores_a_cluster_with_adopted_segments(unpacked, has_catalogs):
     node = unpacked(**{"martlet.remote.backup.interval.ms": 100})
     node.start(60)
     for topic in ("orders", "payments"):
@@ -159,11 +160,17 @@ def test_restores_a_cluster_with_adopted_segments(unpacked):
     # The shutdown may have interrupted an upload of __consumer_offsets, which leaves orphans.
     assert verified.returncode in (0, 2), verified.stdout + verified.stderr
     shutil.rmtree(node.folder / "data")
+    if not has_catalogs:
+        for topic in ("orders", "payments"):
+            shutil.rmtree(catalogs(node, topic)[0].parent.parent)
     restored = tool(node, "restore")
     assert restored.returncode == 0, restored.stdout + restored.stderr
     node.start(60)
     await_offset(node, "orders", tiered.LATEST, LOCAL_START)
-    assert consumed(node, "orders") == numbered(kafka_tiered.DELETED, LOCAL_START)
+    # Kafka's segments do not record a DeleteRecords that followed the last upload.
+    orders = consumed(node, "orders")
+    assert orders == numbered(kafka_tiered.DELETED if has_catalogs else orders[0][0], LOCAL_START)
+    assert orders[0][0] <= kafka_tiered.DELETED
     payments = consumed(node, "payments")
     assert payments == json.loads(KAFKA["consumed"]["payments"])[:len(payments)] and payments[-1][0] == 91
 

@@ -59,17 +59,52 @@ package final class AdoptionScan {
             } catch {
                 return then(.failure(error))
             }
-            client.get(last.indexesKey, range: last.indexes.leaderEpoch) { [self] result in
-                do throws(StoreError) {
-                    let epochs = try Self.epochs(in: result.get(), key: last.indexesKey)
+            history(of: last) { [self] result in
+                result.continuing(then) { epochs in
                     let lineage = Lineage(
                         logStartOffset: logStartOffset, localStartOffset: offset,
                         endOffset: offset, epochs: epochs)
                     build(found, lineage, after: nil, then: then)
-                } catch {
-                    then(.failure(error))
                 }
             }
+        }
+    }
+
+    /// Returns the catalog of the history that reaches furthest in the highest leader epoch, for a
+    /// partition that has no replica left; `nil` if it has no complete segment.
+    package func latestCatalog(then: @escaping StoreClient.Then<Catalog?>) {
+        func rank(_ manifest: SegmentManifest) -> (LeaderEpoch, Offset) {
+            let offsets = manifest.segment.offsets
+            let epoch = Lineage.epochs(manifest.epochs, within: offsets).last?.epoch
+            return (epoch ?? LeaderEpoch.none, offsets.upperBound)
+        }
+        list(skipping: nil) { [self] result in
+            result.continuing(then) { found in
+                let last = found.manifests.max { rank($0) < rank($1) }?.segment
+                let end = last?.offsets.upperBound ?? .zero
+                for later in found.unusable where !later.isIncomplete && later.baseOffset >= end {
+                    return then(.failure(StoreError(.corrupt, later.reason)))
+                }
+                guard let last else { return then(.success(nil)) }
+                history(of: last) { [self] result in
+                    result.continuing(then) { epochs in
+                        // A leader's history begins at its log start offset.
+                        let lineage = Lineage(
+                            logStartOffset: min(epochs.first?.startOffset ?? .zero, end),
+                            localStartOffset: end, endOffset: end, epochs: epochs)
+                        build(found, lineage, after: nil) { then($0.map { $0 }) }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Reads the leader epochs of the log from which a segment was uploaded.
+    private func history(of segment: RemoteSegment, then: @escaping StoreClient.Then<[EpochStart]>)
+    {
+        let key = segment.indexesKey
+        client.get(key, range: segment.indexes.leaderEpoch) { result in
+            then(result.tryMap { bytes throws(StoreError) in try Self.epochs(in: bytes, key: key) })
         }
     }
 

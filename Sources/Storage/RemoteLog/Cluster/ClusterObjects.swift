@@ -93,6 +93,30 @@ package struct ClusterObjects: Sendable {
         restored.contains(Self.restoredKey(node, by: owner))
     }
 
+    /// Returns the key that records that a restore has created a metadata quorum with this id.
+    package static func quorumKey(_ id: KafkaUUID, by owner: OwnerToken) -> String {
+        prefix + "restored/\(owner)/quorum.\(id)"
+    }
+
+    /// Returns the keys that record the nodes and quorums of the restore that created `owner`.
+    package func restoredKeys(by owner: OwnerToken) -> [String] {
+        restored.filter { $0.hasPrefix(Self.prefix + "restored/\(owner)/") }.sorted()
+    }
+
+    /// Returns whether the restore that created `owner` has created a quorum other than `id`.
+    package func hasQuorum(otherThan id: KafkaUUID, by owner: OwnerToken) -> Bool {
+        restoredKeys(by: owner).contains {
+            $0.split(separator: "/").last?.hasPrefix("quorum.") == true
+                && $0 != Self.quorumKey(id, by: owner)
+        }
+    }
+
+    /// The owner of the latest generation. If concurrent restores have left several, it is the one
+    /// with which nodes were restored.
+    package var newestOwner: OwnerToken? {
+        owners.last { isOwned(by: $0) && !restoredKeys(by: $0).isEmpty } ?? owners.last
+    }
+
     /// The newest backup of any owner, which may be the plan of a restore.
     package var newestBackup: Backup? { backups.last { owners.contains($0.owner) } }
 

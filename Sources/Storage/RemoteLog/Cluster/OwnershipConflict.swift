@@ -44,7 +44,9 @@ package enum OwnershipConflict: Equatable, Sendable {
         case .replaced(let id):
             return "cluster \(id) was restored from the remote store \(location) and has replaced "
                 + "this cluster. Stop this node; to add it to the restored cluster, empty its log "
-                + "directories and run martlet remote-storage restore"
+                + "directories and run martlet remote-storage restore. If the restore was a "
+                + "mistake and its cluster has not started, undo it with martlet remote-storage "
+                + "claim"
         case .nodeNotRestored:
             return "this cluster was restored from the remote store \(location), but this node was "
                 + "not. Empty its log directories, and run martlet remote-storage restore instead "

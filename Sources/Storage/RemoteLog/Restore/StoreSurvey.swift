@@ -42,7 +42,7 @@ package struct StoreSurvey {
     package fileprivate(set) var backup: ClusterBackup?
     /// The reason that `entry` cannot be read.
     package fileprivate(set) var backupDamage: StoreError?
-    package fileprivate(set) var topics: [KafkaUUID: Topic] = [:]
+    package internal(set) var topics: [KafkaUUID: Topic] = [:]
 
     /// The topics, by name and id.
     package var sortedTopics: [Topic] {

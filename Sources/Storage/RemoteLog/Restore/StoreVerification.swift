@@ -108,10 +108,10 @@ package final class StoreVerification {
         for key in keys where !referenced.contains(key) {
             let parsed = BucketLayout.parse(key)
             if topic.isLive, case .claim? = parsed?.entry { continue }
-            let index = parsed?.layout.partition ?? Self.partition(ofSegment: key)
+            let index = parsed?.layout.partition ?? StoreSurvey.partition(ofSegment: key)
             let partition = index.flatMap { topic.partitions[$0] }
             if topic.isLive, partition?.damage != nil { continue }
-            if topic.state != .deleted, partition?.catalog == nil, Self.isKafkas(key) {
+            if topic.state != .deleted, partition?.catalog == nil, StoreSurvey.isKafkas(key) {
                 report.unadoptedObjects += 1
                 continue
             }
@@ -123,17 +123,6 @@ package final class StoreVerification {
                 }
             suspects.append(Finding(kind: .orphaned, key: key, detail: reason))
         }
-    }
-
-    /// Returns the partition in the key of a segment's object.
-    package static func partition(ofSegment key: String) -> Int32? {
-        key.split(separator: "/").dropFirst().first.flatMap { Int32($0) }
-    }
-
-    /// Returns whether Apache Kafka uploaded the segment's object with this key.
-    package static func isKafkas(_ key: String) -> Bool {
-        let id = BucketLayout.segmentKey(ofObject: key).flatMap { KafkaUUID(String($0.suffix(22))) }
-        return id.map { !SegmentManifest.isMartlets($0) } ?? false
     }
 
     // MARK: Segments

@@ -1,9 +1,6 @@
 import Foundation
 import KafkaConfig
 import KafkaText
-import LogStorage
-import MetadataQuorum
-import PosixFiles
 import RemoteLog
 import StoreBackends
 import ToolSupport
@@ -59,29 +56,5 @@ struct NodeStore {
                 remedy: "Check its location, including the prefix.")
         }
         return survey
-    }
-
-    /// Writes the owner token of the node's metadata to a store that has no owner.
-    func claim(_ console: Console) throws {
-        let (directory, fileSystem) = (node.metadataDirectory, PosixFileSystem())
-        var stored: OwnerConfig?
-        try StoredRecords.forEach(in: directory, fileSystem) { stored = OwnerConfig($0) ?? stored }
-        guard let token = stored?.token,
-            let clusterID = try MetaProperties.read(from: directory, in: fileSystem)?.clusterID
-        else {
-            throw Failure(
-                "The metadata in \(directory) has never had a remote store.",
-                remedy: "Start the cluster, which then claims an empty store by itself.")
-        }
-        let objects = try run { $0.listCluster(ClusterObjects.ownerPrefix, then: $1) }
-        if objects.owners.isEmpty {
-            try run { $0.put(StoreOwner(token: token, clusterID: clusterID), then: $1) }
-        } else if !objects.isOwned(by: token) {
-            let conflict = try run {
-                $0.conflict(in: objects, clusterID: clusterID, token: token, then: $1)
-            }
-            throw Failure("Cannot claim the store: \(conflict.message(location)).")
-        }
-        console.print("The remote store \(location) belongs to cluster \(clusterID).")
     }
 }

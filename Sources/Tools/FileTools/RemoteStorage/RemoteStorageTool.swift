@@ -31,10 +31,14 @@ enum RemoteStorageTool: Tool {
             "--exclude-topic", label: "topic",
             help: "A topic that is not restored; its objects stay in the store. May be repeated.",
             isRepeatable: true),
+        .value(
+            ExpiredRecords.option, label: "keep|delete",
+            help: "Required if a topic's retention would delete restored records at once: keep "
+                + "makes its retention unlimited."),
         .flag(
             "--new-plan",
             help: "Replace the store's cluster even if an earlier restore is incomplete or a "
-                + "controller accepts connections. All nodes must then be restored."),
+                + "node accepts connections. All nodes must then be restored."),
     ]
     /// The options that have the same meaning in `storage format`.
     private static let formatting = StorageTool.verbs.flatMap(\.options).filter {
@@ -60,7 +64,7 @@ enum RemoteStorageTool: Tool {
         Verb(
             name: "claim",
             summary: "Make an empty store the store of this node's cluster, after the previous "
-                + "one was lost.", options: node),
+                + "one was lost; or undo a restore whose cluster has not started.", options: node),
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
@@ -70,7 +74,7 @@ enum RemoteStorageTool: Tool {
         switch verb {
         case "describe": try StoreReports.describe(store, topic: options.value("--topic"), console)
         case "verify": return try StoreReports.verify(store, options, console)
-        case "claim": try store.claim(console)
+        case "claim": try StoreClaim.run(store, console)
         default: try RestoreCommand(store, options, console).run()
         }
         return 0

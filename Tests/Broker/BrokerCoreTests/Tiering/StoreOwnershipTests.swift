@@ -115,6 +115,11 @@ import Testing
             StoreOwner(token: token, clusterID: node.view.settings.clusterID, brokers: [1]).bytes
         let failure = try startFailure(node.options, on: node.fileSystem)
         #expect(failure?.contains("instead of martlet storage format") == true)
+        // A node that has passed the check at startup stops when it verifies the owner.
+        let running = try node.restarted()
+        running.run(ms: 500)
+        #expect(running.failure?.contains("instead of martlet storage format") == true)
+        #expect(running.tiering?.ownership.token == nil)
         stores.objects[ClusterObjects.restoredKey(1, by: token)] = ClusterObjects.marker
         #expect(try startFailure(node.options, on: node.fileSystem) == nil)
     }
@@ -138,8 +143,8 @@ import Testing
         #expect(stores.objects[uploaded] == nil)
     }
 
-    /// A restore's partitions have fields that the minimum `metadata.version` lacks.
-    @Test func bootstrapRecordsElectTheFirstReplica() throws {
+    /// Returns a disk whose bootstrap records have a partition, as after a restore.
+    private func bootstrapped(at version: MetadataVersion) throws -> MemoryFileSystem {
         let id = KafkaUUID(high: 4, low: 4)
         var partition = PartitionRecord()
         (partition.topicID, partition.partitionID, partition.replicas) = (id, 0, [1, 2])
@@ -147,14 +152,26 @@ import Testing
         let disk = MemoryFileSystem()
         try TestNode(on: disk).stop()
         let records = try BootstrapRecords.records(
-            at: .latestProduction,
+            at: version,
             additional: [.topicRecord(.init(name: "t", topicID: id)), .partitionRecord(partition)])
         try QuorumFormat.write([], bootstrap: records, in: "/data", fileSystem: disk) {
             MetadataVersion.latestProduction.version(of: $0)
         }
         try disk.removeTree("/data/__cluster_metadata-0")
-        let elected = try TestNode(on: disk).view.image.topics[id]?[0]
+        return disk
+    }
+
+    /// A restore's partitions have fields that the minimum `metadata.version` lacks.
+    @Test func bootstrapRecordsElectTheFirstReplica() throws {
+        let node = try TestNode(on: try bootstrapped(at: .latestProduction))
+        let elected = node.view.image.topics.sorted.first?[0]
         #expect(elected?.leader == 1 && elected?.leaderEpoch == 1001 && elected?.isr == [1])
+    }
+
+    @Test func controllerStopsIfItsBootstrapRecordsCannotBeAppended() throws {
+        let disk = try bootstrapped(at: .minimum)
+        let error = #expect(throws: NodeError.self) { _ = try TestNode(on: disk) }
+        #expect(error?.description.contains("cannot be appended") == true)
     }
 
     @Test func backupHasNoSecrets() throws {

@@ -18,17 +18,23 @@ import ToolTestSupport
 /// A directory store with the objects of a cluster whose disks are gone.
 final class LostCluster {
     static let token = OwnerToken(generation: 0, id: KafkaUUID(high: 3, low: 3))
-    static let tiered = ["remote.storage.enable": "true"]
+    static let tiered = ["remote.storage.enable": "true", "retention.ms": "-1"]
     /// The epoch of all batches, and of the leader that uploaded them.
     static let epoch = LeaderEpoch(4)
 
     let directory: TemporaryDirectory
     var backup = ClusterBackup(clusterID: "lost", metadataOffset: 100)
+    /// The config that names the controllers; `nil` for a single node.
+    var quorum: String?
+    /// Whether segments get the ids that Apache Kafka gives them.
+    var isKafka = false
     private var random = SplitMix64(seed: 1)
 
     init(brokers: [Int32] = [1]) throws {
         directory = try TemporaryDirectory()
         backup.brokers = brokers
+        let voters = (1...4).map { "\($0)@host-\($0):9093" }.joined(separator: ",")
+        if brokers.count > 1 { quorum = "controller.quorum.voters=\(voters)" }
         backup.nextProducerID = 5000
         backup.records = try BootstrapRecords.records(at: .latestProduction)
         try put(
@@ -140,7 +146,8 @@ final class LostCluster {
             indexes += bytes
             return indexes.count - bytes.count..<indexes.count
         }
-        let (id, offsets) = (SegmentManifest.newID(using: &random), export.segment.offsets)
+        let id = isKafka ? newID() : SegmentManifest.newID(using: &random)
+        let offsets = export.segment.offsets
         let segment = RemoteSegment(
             key: layout.segmentKey(topic: topic, baseOffset: offsets.lowerBound, id: id),
             offsets: offsets, used: offsets, size: export.log.count, maxTimestamp: 1000,
@@ -162,8 +169,17 @@ final class LostCluster {
     // MARK: The tool
 
     private func arguments(_ node: Int32) -> [String] {
-        ["martlet.remote.storage=\(path(of: ""))", "log.dirs=\(data(of: node))", "node.id=\(node)"]
-            .flatMap { ["--override", $0] }
+        var configs = [
+            "martlet.remote.storage=\(path(of: ""))", "log.dirs=\(data(of: node))",
+            "node.id=\(node)",
+        ]
+        if let quorum {
+            configs += [
+                quorum, "process.roles=broker,controller", "controller.listener.names=CONTROLLER",
+                "listeners=PLAINTEXT://host-\(node):9092,CONTROLLER://host-\(node):9093",
+            ]
+        }
+        return configs.flatMap { ["--override", $0] }
     }
 
     /// Runs a verb other than `restore`.
@@ -173,7 +189,7 @@ final class LostCluster {
         return (code, console.output + console.capturedErrors)
     }
 
-    /// Restores a node and returns the output, as if another controller were running or not.
+    /// Restores a node and returns the output, as if other nodes were running or not.
     @discardableResult
     func restore(_ node: Int32 = 1, _ more: String..., isRunning: Bool = false) throws -> String {
         let specs = RemoteStorageTool.verbs.filter { $0.name == "restore" }.flatMap(\.options)
@@ -181,9 +197,23 @@ final class LostCluster {
         let console = Console(captures: true)
         let store = try NodeStore(options, isReadOnly: options.has("--dry-run"), console)
         var command = try RestoreCommand(store, options, console)
-        command.runningController = { isRunning ? HostPort(host: "other", port: 9093) : nil }
+        command.isListening = { _ in isRunning }
         try command.run()
         return console.output
+    }
+
+    /// Deletes a node's directory.
+    func wipe(_ node: Int32 = 1) throws {
+        try FileManager.default.removeItem(atPath: data(of: node))
+    }
+
+    /// Undoes restores as `claim` does on a node of the lost cluster.
+    func undoRestores() throws -> Bool {
+        let specs = RemoteStorageTool.verbs.filter { $0.name == "claim" }.flatMap(\.options)
+        let options = try ParsedOptions(arguments(1), specs: specs)
+        let store = try NodeStore(options, isReadOnly: false, Console(captures: true))
+        let objects = try store.run { $0.listCluster(then: $1) }
+        return try StoreClaim.undoRestores(after: Self.token, objects, store)
     }
 
     /// Returns the metadata with which a restored node's cluster starts.
@@ -206,6 +236,17 @@ final class LostCluster {
         #expect(load.highWatermark == log.logEndOffset)
         return log
     }
+}
+
+/// Returns a batch with one record for each offset.
+func batches(_ offsets: Int64...) throws -> [[UInt8]] {
+    try offsets.map { try LostCluster.batch(at: $0) }
+}
+
+/// Expects that `body` fails with a message that contains `text`.
+func expectFailure(_ text: String, _ body: () throws -> Void) {
+    let failure = #expect(throws: Failure.self, performing: body)
+    #expect(failure?.description.contains(text) == true, "\(failure?.description ?? "")")
 }
 
 extension PartitionLog {

@@ -16,15 +16,6 @@ import ToolSupport
 @Suite struct RestoreTests {
     private static let compacted = LostCluster.tiered.merging(["cleanup.policy": "compact"]) { $1 }
 
-    private func batches(_ offsets: Int64...) throws -> [[UInt8]] {
-        try offsets.map { try LostCluster.batch(at: $0) }
-    }
-
-    private func expectFailure(_ text: String, _ body: () throws -> Void) {
-        let failure = #expect(throws: Failure.self, performing: body)
-        #expect(failure?.description.contains(text) == true, "\(failure?.description ?? "")")
-    }
-
     @Test func tieredLogStartsAfterItsSegmentsAndAbortsOpenTransactions() throws {
         let cluster = try LostCluster()
         let id = try cluster.addTopic("t")
@@ -212,7 +203,7 @@ import ToolSupport
         #expect(try cluster.restore().contains("generation 1"))
         #expect(try cluster.log("t").localRecords().count == 2)
 
-        try FileManager.default.removeItem(atPath: cluster.data(of: 1))
+        try cluster.wipe()
         #expect(
             try cluster.restore(1, "--new-plan", "--exclude-topic", "t").contains("generation 2"))
         #expect(try cluster.image().topics.names == ["a"] && (try cluster.get(key)) == intact)
@@ -239,16 +230,28 @@ import ToolSupport
             atPath: cluster.path(of: catalog.layout.catalogKey(catalog.version)))
         #expect(try cluster.restore(4, isRunning: true).contains("copies 1 further replica"))
 
-        try FileManager.default.removeItem(atPath: cluster.data(of: 2))
+        try cluster.wipe(2)
         expectFailure("martlet storage format") { try cluster.restore(2, isRunning: true) }
     }
 
-    @Test func segmentsThatKafkaLeftAreNotRestoredAsEmpty() throws {
+    @Test func segmentsThatKafkaLeftAreAdopted() throws {
         let cluster = try LostCluster()
-        let layout = BucketLayout(topicID: try cluster.addTopic("t"), partition: 0)
-        let key = layout.segmentKey(topic: "t", baseOffset: .zero, id: KafkaUUID(high: 1, low: 1))
-        try cluster.put(key + ".log", [1])
-        expectFailure("--exclude-topic t") { try cluster.restore() }
+        cluster.isKafka = true
+        let segments = [try batches(0, 1), try batches(2), try batches(3, 4), try batches(5)]
+        let kafkas = try cluster.upload("t", try cluster.addTopic("t"), segments).segments
+        for key in ["martlet/partitions", kafkas[0].logKey, kafkas[3].manifestKey] {
+            try FileManager.default.removeItem(atPath: cluster.path(of: key))
+        }
+        let intact = try cluster.get(kafkas[2].manifestKey)
+        try cluster.put(kafkas[2].manifestKey, [1])
+        expectFailure(kafkas[2].manifestKey) { try cluster.restore() }
+
+        try cluster.put(kafkas[2].manifestKey, intact)
+        try cluster.restore()
+        let log = try cluster.log("t")
+        #expect(log.logStartOffset == Offset(2) && log.localStartOffset == Offset(5))
+        #expect(try cluster.image().topics.sorted.first?[0]?.leaderEpoch == 1004)
+        #expect(cluster.run("verify", "--deep").text.contains("Checked 2 segments"))
     }
 
     @Test(arguments: [100_000, 120_000])

@@ -28,7 +28,7 @@ package enum StoreOwnerCheck {
         }
         client.listCluster { result in
             result.continuing(then) { objects in
-                guard let newest = objects.owners.last else { return then(.success(nil)) }
+                guard let newest = objects.newestOwner else { return then(.success(nil)) }
                 let own = config.flatMap { objects.isOwned(by: $0.token) ? $0.token : nil }
                 client.loadOwner(own ?? newest) { result in
                     result.continuing(then) { owner in

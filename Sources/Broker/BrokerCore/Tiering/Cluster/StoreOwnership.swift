@@ -116,12 +116,33 @@ final class StoreOwnership {
         guard verified != own else { return then(.success(delay)) }
         // Parsing the object checks the store's format version.
         client.loadOwner(own) { [self] result in
-            result.continuing(then) { _ in
-                report(.verified(location: location, generation: own.generation))
-                setVerified(own)
-                then(.success(delay))
+            result.continuing(then) { owner in
+                isRestored(by: owner) { [self] result in
+                    result.continuing(then) { isRestored in
+                        guard isRestored else { return stopUnrestoredNode(then: then) }
+                        report(.verified(location: location, generation: own.generation))
+                        setVerified(own)
+                        then(.success(delay))
+                    }
+                }
             }
         }
+    }
+
+    /// Passes false to `then` if the restore that created `owner` needs this node but has not
+    /// written its directories.
+    private func isRestored(by owner: StoreOwner, then: @escaping StoreClient.Then<Bool>) {
+        let node = context.view.settings.nodeID.rawValue
+        guard owner.brokers.contains(node) else { return then(.success(true)) }
+        client.listCluster { result in then(result.map { $0.isRestored(node, by: owner.token) }) }
+    }
+
+    /// The check at startup misses a node that started before the restore, or without its store.
+    /// As a leader, it would replace its partitions' logs with empty ones.
+    private func stopUnrestoredNode(then: StoreClient.Then<Int64>) {
+        let reason = OwnershipConflict.nodeNotRestored.message(location)
+        context.effects.controllerJobs.append { $0.end(reason) }
+        then(.success(intervalMs))
     }
 
     private func claim(

@@ -20,8 +20,9 @@ struct RestoreCommand {
     /// The value of `--brokers`, ascending.
     private var brokers: [Int32]?
     private var credentials: [MetadataRecord] = []
-    /// Returns the address of a controller that is running.
-    var runningController: () -> HostPort?
+    private var expiredRecords: ExpiredRecords?
+    /// Returns whether a node is running at an address.
+    var isListening: (HostPort) -> Bool = { $0.acceptsConnections() }
 
     private var node: NodeProperties { store.node }
     private var isAlone: Bool {
@@ -32,7 +33,13 @@ struct RestoreCommand {
     /// Parses the options.
     init(_ store: NodeStore, _ options: ParsedOptions, _ console: Console) throws {
         (self.store, self.options, self.console) = (store, options, console)
-        runningController = store.config.listeningController
+        if let text = options.value(ExpiredRecords.option) {
+            expiredRecords = ExpiredRecords(rawValue: text)
+            guard expiredRecords != nil else {
+                throw Failure.usage(
+                    "\(ExpiredRecords.option) expects keep or delete, not '\(text)'.")
+            }
+        }
         if let text = options.value("--brokers") {
             let parts = text.split(separator: ",")
             let ids = Set(parts.compactMap { Int32(String($0).trimmed) }.filter { $0 >= 0 })
@@ -54,12 +61,13 @@ struct RestoreCommand {
             let objects = try store.run { $0.listCluster(then: $1) }
             var stored = try options.has("--new-plan") ? nil : StoredPlan.newest(in: objects, store)
             if try stored?.hasStarted(objects, store) == true { stored = nil }
-            try (stored ?? draft(store.survey(), nil).stored).print(console)
+            try (stored ?? draft(after: nil, expiredRecords ?? .delete).stored).print(console)
             return console.print("This was a dry run: nothing was changed.")
         }
         let voters = try initialVoters()
         var directories = try RestoredDirectories(node.directories, fileSystem)
-        let stored = try existingPlan(directories) ?? createPlan()
+        let quorum = quorumID(voters)
+        let stored = try existingPlan(directories, quorum: quorum) ?? createPlan()
         let metadata = try metadata(of: stored)
         stored.print(console)
         try directories.begin()
@@ -70,7 +78,7 @@ struct RestoreCommand {
                 bootstrap: metadata.records, at: metadata.image.metadataVersion,
                 in: node.metadataDirectory, node, fileSystem)
         }
-        try stored.markRestored(node.nodeID, store)
+        try stored.markRestored(node.nodeID, quorum: quorum, store)
         var random = SystemRandomNumberGenerator()
         try directories.finish { path in
             let id = path == node.metadataDirectory ? voters.ownDirectoryID : nil
@@ -91,6 +99,20 @@ struct RestoreCommand {
         return try InitialVoters(try ParsedOptions(["--standalone"], specs: specs), node)
     }
 
+    /// Identifies the metadata quorum that this node starts; `nil` if it only joins one.
+    private func quorumID(_ initial: InitialVoters) -> KafkaUUID? {
+        guard node.isController else { return nil }
+        var random = SystemRandomNumberGenerator()
+        return isAlone && initial.isStatic
+            ? KafkaUUID.random(using: &random) : initial.voters.map(\.directoryID).min()
+    }
+
+    private func controller(_ metadata: RestoredMetadata, clusterID: String) -> Controller {
+        let settings = ControllerSettings(
+            nodeID: node.nodeID, clusterID: clusterID, staticConfigs: store.config.staticConfigs)
+        return Controller(image: metadata.image, settings: settings)
+    }
+
     private func metadata(of stored: StoredPlan) throws -> RestoredMetadata {
         let metadata = try RestoredMetadata(
             stored.plan, owner: stored.owner, credentials: credentials)
@@ -104,24 +126,41 @@ struct RestoreCommand {
     // MARK: The plan
 
     /// Returns the plan of the restore that this node is part of; `nil` if a new one must start.
-    private func existingPlan(_ directories: RestoredDirectories) throws -> StoredPlan? {
+    private func existingPlan(
+        _ directories: RestoredDirectories, quorum: KafkaUUID?
+    ) throws -> StoredPlan? {
         guard !options.has("--new-plan") else { return nil }
+        let config = store.config
+        let voters = config.quorumVoters.filter { $0.id != node.nodeID }.map(\.address)
+        let controllers = voters + config.quorumBootstrapServers
         let objects = try store.run { $0.listCluster(then: $1) }
         if let stored = try StoredPlan.newest(in: objects, store) {
-            guard try stored.hasStarted(objects, store) else { return try checked(stored) }
-            if directories.wasInterrupted || !objects.isRestored(node.nodeID, by: stored.owner) {
-                guard runningController() == nil else { return try checked(stored) }
-                throw Failure(
-                    "Cluster \(stored.plan.clusterID) was restored without this node and has run, "
-                        + "but none of its controllers accepts connections.",
-                    remedy: "To add this node to it, start its other nodes first. If it is lost "
-                        + "too, pass --new-plan.")
+            let isSecond = quorum.map { objects.hasQuorum(otherThan: $0, by: stored.owner) } == true
+            if try !stored.hasStarted(objects, store) {
+                if !isSecond { return try checked(stored) }
+                // A new plan keeps the earlier copy of a single node from starting.
+                guard isAlone, stored.plan.brokers.count == 1 else { throw stored.secondQuorum }
+            } else if directories.wasInterrupted
+                || !objects.isRestored(node.nodeID, by: stored.owner)
+            {
+                guard controllers.contains(where: isListening) else {
+                    throw Failure(
+                        "Cluster \(stored.plan.clusterID) was restored without this node and has "
+                            + "run, but none of its controllers accepts connections.",
+                        remedy: "To add this node to it, start its other nodes first. If it is "
+                            + "lost too, pass --new-plan.")
+                }
+                if isSecond { throw stored.secondQuorum }
+                return try checked(stored)
             }
         }
-        guard let address = runningController() else { return nil }
+        let own = config.advertisedListeners.map {
+            HostPort(host: $0.host ?? "localhost", port: Int($0.port))
+        }
+        guard let address = (controllers + own).first(where: isListening) else { return nil }
         throw Failure(
-            "The controller at \(address) is running, and a restore would take the store away from "
-                + "its cluster.",
+            "A node is running at \(address), and a restore would take the store away from its "
+                + "cluster.",
             remedy: "To replace one node's disks, use martlet storage format. To restore the whole "
                 + "cluster, stop all its nodes first, or pass --new-plan.")
     }
@@ -132,36 +171,55 @@ struct RestoreCommand {
         let excluded = options.values("--exclude-topic")
         guard brokers ?? plan.brokers == plan.brokers,
             options.value("--cluster-id") ?? plan.clusterID == plan.clusterID,
-            !plan.topics.contains(where: { excluded.contains($0.name) })
+            !plan.topics.contains(where: { excluded.contains($0.name) }),
+            expiredRecords?.contradicts(plan) != true
         else {
             throw Failure(
                 "A restore of cluster \(plan.clusterID) on \(Formatting.brokers(plan.brokers)) has "
                     + "already started, with other options.",
                 remedy: "Use the same options, or pass --new-plan and restore all nodes again.")
         }
+        try checkBroker(in: plan, remedy: "Check node.id, or pass --new-plan and --brokers.")
         let age = StoreReports.age(stored.entry.writtenMs)
         console.print("Using the plan that was stored \(age) ago.")
         return stored
     }
 
+    private func checkBroker(in plan: ClusterBackup, remedy: String) throws(Failure) {
+        guard store.config.isBroker, !plan.brokers.contains(node.nodeID) else { return }
+        throw Failure(
+            "Node \(node.nodeID) is not among \(Formatting.brokers(plan.brokers)).", remedy: remedy)
+    }
+
     /// The first draft finds errors before the store is changed; the second reads the catalogs
     /// after they were fenced.
     private func createPlan() throws -> StoredPlan {
-        let before = try store.survey()
-        let first = try draft(before, nil).stored
-        try first.fence(before, store)
-        let after = try store.survey()
-        let (stored, deleted) = try draft(after, first)
+        let first = try draft(after: nil, expiredRecords)
+        try first.stored.fence(first.survey, store)
+        let second = try draft(after: first.stored, expiredRecords)
+        let stored = second.stored
         // A skipped replica relies on the claim of each partition (`NodeRestore`).
-        if stored.plan.sourceCount != first.plan.sourceCount { try stored.fence(after, store) }
-        try stored.publish(deleted: deleted, store)
+        if stored.plan.sourceCount != first.stored.plan.sourceCount {
+            try stored.fence(second.survey, store)
+        }
+        try stored.writeAdopted(second.survey, second.adopted, store)
+        try stored.publish(deleted: second.deleted, store)
         return stored
     }
 
-    private func draft(
-        _ survey: StoreSurvey, _ earlier: StoredPlan?
-    ) throws -> (stored: StoredPlan, deleted: [KafkaUUID]) {
-        guard let previous = survey.objects.owners.last, previous.generation < .max else {
+    /// A plan that is not stored yet.
+    private struct Draft {
+        let stored: StoredPlan
+        let survey: StoreSurvey
+        /// The version of the catalogs in `survey` that were built from Apache Kafka's segments.
+        let adopted: CatalogVersion
+        /// The deleted topics that still have objects.
+        let deleted: [KafkaUUID]
+    }
+
+    private func draft(after earlier: StoredPlan?, _ expired: ExpiredRecords?) throws -> Draft {
+        let listed = try store.survey()
+        guard let previous = listed.objects.owners.last, previous.generation < .max else {
             throw Failure(
                 "No Martlet cluster owns the remote store \(store.location).",
                 remedy: "Check its location, and that it has the objects below "
@@ -169,25 +227,34 @@ struct RestoreCommand {
         }
         _ = try store.run { $0.loadOwner(previous, then: $1) }
         var random = SystemRandomNumberGenerator()
+        let token = OwnerToken(generation: previous.generation + 1, id: .random(using: &random))
+        let entry =
+            earlier?.entry ?? ClusterObjects.Backup(owner: token, offset: 0, writtenMs: Clocks.wall)
+        // Concurrent restores share a writer, and must not write to the same key.
+        let adopted = CatalogVersion(
+            writer: .restore(generation: entry.owner.generation),
+            sequence: .random(in: 1..<1_000_000_000_000, using: &random))
+        let untiered = Set(listed.backup?.topics.filter { !$0.isUploaded }.map(\.id) ?? [])
+        let survey = try store.run {
+            listed.adopting(as: adopted, ignoring: untiered, from: $0, then: $1)
+        }
         let isSingle = isAlone && store.config.isBroker && survey.backup?.brokers.count ?? 1 == 1
         let planner = RestorePlanner(
             survey: survey, brokers: brokers ?? (isSingle ? [node.nodeID] : nil),
             excludedTopics: options.values("--exclude-topic"),
             staticConfigs: store.config.staticConfigs)
         let clusterID = options.value("--cluster-id") ?? "\(KafkaUUID.random(using: &random))"
-        let (plan, deleted) = try planner.plan(clusterID: clusterID, using: &random)
-        guard !store.config.isBroker || plan.brokers.contains(node.nodeID) else {
-            throw Failure(
-                "Node \(node.nodeID) is not among \(Formatting.brokers(plan.brokers)).",
-                remedy: "Pass the IDs of the restored cluster's brokers with --brokers.")
-        }
-        let token = OwnerToken(generation: previous.generation + 1, id: .random(using: &random))
-        let entry = ClusterObjects.Backup(
-            owner: earlier?.owner ?? token, offset: 0, writtenMs: Clocks.wall)
-        let stored = StoredPlan(plan: plan, entry: entry)
-        _ = try metadata(of: stored)
-        if earlier == nil { try stored.checkAdoption(survey, store) }
-        return (stored, deleted)
+        let planned = try planner.plan(clusterID: clusterID, using: &random)
+        var plan = planned.plan
+        try checkBroker(
+            in: plan, remedy: "Pass the IDs of the restored cluster's brokers with --brokers.")
+        let restored = try metadata(of: StoredPlan(plan: plan, entry: entry))
+        try ExpiredRecords.apply(
+            expired, to: &plan, survey, controller(restored, clusterID: clusterID),
+            nowMs: entry.writtenMs)
+        return Draft(
+            stored: StoredPlan(plan: plan, entry: entry), survey: survey, adopted: adopted,
+            deleted: planned.deleted)
     }
 
     // MARK: The node
@@ -201,10 +268,7 @@ struct RestoreCommand {
                 "The plan assigns replicas to node \(node.nodeID), which is not a broker.",
                 remedy: "Pass --new-plan, and the IDs of the brokers with --brokers.")
         }
-        let settings = ControllerSettings(
-            nodeID: node.nodeID, clusterID: stored.plan.clusterID,
-            staticConfigs: store.config.staticConfigs)
-        let controller = Controller(image: metadata.image, settings: settings)
+        let controller = controller(metadata, clusterID: stored.plan.clusterID)
         do throws(Failure) {
             return try store.run { client, done in
                 NodeRestore(
@@ -235,9 +299,13 @@ struct RestoreCommand {
         let objects = try store.run { $0.listCluster(then: $1) }
         let missing = stored.plan.brokers.filter { !objects.isRestored($0, by: stored.owner) }
         let others = missing.isEmpty ? "" : "\(Formatting.brokers(missing)) and "
+        var changes = options.has("--new-plan") ? " Omit --new-plan there." : ""
+        if options.has("--standalone") {
+            changes += " Pass --no-initial-controllers instead of --standalone."
+        }
         console.print(
-            "Run the same command on \(others)every controller that is not restored yet, and start "
-                + "the nodes.")
+            "Run this command on \(others)every controller that is not restored yet, and start the "
+                + "nodes.\(changes)")
     }
 }
 

@@ -12,6 +12,8 @@ struct RestorePlanner {
     static let epochGap: Int32 = 1000
     /// New producer ids start at a multiple of 2 to this power, far above all that were in use.
     static let producerIDShift: Int64 = 40
+    /// The number of such multiples among which one restore chooses.
+    private static let producerIDBlocks: Int64 = 1024
     /// The maximum number of partitions of a topic.
     static let maxPartitions: Int32 = 200_000
     private static let tieringKey = "remote.storage.enable"
@@ -52,10 +54,11 @@ struct RestorePlanner {
             plan.topics[index] = topic
         }
         dropMachineConfigs(&plan)
-        let block = min(max(0, plan.nextProducerID) >> Self.producerIDShift, 1 << 22)
-        plan.nextProducerID =
-            (block + .random(in: 2...1024, using: &random))
-            << Self.producerIDShift
+        // Each restore has its own range, also if the last one's cluster wrote no backup.
+        let earlier = Int64(survey.objects.owners.last?.generation ?? 0) * Self.producerIDBlocks
+        let used = min(max(earlier, plan.nextProducerID >> Self.producerIDShift), 1 << 22)
+        let block = used + .random(in: 2...Self.producerIDBlocks, using: &random)
+        plan.nextProducerID = block << Self.producerIDShift
         return (plan, deleted)
     }
 
@@ -79,12 +82,19 @@ struct RestorePlanner {
             }
         }
         newer.sort { ($0.generation, $0.offset) < ($1.generation, $1.offset) }
-        for (_, offset, topic) in newer {
+        var generations: [String: Int32] = [:]
+        for (created, offset, topic) in newer {
             guard let name = topic.name else { continue }
-            // A later topic with the same name proves that the earlier one was deleted, unless its
-            // claim could not be read.
-            if let earlier = byName[name], offset != .max { deleted.insert(earlier.id) }
-            byName[name] = unlistedTopic(name, topic)
+            if let earlier = byName[name] {
+                // A later topic with the same name proves that the earlier one was deleted, unless
+                // its claim could not be read or a restore in between excluded the earlier one.
+                if offset != .max, created == generations[name] ?? generation {
+                    deleted.insert(earlier.id)
+                } else if !deleted.contains(earlier.id) {
+                    plan.omitted.append("the earlier topic \(name), with the ID \(earlier.id)")
+                }
+            }
+            (byName[name], generations[name]) = (unlistedTopic(name, topic), created)
         }
         for name in excludedTopics {
             guard byName.removeValue(forKey: name) != nil else {
@@ -174,7 +184,7 @@ struct RestorePlanner {
     }
 
     /// Returns the error for a topic that prevents the restore.
-    static func unusable(_ topic: String, _ reason: String) -> Failure {
+    private static func unusable(_ topic: String, _ reason: String) -> Failure {
         Failure(
             "Topic \(topic) cannot be restored: \(reason).",
             remedy: "Repair the store, or pass --exclude-topic \(topic).")

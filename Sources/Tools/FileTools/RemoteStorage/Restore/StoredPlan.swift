@@ -13,7 +13,7 @@ struct StoredPlan {
 
     /// Reads the plan of the store's newest owner; `nil` if no restore created that owner.
     static func newest(in objects: ClusterObjects, _ store: NodeStore) throws -> StoredPlan? {
-        guard let owner = objects.owners.last,
+        guard let owner = objects.newestOwner,
             let entry = objects.backups.first(where: { $0.owner == owner && $0.isPlan })
         else { return nil }
         return StoredPlan(plan: try store.run { $0.load(entry, then: $1) }, entry: entry)
@@ -29,25 +29,6 @@ struct StoredPlan {
         }
     }
 
-    /// Throws if a partition has only segments of Apache Kafka. Its restored leader would start at
-    /// offset 0 and then delete them.
-    func checkAdoption(_ survey: StoreSurvey, _ store: NodeStore) throws {
-        for topic in plan.topics where topic.isUploaded {
-            let prefix = BucketLayout.segmentsPrefix(topic: topic.name, topicID: topic.id)
-            guard let stored = survey.topics[topic.id], stored.prefixes.contains(prefix),
-                topic.partitions.contains(where: { $0.source == nil })
-            else { continue }
-            for object in try store.run({ $0.list(prefix, then: $1) }) {
-                guard StoreVerification.isKafkas(object.key),
-                    let index = StoreVerification.partition(ofSegment: object.key),
-                    stored.partitions[index]?.catalog == nil
-                else { continue }
-                throw RestorePlanner.unusable(
-                    topic.name, "Apache Kafka uploaded \(object.key), and no catalog names it")
-            }
-        }
-    }
-
     /// Claims the partitions, so that a surviving leader of the lost cluster can no longer confirm
     /// a catalog, and therefore deletes nothing that a later reading of the catalogs names.
     func fence(_ survey: StoreSurvey, _ store: NodeStore) throws {
@@ -60,9 +41,22 @@ struct StoredPlan {
                 (key: BucketLayout(topicID: topic.id, partition: $0).claimKey(writer), bytes: bytes)
             }
         }
+        try Self.put(claims, store)
+    }
+
+    /// Writes the catalogs that `StoreSurvey.adopting` has built as `version`.
+    func writeAdopted(_ survey: StoreSurvey, _ version: CatalogVersion, _ store: NodeStore) throws {
+        let all = plan.topics.compactMap { survey.topics[$0.id] }.flatMap(\.partitions.values)
+        let adopted = all.compactMap(\.catalog).filter { $0.version == version }
+        let encodings = adopted.map { CatalogEncoding($0) }
+        try Self.put(encodings.flatMap(\.newPages), store)
+        try Self.put(encodings.map { (key: $0.key, bytes: $0.bytes) }, store)
+    }
+
+    private static func put(_ objects: [(key: String, bytes: [UInt8])], _ store: NodeStore) throws {
         try store.run { client, done in
             inParallel(
-                claims, limit: Self.parallelRequests,
+                objects, limit: parallelRequests,
                 { client.put($0.key, [.bytes($0.bytes)], then: $1) }, then: done)
         }
     }
@@ -86,11 +80,29 @@ struct StoredPlan {
     }
 
     /// Records that `node` has its replicas. Throws if another restore has replaced the plan.
-    func markRestored(_ node: Int32, _ store: NodeStore) throws {
-        let objects = try store.run { $0.listCluster(ClusterObjects.ownerPrefix, then: $1) }
-        guard objects.isOwned(by: owner) else { throw Self.superseded }
+    ///
+    /// - Parameter quorum: Identifies the metadata quorum that the node starts, if it starts one.
+    func markRestored(_ node: Int32, quorum: KafkaUUID?, _ store: NodeStore) throws {
+        let quorumKeys = quorum.map { [ClusterObjects.quorumKey($0, by: owner)] } ?? []
+        try Self.put(quorumKeys.map { (key: $0, bytes: ClusterObjects.marker) }, store)
+        // Of two concurrent runs that start different quorums, at least one sees the other.
+        let objects = try store.run { $0.listCluster(then: $1) }
+        let rivals = objects.owners.filter { $0 != owner && $0.generation == owner.generation }
+        guard objects.isOwned(by: owner), rivals.allSatisfy({ objects.restoredKeys(by: $0) == [] })
+        else { throw Self.superseded }
+        if let quorum, objects.hasQuorum(otherThan: quorum, by: owner) { throw secondQuorum }
         let key = ClusterObjects.restoredKey(node, by: owner)
-        try store.run { $0.put(key, [.bytes(ClusterObjects.marker)], then: $1) }
+        try Self.put([(key: key, bytes: ClusterObjects.marker)], store)
+    }
+
+    /// The error for a node that would start a second cluster with the same owner token. Each of
+    /// the two would delete the other's objects.
+    var secondQuorum: Failure {
+        Failure(
+            "The restore of cluster \(plan.clusterID) has already created another metadata quorum.",
+            remedy: "Pass the same --initial-controllers on all controllers, or --standalone on "
+                + "one and --no-initial-controllers on the others. To start again, pass "
+                + "--new-plan.")
     }
 
     private static let superseded = Failure(

@@ -1,23 +1,16 @@
 import Foundation
-import KafkaConfig
 import KafkaText
 
-extension BrokerConfig {
+extension HostPort {
     private static let connectTimeoutSeconds = 2
 
-    /// Returns another controller of the configured quorum that accepts TCP connections.
-    ///
-    /// No request is sent, so the check needs no credentials.
-    func listeningController() -> HostPort? {
-        let others = quorumVoters.filter { $0.id != nodeID }.map(\.address)
-        return (others + quorumBootstrapServers).first(where: Self.acceptsConnections)
-    }
-
-    private static func acceptsConnections(_ address: HostPort) -> Bool {
+    /// Returns whether the address accepts TCP connections. No request is sent, so the check needs
+    /// no credentials.
+    func acceptsConnections() -> Bool {
         var hints = addrinfo()
         hints.ai_protocol = Int32(IPPROTO_TCP)
         var list: UnsafeMutablePointer<addrinfo>?
-        guard getaddrinfo(address.host, "\(address.port)", &hints, &list) == 0 else { return false }
+        guard getaddrinfo(host, "\(port)", &hints, &list) == 0 else { return false }
         defer { freeaddrinfo(list) }
         var next = list
         while let entry = next?.pointee {
@@ -26,7 +19,7 @@ extension BrokerConfig {
             guard descriptor >= 0 else { continue }
             defer { close(descriptor) }
             // On Linux, the send timeout also limits `connect`.
-            var timeout = timeval(tv_sec: connectTimeoutSeconds, tv_usec: 0)
+            var timeout = timeval(tv_sec: Self.connectTimeoutSeconds, tv_usec: 0)
             let size = socklen_t(MemoryLayout<timeval>.size)
             setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &timeout, size)
             if connect(descriptor, entry.ai_addr, entry.ai_addrlen) == 0 { return true }

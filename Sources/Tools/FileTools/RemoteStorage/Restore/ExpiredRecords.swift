@@ -1,0 +1,84 @@
+import ClusterController
+import KafkaWire
+import LogStorage
+import RemoteLog
+import ToolSupport
+
+/// What a restore does about records that are past their topic's retention.
+///
+/// The restored cluster would delete their only copy when it starts. The cause may be a long outage
+/// or a default retention that differs from the lost cluster's, so the operator must choose.
+enum ExpiredRecords: String {
+    case keep, delete
+
+    static let option = "--expired-records"
+    /// The maximum number of topics that an error names.
+    private static let maxNames = 10
+
+    /// The end of each note that this choice adds to a plan.
+    private var mark: String { "(\(Self.option) \(rawValue))" }
+
+    /// Returns whether `plan` was made with the other choice.
+    func contradicts(_ plan: ClusterBackup) -> Bool {
+        let other: Self = self == .keep ? .delete : .keep
+        return plan.omitted.contains { $0.hasSuffix(other.mark) }
+    }
+
+    /// Applies `choice` to the topics that have expired records. Throws if there are any and
+    /// `choice` is `nil`.
+    ///
+    /// - Parameters:
+    ///   - controller: The metadata of `plan`, for the topics' effective configs.
+    ///   - nowMs: Milliseconds since 1970.
+    static func apply(
+        _ choice: Self?, to plan: inout ClusterBackup, _ survey: StoreSurvey,
+        _ controller: Controller, nowMs: Int64
+    ) throws {
+        var affected: [String] = []
+        for (index, topic) in plan.topics.enumerated() {
+            let catalogs = survey.topics[topic.id]?.partitions.values.compactMap(\.catalog) ?? []
+            let configs = controller.topicConfigs(of: topic.name)
+            var config = LogConfig()
+            config.delete = configs.list("cleanup.policy").contains("delete")
+            config.retentionMs = configs.number("retention.ms")
+            config.retentionBytes = Int(configs.number("retention.bytes"))
+            var (expired, total) = (Int64(0), Int64(0))
+            for catalog in catalogs {
+                let start = catalog.logStartOffset
+                let end = try expiredEnd(of: catalog, config, nowMs: nowMs) ?? start
+                expired = expired.saturatingSum(end - start)
+                total = total.saturatingSum(catalog.endOffset - start)
+            }
+            guard expired > 0 else { continue }
+            let records = "\(expired) of the \(total) offsets of topic \(topic.name)"
+            let limits =
+                "retention.ms=\(config.retentionMs) and retention.bytes=\(config.retentionBytes)"
+            affected.append("\(records) (\(limits))")
+            if choice == .keep {
+                plan.topics[index].configs["retention.ms"] = "-1"
+                plan.topics[index].configs["retention.bytes"] = "-1"
+                plan.omitted.append("\(limits) of topic \(topic.name): both are -1 \(keep.mark)")
+            } else {
+                plan.omitted.append("\(records): they are past \(limits) \(delete.mark)")
+            }
+        }
+        guard choice == nil, !affected.isEmpty else { return }
+        let more = affected.count > maxNames ? ", and others that --dry-run lists" : ""
+        throw Failure(
+            "The restored cluster would at once delete from the store "
+                + "\(affected.prefix(maxNames).joined(separator: ", "))\(more).",
+            remedy: "Pass \(option) keep to make the retention of these topics unlimited, or "
+                + "\(option) delete.")
+    }
+
+    private static func expiredEnd(
+        of catalog: Catalog, _ config: LogConfig, nowMs: Int64
+    ) throws -> Offset? {
+        let end = catalog.endOffset
+        let lineage = Lineage(
+            logStartOffset: catalog.logStartOffset, localStartOffset: end, endOffset: end,
+            epochs: catalog.epochs)
+        return try TotalRetention(lineage, remote: catalog.segments, closed: [], localBytes: 0)
+            .expiredEnd(config, highWatermark: end, nowMs: nowMs) { _ throws(LogError) in .max }
+    }
+}
