@@ -269,9 +269,8 @@ def test_kafka_does_not_start_without_martlets_remote_segments(unpacked):
     extend(node)
     kafka_tiered.await_uploads(node, "orders")
     node.stop(120)
-    dumped = subprocess.run(
-        [BINARY, "dump-log", "--files", node.folder / "data/orders-0"], capture_output=True, timeout=120, check=False)
-    assert dumped.returncode == 0, dumped.stderr
+    command = [BINARY, "dump-log", "--deep-check", "--files", node.folder / "data/orders-0"]
+    subprocess.run(command, timeout=120, check=True)
     node.software = Apache()
     node.spawn()
     assert node.process.wait(SLOW_START) == 1
