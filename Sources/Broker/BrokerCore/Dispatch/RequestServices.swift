@@ -63,10 +63,6 @@ protocol RequestServices: AnyObject {
     /// Runs `work` on the I/O threads and responds with its result.
     func inBackground(_ context: RequestContext, _ work: @escaping @Sendable () -> BackgroundResult)
 
-    /// Runs `body` once those of `cells` that are read-only have current offsets.
-    func whenSourcesPolled(
-        _ cells: [PartitionCell], now: ClockReading, _ body: @escaping () -> Void)
-
     /// Runs `work` on the I/O threads and passes its message to `then`, on this loop.
     func inBackground(
         _ work: @escaping @Sendable () -> BackgroundResult,
@@ -74,9 +70,9 @@ protocol RequestServices: AnyObject {
     )
 
     /// Runs `work` on the tiering thread and passes its result to `then`, on this loop, or else
-    /// `nil` after `timeoutMs`. The node must have a remote store.
-    func withDownloads<Value: Sendable>(
-        timeoutMs: Int64, now: ClockReading, _ work: @escaping Downloads.Work<Value>,
+    /// `nil` at `deadline` (monotonic, ns). The node must have a remote store.
+    func onTiering<Value: Sendable>(
+        until deadline: Int64?, _ work: @escaping NodeTiering.Call<Value>,
         then: @escaping (Value?, ClockReading) -> Void
     )
 

@@ -38,8 +38,6 @@ public final class BrokerLoop {
     let fetchers = ReplicaFetchers()
     let meter = LoopMeter()
     var traffic = TrafficCounter()
-    /// The callbacks of the calls to the node's `NodeTiering` that are in flight.
-    var tieringCalls = PeerCalls<(any Sendable, ClockReading) -> Void>()
     private var peerCalls = PeerCalls<(PeerOutcome, ClockReading) -> Void>()
     private var effects = EffectQueue()
 

@@ -164,10 +164,10 @@ final class ReplicaRebuild {
         _ work: @escaping @Sendable (RebuildDownloads, @escaping StoreClient.Then<Value>) -> Void,
         then next: @escaping (Value, ClockReading) -> Void
     ) {
-        loop.onTiering { tiering, done in
+        loop.onTiering(until: nil) { tiering, done in
             work(tiering.rebuilds, done)
-        } then: { [self] (result: Result<Value, StoreError>, now) in
-            switch result {
+        } then: { [self] (result: Result<Value, StoreError>?, now) in
+            switch result ?? .failure(StoreError(.unavailable, "the download has timed out")) {
             case .success(let value): next(value, now)
             case .failure(let error): fail(error.description, now)
             }

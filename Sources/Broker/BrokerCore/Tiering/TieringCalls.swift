@@ -1,26 +1,32 @@
+extension NodeTiering {
+    /// Work for the tiering thread, with the receiver of its result.
+    typealias Call<Value> = @Sendable (NodeTiering, @escaping (Value) -> Void) -> Void
+}
+
 extension BrokerLoop {
-    /// Runs `work` on the node's `NodeTiering`, and passes the value with which it completes to
-    /// `then`, on this loop. `work` must complete exactly once.
+    /// Implements the method of `RequestServices`.
     func onTiering<Value: Sendable>(
-        _ work: @escaping @Sendable (NodeTiering, @escaping (Value) -> Void) -> Void,
-        then: @escaping (Value, ClockReading) -> Void
+        until deadline: Int64?, _ work: @escaping NodeTiering.Call<Value>,
+        then: @escaping (Value?, ClockReading) -> Void
     ) {
-        let id = tieringCalls.add { result, now in
-            guard let value = result as? Value else {
-                preconditionFailure("a call to the tiering thread returned another call's result")
+        let ticket = delayed.newTicket()
+        delayed.resume(TieringWait(then), whenWoken: ticket, orAt: deadline)
+        let job = TieringJob { tiering in
+            work(tiering) { [unowned tiering] value in
+                tiering.context.onLoop(ticket.loop) { loop, now in
+                    (loop.delayed.removeOperation(ticket) as? TieringWait<Value>)?.then(value, now)
+                }
             }
-            then(value, now)
         }
-        let index = index
-        emit(
-            .tiering(
-                TieringJob { tiering in
-                    let context = tiering.context
-                    work(tiering) { value in
-                        context.onLoop(index) { loop, now in
-                            loop.tieringCalls.take(id)?(value, now)
-                        }
-                    }
-                }))
+        emit(.tiering(job))
     }
+}
+
+/// A wait for the tiering thread, which is resumed only by its deadline.
+private final class TieringWait<Value>: Resumable {
+    let then: (Value?, ClockReading) -> Void
+
+    init(_ then: @escaping (Value?, ClockReading) -> Void) { self.then = then }
+
+    func resume(on loop: BrokerLoop, now: ClockReading) { then(nil, now) }
 }

@@ -130,26 +130,18 @@ extension BrokerLoop {
         withDownloads(
             timeoutMs: timeoutMs, now: now, { $0.read(read, deadlineMs: $1, then: $2) }, then: then)
     }
+}
 
-    /// Implements the method of `RequestServices`.
+extension RequestServices {
+    /// Runs `work` on the node's `Downloads`. `then` receives `nil` after `timeoutMs`.
     func withDownloads<Value: Sendable>(
         timeoutMs: Int64, now: ClockReading, _ work: @escaping Downloads.Work<Value>,
         then: @escaping (Value?, ClockReading) -> Void
     ) {
         let deadline = now.deadline(afterMs: timeoutMs)
-        let ticket = delayed.resume(DownloadWait(then), at: deadline)
-        let job = TieringJob { tiering in
-            work(tiering.downloads, deadline / 1_000_000) { [unowned tiering] value in
-                tiering.context.onLoop(ticket.loop) { loop, now in
-                    (loop.delayed.removeOperation(ticket) as? DownloadWait<Value>)?.then(value, now)
-                }
-            }
-        }
-        emit(.tiering(job))
+        onTiering(until: deadline, { work($0.downloads, deadline / 1_000_000, $1) }, then: then)
     }
-}
 
-extension RequestServices {
     /// Runs `Downloads.findOffset`, which fails with REQUEST_TIMED_OUT after `timeoutMs`.
     func findOffset(
         in cell: PartitionCell, timestamp: Int64?, timeoutMs: Int64, now: ClockReading,
@@ -163,13 +155,4 @@ extension RequestServices {
             then(found ?? .failure(.requestTimedOut), now)
         }
     }
-}
-
-/// A wait for the tiering thread, which is resumed only by its deadline.
-private final class DownloadWait<Value>: Resumable {
-    let then: (Value?, ClockReading) -> Void
-
-    init(_ then: @escaping (Value?, ClockReading) -> Void) { self.then = then }
-
-    func resume(on loop: BrokerLoop, now: ClockReading) { then(nil, now) }
 }

@@ -6,8 +6,6 @@ import Replication
 
 /// Polls the source of one read-only partition, and applies the result to the replica.
 final class SourcePoller {
-    /// The interval in ms at which a waiting request checks the high watermark.
-    private static let commitCheckMs: Int64 = 10
     /// The number of failures after which an unresolved source is reported. The active controller
     /// needs a moment to resolve that of a new topic.
     private static let quietFailures = 5
@@ -62,26 +60,14 @@ final class SourcePoller {
         if isWanted, isDue { poll { _ in } }
     }
 
-    /// Polls if that is due, and calls `then` once the high watermark has reached the log end.
-    func bringUpToDate(then: @escaping () -> Void) {
-        let deadline = context.scheduler.monotonicMs + BrokerLoop.maxSourceWaitMs
-        let finish: (StoreError?) -> Void = { [self] _ in awaitCommit(until: deadline, then: then) }
+    /// Calls `then` after the poll that is in flight or due; immediately if there is none.
+    func pollIfDue(then: @escaping (StoreError?) -> Void) {
         if current != nil {
-            current?.append(finish)
+            current?.append(then)
         } else if isDue {
-            poll(then: finish)
+            poll(then: then)
         } else {
-            finish(nil)
-        }
-    }
-
-    private func awaitCommit(until deadline: Int64, then: @escaping () -> Void) {
-        let isPending = cell.locked {
-            $0.leaderEpoch != nil && $0.highWatermark < $0.log.logEndOffset && !$0.lacksReplicas
-        }
-        guard isPending, context.scheduler.monotonicMs < deadline else { return then() }
-        context.scheduler.after(ms: Self.commitCheckMs) { [self] in
-            awaitCommit(until: deadline, then: then)
+            then(nil)
         }
     }
 

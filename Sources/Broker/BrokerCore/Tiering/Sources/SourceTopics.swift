@@ -11,6 +11,10 @@ import Replication
 /// source's. Followers replicate the two offsets, and the high watermark waits for them as it does
 /// for records, so the end offset does not decrease when the leader changes.
 final class SourceTopics {
+    /// The maximum time in ms that a request waits for the polls of read-only partitions.
+    static let maxWaitMs: Int64 = 5000
+    /// The interval in ms at which a waiting request checks the high watermarks.
+    private static let commitCheckMs: Int64 = 10
     /// The delay in ms between a new view and the search for read-only topics in it.
     private static let scanDelayMs: Int64 = 100
     /// The longest interval in ms between checks for partitions that are being read.
@@ -42,16 +46,28 @@ final class SourceTopics {
         poller(of: cell).poll(then: then)
     }
 
-    /// Calls `then` once the end offsets of `cells` are at most one poll interval behind the store,
-    /// or their polls have failed.
-    func bringUpToDate(_ cells: [PartitionCell], then: @escaping () -> Void) {
-        var outstanding = cells.count + 1
-        func finish() {
-            outstanding -= 1
-            if outstanding == 0 { then() }
+    /// Calls `then` once the high watermarks of `cells` are at most one poll interval behind the
+    /// store, or their polls have failed. It waits for followers until `deadlineMs` (monotonic).
+    func bringUpToDate(_ cells: [PartitionCell], deadlineMs: Int64, then: @escaping () -> Void) {
+        inParallel(cells, limit: .max) { [self] cell, done in
+            poller(of: cell).pollIfDue { _ in done(.success(())) }
+        } then: { [self] _ in
+            awaitCommit(of: cells[...], deadlineMs: deadlineMs, then: then)
         }
-        for cell in cells { poller(of: cell).bringUpToDate(then: finish) }
-        finish()
+    }
+
+    private func awaitCommit(
+        of cells: ArraySlice<PartitionCell>, deadlineMs: Int64, then: @escaping () -> Void
+    ) {
+        let pending = cells.drop { cell in
+            cell.locked {
+                $0.leaderEpoch == nil || $0.highWatermark >= $0.log.logEndOffset || $0.lacksReplicas
+            }
+        }
+        guard !pending.isEmpty, context.scheduler.monotonicMs < deadlineMs else { return then() }
+        context.scheduler.after(ms: Self.commitCheckMs) { [self] in
+            awaitCommit(of: pending, deadlineMs: deadlineMs, then: then)
+        }
     }
 
     private func poller(of cell: PartitionCell) -> SourcePoller {
@@ -91,10 +107,7 @@ final class SourceTopics {
     }
 }
 
-extension BrokerLoop {
-    /// The maximum time in ms that a request waits for the polls of read-only partitions.
-    static let maxSourceWaitMs: Int64 = 5000
-
+extension RequestServices {
     /// Runs `body` once those of `cells` that are read-only have current offsets, so that a client
     /// that reads to the end offset gets all uploaded records.
     func whenSourcesPolled(
@@ -104,17 +117,11 @@ extension BrokerLoop {
             cell.locked { $0.leaderEpoch != nil && $0.log.config.isReadOnly }
         }
         guard !wanted.isEmpty else { return body() }
-        var pending: (() -> Void)? = body
-        func finish() {
-            let body = pending
-            pending = nil
-            body?()
-        }
-        after(Self.maxSourceWaitMs, now: now) { _, _ in finish() }
-        onTiering { tiering, done in
-            tiering.sources.bringUpToDate(wanted) { done(()) }
-        } then: { (_: Void, _) in
-            finish()
+        let deadline = now.deadline(afterMs: SourceTopics.maxWaitMs)
+        onTiering(until: deadline) { tiering, done in
+            tiering.sources.bringUpToDate(wanted, deadlineMs: deadline / 1_000_000) { done(true) }
+        } then: { (_: Bool?, _) in
+            body()
         }
     }
 }
