@@ -35,7 +35,11 @@ struct ShareLoad {
             case .success(let state):
                 loop.whenReadable(
                     [cell.partition], .required, maxWaitMs: ReadableWait.maxWaitMs, now: now
-                ) { $0.soon { chooseStart(stateEpoch: state.stateEpoch, $1) } }
+                ) { loop in
+                    loop.whenSourcesPolled([cell.partition], now: now) {
+                        self.loop.soon { chooseStart(stateEpoch: state.stateEpoch, $1) }
+                    }
+                }
             }
         }
     }
@@ -62,8 +66,12 @@ struct ShareLoad {
     private func chooseStart(stateEpoch: Int32, _ now: ClockReading) {
         guard cell.isLoading(on: loop, now: now) else { return }
         let partition = cell.partition
-        let (start, end, isEndUnknown) = partition.locked {
-            ($0.log.logStartOffset, $0.highWatermark, $0.isEndUnknown)
+        let (start, end, isEndUnknown) = partition.locked { replica -> (Offset, Offset, Bool) in
+            let (log, end) = (replica.log, replica.highWatermark)
+            let trailsSource =
+                replica.isSourceUnknown(partition.remote)
+                || log.config.isReadOnly && end < log.logEndOffset
+            return (log.logStartOffset, end, replica.isEndUnknown || trailsSource)
         }
         switch loop.shares.settings(of: cell.key.groupID, in: loop.view).offsetReset {
         case .earliest: store(start.rawValue, stateEpoch: stateEpoch, now)

@@ -32,8 +32,9 @@ public enum SourceEvent: Sendable {
             EventMessage(
                 "source-truncated", .storage, .error,
                 "the source of the read-only partition \(partition) has lost records below offset "
-                    + "\(end) in an unclean election or a restore. Those offsets now hold other "
-                    + "records, or none yet; reset the consumers that have read them",
+                    + "\(end) in an unclean election or a restore, or because its tiered storage "
+                    + "was turned off. Those offsets now hold other records, or none yet; reset "
+                    + "the consumers that have read them",
                 [("partition", "\(partition)"), ("end", "\(end)")])
         }
     }

@@ -157,6 +157,53 @@ import Testing
         #expect(try topic.values(2..<3) == [Self.value(2)])
     }
 
+    @Test func gainsThePartitionsOfItsSource() throws {
+        try upload(0..<2)
+        let topic = try readOnlyTopic()
+        try awaitEnd(1, of: topic)
+        _ = try writer.call(
+            CreatePartitionsRequest(topics: [.init(name: "orders", count: 3, assignments: nil)]))
+        try writer.produceSegments(3, to: "orders", partition: 2)
+        source.run(ms: 3000)
+        try topic.cluster.run { try topic.offset(-1, partition: 2) == .success(2) }
+    }
+
+    @Test func recordsThatTheSourceLostAreReportedAndNotSkipped() throws {
+        try upload(0..<2)
+        let earlier = store.objects
+        try upload(2..<4)
+        let complete = store.objects
+        let topic = try readOnlyTopic()
+        try awaitEnd(3, of: topic)
+        store.objects = earlier
+        try topic.run(ms: Self.pollMs)
+        #expect(try topic.offset(-1) == .success(3))
+        #expect(topic.hasReported("has lost records below offset 3", on: 1))
+        #expect(try topic.values(0..<1) == [Self.value(0)])
+        let fetched = try topic.fetch(from: 1)
+        #expect(fetched.values.isEmpty && fetched.error != .offsetOutOfRange)
+        store.objects = complete
+        try topic.cluster.run { try topic.fetch(from: 1).values.first == Self.value(1) }
+    }
+
+    /// - Parameter isLoaded: whether the partition has an outdated end offset, instead of none.
+    @Test(arguments: [true, false]) func shareGroupStartsAtTheSourcesEnd(isLoaded: Bool) throws {
+        try upload(0..<2)
+        let queue = try ShareFixture(
+            broker: ["martlet.remote.source.poll.ms": "\(Self.pollMs)"],
+            topic: [SourceTopic.key: "orders"], start: -1,
+            stores: TestStores(own: nil, source: store))
+        if isLoaded { queue.node.run(ms: 3 * Self.pollMs) }
+        try upload(2..<3)
+        let member = queue.member()
+        #expect(try member.fetch(waitMs: 30_000) == nil)
+        queue.node.run(ms: 2 * Self.pollMs)
+        try upload(3..<4)
+        queue.node.run(ms: 2 * Self.pollMs)
+        #expect(try member.result() == "2-2 #1")
+        #expect(try member.records.map(\.text) == [Self.value(2)])
+    }
+
     @Test func rejectsWritesButLetsTheirTransactionsEnd() throws {
         try upload(0..<2)
         let topic = try readOnlyTopic()
