@@ -1,5 +1,6 @@
 import KafkaConfig
 import KafkaProtocol
+import KafkaSecurity
 import KafkaWire
 import Testing
 
@@ -77,12 +78,27 @@ import Testing
         try cluster.create("plain")
         #expect(try alter(&cluster, .topic("plain"), source, "t") != nil)
         #expect(try cluster.create("m", configs: [source: "t"]).errorMessage == nil)
-        for value in [nil, "u", "u:\(id)"] {
+        for value in [nil, "u", "u:\(id)", "t:\(id)"] {
             #expect(try alter(&cluster, .topic("m"), source, value) != nil)
         }
         #expect(try alter(&cluster, .topic("m"), enable, "true") != nil)
-        #expect(try alter(&cluster, .topic("m"), source, "t:\(id)") == nil)
-        #expect(try alter(&cluster, .topic("m"), source, "t:\(KafkaUUID(high: 8, low: 8))") != nil)
+    }
+
+    @Test func readOnlyTopicNeedsAlterOnTheCluster() throws {
+        let cluster = try cluster()
+        let request = CreateTopicsRequest(topics: [
+            .init(name: "plain", numPartitions: 1, replicationFactor: 1),
+            .init(
+                name: "m", numPartitions: 1, replicationFactor: 1,
+                configs: [.init(name: source, value: "t")]),
+        ])
+        var context = cluster.context(7)
+        context.allows = { operation, resource, _, _ in operation != .alter || resource != .cluster
+        }
+        var generator = SplitMix64(seed: 1)
+        let decision = cluster.controller.createTopics(request, context: context, using: &generator)
+        let errors = decision.response.topics.map { KafkaError(code: $0.errorCode) }
+        #expect(errors == [KafkaError.none, .clusterAuthorizationFailed])
     }
 
     @Test func operatorsCannotChangeTheOwner() throws {

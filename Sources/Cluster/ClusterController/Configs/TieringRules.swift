@@ -1,5 +1,6 @@
 import KafkaConfig
 import KafkaProtocol
+import KafkaSecurity
 import KafkaWire
 
 /// The rules for the configs of tiered storage that depend on the cluster's state.
@@ -45,8 +46,6 @@ extension Controller {
         }
         guard new != old else { return }
         if let new, image.topics.id(of: name) == nil { return try checkSource(new, of: name) }
-        // The controller pins the source topic by appending its ID.
-        if let old, let new, Self.sourceName(new) == old { return }
         throw .init(
             .invalidConfig,
             "\(Self.sourceKey) can be set only when a topic is created. Create another topic.")
@@ -56,7 +55,7 @@ extension Controller {
         func reject(_ reason: String) -> DecisionFailure {
             .init(.invalidConfig, "\(Self.sourceKey) cannot be set to \(source): \(reason)")
         }
-        guard Self.sourceName(source) != nil else {
+        guard Self.isValidSource(source) else {
             throw reject("expected a topic name, optionally followed by a colon and the topic ID.")
         }
         if TopicName.backedUp.contains(topic) || TopicName.neverTiered.contains(topic) {
@@ -69,13 +68,26 @@ extension Controller {
         }
     }
 
-    /// Returns the name in `NAME` or `NAME:ID`, or `nil` if the value has neither form.
-    private static func sourceName(_ value: String) -> String? {
+    /// Returns whether the value has the form `NAME` or `NAME:ID`.
+    private static func isValidSource(_ value: String) -> Bool {
         let parts = value.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        guard parts.count == 1 || parts.count == 2 && KafkaUUID(parts[1]) != nil,
-            TopicName.flaw(of: parts[0]) == nil
-        else { return nil }
-        return parts[0]
+        guard parts.count == 1 || parts.count == 2 && KafkaUUID(parts[1]) != nil else {
+            return false
+        }
+        return TopicName.flaw(of: parts[0]) == nil
+    }
+
+    /// Requires ALTER on the cluster for a read-only topic. Like an ACL, it grants access to
+    /// records: the source cluster's ACLs do not apply to it.
+    func authorizeSource(
+        of topic: CreateTopicsRequest.CreatableTopic, _ context: DecisionContext
+    ) throws(DecisionFailure) {
+        guard topic.configs.contains(where: { $0.name == Self.sourceKey }),
+            !context.allows(.alter, .cluster, ACLResource.clusterName, true)
+        else { return }
+        throw .init(
+            .clusterAuthorizationFailed,
+            "Setting \(Self.sourceKey) requires the ALTER permission on the cluster.")
     }
 
     /// Checks a change to the dynamic configs of one broker or of all brokers.

@@ -12,8 +12,8 @@ extension Controller {
     /// Errors: TOPIC_AUTHORIZATION_FAILED, INVALID_REQUEST (a duplicate name, the metadata topic,
     /// or both an assignment and counts), INVALID_TOPIC_EXCEPTION (illegal characters or a name
     /// collision), TOPIC_ALREADY_EXISTS, INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR,
-    /// INVALID_REPLICA_ASSIGNMENT, INVALID_CONFIG, and POLICY_VIOLATION for all topics if the
-    /// request has too many partitions.
+    /// INVALID_REPLICA_ASSIGNMENT, INVALID_CONFIG, CLUSTER_AUTHORIZATION_FAILED for a read-only
+    /// topic, and POLICY_VIOLATION for all topics if the request has too many partitions.
     public func createTopics(
         _ request: CreateTopicsRequest, context: DecisionContext,
         using generator: inout some RandomNumberGenerator
@@ -29,6 +29,7 @@ extension Controller {
                 {
                     throw DecisionFailure(.topicAuthorizationFailed, "Authorization failed.")
                 }
+                try authorizeSource(of: topic, context)
                 if let tooMany { throw tooMany }
                 let created = try create(
                     withDefaultTiering(topic), context: context, using: &generator)

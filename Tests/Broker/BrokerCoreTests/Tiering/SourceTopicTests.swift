@@ -239,6 +239,14 @@ import Testing
         try awaitEnd(1, of: topic)
     }
 
+    @Test func idOfAnotherTopicIsReportedAndNotServed() throws {
+        try upload(0..<2)
+        let id = try #require(source.view.image.topics["orders"]).id
+        let topic = try readOnlyTopic(of: "other:\(id)")
+        try topic.cluster.run { topic.hasReported("is that of the topic orders", on: 1) }
+        #expect(try topic.offset(-1) == .failure(.offsetNotAvailable))
+    }
+
     @Test func recreatedSourceIsReportedAndNotServed() throws {
         try upload(0..<2)
         let topic = try readOnlyTopic()

@@ -100,6 +100,12 @@ final class SourcePoller {
                         + "storage. Delete the read-only topic"
                     return done(.failure(StoreError(.notFound, reason)))
                 }
+                if let name = found?.catalog.topic, name != source.name {
+                    let reason =
+                        "the ID in \(source) is that of the topic \(name). Create the read-only "
+                        + "topic again, with the correct ID or none"
+                    return done(.failure(StoreError(.notFound, reason)))
+                }
                 apply(
                     found ?? SourcePartition(empty: source.name, id: id, partition: partition),
                     then: done)
