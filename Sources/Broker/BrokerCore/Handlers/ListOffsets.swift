@@ -248,7 +248,10 @@ private struct OffsetLookup: Sendable {
                 ? at(Offset(-1), .none) : at(log.logStartOffset, replica.earliestEpoch)
         }
         // The source of a read-only topic may have uploaded records that are not stable yet.
-        let end = min(last.used.upperBound, log.logEndOffset)
+        var end = min(last.used.upperBound, log.logEndOffset)
+        // A follower may skip only what local retention may delete. Apache Kafka can still discard
+        // the adopted segments that no confirmed catalog lists.
+        if isReplica { end = min(end, max(log.uploadedEnd ?? .zero, log.localStartOffset)) }
         return at(isLast ? end + -1 : max(end, log.logStartOffset), in: log)
     }
 

@@ -90,17 +90,39 @@ import TierStatus
         try expectSameState(topic, on: 3)
     }
 
+    @Test func replicaSkipsOnlyWhatTheLeaderMayDelete() throws {
+        let topic = try Self.topic(keepsLocal: true)
+        try upload(0..<2, to: topic)
+        try upload(2..<4, to: topic)
+        // As if the second segment were adopted, and the store could not be written.
+        try topic.stores(2).fails = { _ in TestStores.down }
+        try topic.log(2).uploadedEnd = Offset(2)
+        try topic.reassign(to: [2, 3])
+        try topic.awaitSync(of: [2, 3])
+        try expectSameState(topic, on: 3)
+        #expect(try topic.log(3).localStartOffset == Offset(2))
+    }
+
+    @Test func turningTieringOffDeletesTheRecordsThatAReplicaSkipped() throws {
+        let topic = try Self.topic(keepsLocal: true)
+        try upload(0..<3, to: topic)
+        try topic.produce(3)
+        try topic.reassign(to: [2, 3])
+        try topic.awaitSync(of: [2, 3])
+        try topic.alter(["remote.storage.enable": "false", "remote.log.delete.on.disable": "true"])
+        try topic.cluster.run { try topic.log(3).logStartOffset == Offset(3) }
+        #expect(try topic.produce(4) == 4 && topic.offset(-2) == .success(0))
+        try topic.reassign(to: [3])
+        try topic.awaitSync(of: [3])
+        #expect(try topic.offset(-2) == .success(3) && topic.values(3..<5) == ["7:3", "7:4"])
+    }
+
     @Test func withoutSkippingAReplicaStartsAtTheLeadersLocalStart() throws {
         let topic = try Self.topic(skips: false)
         try upload(0..<2, to: topic)
         try topic.produce(2)
         try trim(topic, on: 2, to: 2)
-        let request = IncrementalAlterConfigsRequest(resources: [
-            .init(
-                resourceType: 2, resourceName: "t",
-                configs: [.init(name: "local.retention.bytes", configOperation: 0, value: "-2")])
-        ])
-        try #require(try topic.cluster.ask(1, request).responses.first?.errorCode == 0)
+        try topic.alter(["local.retention.bytes": "-2"])
         try upload(3..<5, to: topic)
         try topic.reassign(to: [2, 3])
         try topic.awaitSync(of: [2, 3])

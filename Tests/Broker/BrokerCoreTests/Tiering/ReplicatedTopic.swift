@@ -65,6 +65,17 @@ struct ReplicatedTopic {
             }, sourceLocation: sourceLocation)
     }
 
+    func alter(_ configs: [String: String]) throws {
+        let request = IncrementalAlterConfigsRequest(resources: [
+            .init(
+                resourceType: 2, resourceName: "t",
+                configs: configs.sorted { $0.key < $1.key }.map {
+                    .init(name: $0.key, configOperation: 0, value: $0.value)
+                })
+        ])
+        try #require(try cluster.ask(1, request).responses.first?.errorCode == 0)
+    }
+
     func reassign(to replicas: [Int32]) throws {
         let request = AlterPartitionReassignmentsRequest(topics: [
             .init(name: "t", partitions: [.init(partitionIndex: 0, replicas: replicas)])
