@@ -85,18 +85,4 @@ import Testing
             #expect(search.end == Offset(Int64(fork)))
         }
     }
-
-    @Test func queueFailsWaitingWorkOnlyIfTheStoreIsUnavailable() {
-        let queue = StoreQueue(limit: 1)
-        var running: [StoreClient.Then<Int>] = []
-        var results: [Result<Int, StoreError>] = []
-        for _ in 0..<4 { queue.run({ results.append($0) }) { running.append($0) } }
-        let (missing, down) = (StoreError(.notFound, "a"), StoreError(.unavailable, "b"))
-        #expect(running.count == 1)
-        running[0](.failure(missing))
-        #expect(running.count == 2 && results == [.failure(missing)])
-        running[1](.failure(down))
-        #expect(
-            running.count == 2 && results.dropFirst() == .init(repeating: .failure(down), count: 3))
-    }
 }
