@@ -24,7 +24,7 @@ public struct FuzzTarget: Sendable {
             messageTargets + recordTargets + codecTargets + fileTargets + logTargets
             + catalogTargets + cacheTargets + followerTargets + manifestTargets + objectStoreTargets
             + mysqlTargets
-            + clusterBackupTargets
+            + clusterBackupTargets + tierTextTargets
             + quorumTargets + quorumMemberTargets + peerTargets + coordinatorTargets + textTargets
             + securityTargets + clientTargets + metricsTargets + connectTargets
             + certificateTargets + restTargets + schemaTargets + amqpTargets + streamsTargets
