@@ -35,8 +35,9 @@ enum Seeds {
         for name in ["aws-response", "aws-profiles", "mysql-packets", "mysql-binlog", "mysql-ddl"] {
             all[name] = try Corpus.inputs(of: name)
         }
-        all["cluster-backup"] = try Corpus.inputs(of: "cluster-backup")
-        all["remote-catalog"] = try Corpus.inputs(of: "remote-catalog")
+        for name in ["cluster-backup", "remote-catalog", "tier-text"] {
+            all[name] = try Corpus.inputs(of: name)
+        }
         all["log"] = try logs()
         all["append"] = try appends()
         all["follower"] = try followers()
