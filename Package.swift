@@ -47,10 +47,7 @@ let swiftTargets: [Target] = [
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
     core(
         "Storage/RemoteLog",
-        [
-            "DequeModule", "HeapModule", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire",
-            "LogStorage",
-        ]),
+        ["HeapModule", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
     shell(
         "Storage/StoreBackends",
         [
@@ -245,7 +242,7 @@ let swiftTargets: [Target] = [
             "ClusterController", "ConnectCore", "ConsoleCore", "Coordinators", "KafkaConfig",
             "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire",
             "LogStorage", "MetadataQuorum", "MySQLSchema", "MySQLWire", "ObjectStoreCore",
-            "RESTCore", "RemoteLog", "Replication", "SchemaLanguages", "StreamsCore",
+            "RESTCore", "RemoteLog", "Replication", "SchemaLanguages", "StreamsCore", "TierStatus",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(

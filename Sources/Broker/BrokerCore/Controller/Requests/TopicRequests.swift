@@ -5,10 +5,12 @@ import KafkaProtocol
 import KafkaWire
 
 extension API {
-    /// CREATE permission on the cluster allows creating any topic.
+    /// CREATE permission on the cluster allows creating any topic. A read-only topic also needs
+    /// ALTER on the cluster.
     static let createTopics = API(
         decided: CreateTopicsRequest.self,
-        needs: .named((.create, .cluster), (.create, .topic), (.describeConfigs, .topic)))
+        needs: .named(
+            (.create, .cluster), (.create, .topic), (.describeConfigs, .topic), (.alter, .cluster)))
     static let deleteTopics = API(
         decided: DeleteTopicsRequest.self,
         needs: .named((.delete, .cluster), (.delete, .topic), (.describe, .topic)))
