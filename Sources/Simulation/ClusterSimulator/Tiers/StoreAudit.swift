@@ -19,7 +19,7 @@ extension TierChecker {
     private func obstacle(of partition: StoredPartition) -> String? {
         let replicas = partition.replicas
         guard let leader = replicas.first(where: { $0.leaderEpoch == partition.image.leaderEpoch })
-        else { return "there is no leader" }
+        else { return "no replica leads" }
         let catalog = partition.catalog
         guard let tiering = leader.tiering else {
             if partition.topic != .switched { return "the leader's log is not tiered" }

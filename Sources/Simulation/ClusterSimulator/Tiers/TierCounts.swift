@@ -1,4 +1,4 @@
-/// Counts the events of tiered storage in `--tiers` worlds, to show what they have exercised.
+/// Counts the events of tiered storage in `--tiers` worlds, as a measure of their coverage.
 public struct TierCounts: Sendable {
     /// An event, with its name in reports.
     public enum Event: String, CaseIterable, Sendable {

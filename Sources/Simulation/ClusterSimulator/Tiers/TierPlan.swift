@@ -142,7 +142,7 @@ extension SimulationOptions {
         deletesRecords = deletesRecords && plan.has(.log)
         transactionalProducers = plan.has(.txn) ? max(1, min(transactionalProducers, 2)) : 0
         transactions = 8...16
-        // The store's faults come on top, and a cluster that is always down uploads nothing.
+        // The store's faults add to these, and a cluster that is always down uploads nothing.
         (partitionMs, haltMs) = (partitionMs * 2, haltMs * 2)
         if resetMs > 0 { resetMs = max(resetMs, 1500) }
         configs.merge(plan.nodeConfigs) { $1 }
