@@ -231,7 +231,7 @@ final class RemoteHead {
         #expect(try head.node.fileSystem.list("/cache") == ["other"])
     }
 
-    /// A later start would refuse the local-only topics that have `remote.storage.enable=true`.
+    /// A later start would fail if a local-only topic has `remote.storage.enable=true`.
     @Test func aNodeWithOnlyASourceLeavesNoTraceOfTiering() throws {
         let head = try RemoteHead()
         let topic = try ReplicatedTopic(nodes: 1, replicas: [1], configs: [SourceTopic.key: "t"]) {
