@@ -58,6 +58,18 @@ def read(node: Server, topic: str, isolation: str = "read_committed") -> list[Re
         records.append((message.offset(), message.key(), message.value()))
 
 
+def committed(node: Server) -> int | None:
+    """Returns the group's offset in `events`, or None while its coordinator is loading."""
+    consumer = member(node)
+    try:
+        position = consumer.committed([confluent_kafka.TopicPartition("events", 0)], 120)[0]
+        return None if position.error else int(position.offset)
+    except confluent_kafka.KafkaException:
+        return None
+    finally:
+        consumer.close()
+
+
 def event(number: int) -> Record:
     return number, None, b"event %d" % number
 
@@ -85,9 +97,7 @@ def test_is_restored_and_read_back(
     assert read(node, "prices")[-KEYS:] == [price(number) for number in range(PRICES - KEYS, PRICES)]
     assert read(node, "payments") == [payment(number) for number in range(0, TRANSACTIONS, 2)]
     assert read(node, "payments", "read_uncommitted") == [payment(number) for number in range(TRANSACTIONS)]
-    consumer = member(node)
-    assert consumer.committed([confluent_kafka.TopicPartition("events", 0)], 120)[0].offset == COMMITTED
-    consumer.close()
+    assert wait_for(lambda: committed(node), "committed offset", 120, interval=0.05) == COMMITTED
     assert json.loads(registry(url, "/subjects/events-value/versions/1")["schema"]) == json.loads(SCHEMA)
     assert "cleanup.policy=compact" in martlet(node, "configs", "--describe", "--topic", "prices").stdout
     assert "producer_byte_rate=1000" in martlet(node, "configs", "--describe", "--user", "alice").stdout
