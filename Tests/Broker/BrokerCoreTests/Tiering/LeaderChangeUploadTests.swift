@@ -47,6 +47,24 @@ import Testing
         #expect(!follower.requests.contains { $0.writes("/") })
     }
 
+    /// The CRC covers byte 30, but not byte 0, which is part of the base offset.
+    @Test(arguments: [0, 30]) func corruptSegmentIsUploadedFromAnotherReplica(byte: Int) throws {
+        try produce(0..<1)
+        let path = "/data/t-0/00000000000000000000.log"
+        let file = try topic.cluster[2].fileSystem.open(path, .readWrite)
+        let damaged = try file.readBytes(at: byte, count: 1).map { $0 ^ 1 }
+        // Bytes have no padding.
+        try unsafe file.write(damaged.span.bytes, at: byte)
+        try produce(1..<7)
+        try topic.cluster.run { topic.hasReported("base offset 0 is unreadable at byte 0", on: 2) }
+        try topic.run(ms: 2000)
+        #expect(try topic.log(3).localStartOffset == .zero)
+        topic.cluster.kill(2)
+        try topic.awaitSync(of: [3])
+        try awaitLocalStart(6, on: 3)
+        #expect(try topic.values(0..<7) == (0..<7).map { "7:\($0)" })
+    }
+
     /// KAFKA-15351 and KAFKA-15352: no in-sync replica has a start below the catalog's.
     @Test func catalogDropsSegmentsOnlyAfterTheFollowersHaveTheStart() throws {
         try produce(0..<7)

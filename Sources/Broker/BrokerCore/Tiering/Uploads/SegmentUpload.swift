@@ -56,8 +56,25 @@ final class SegmentUpload {
                     isCataloged = true
                     return then(.success(()))
                 }
-                services.awaitQuota(bytes: local.size) { [self] in write(files, then: then) }
+                verify(files, SegmentCheck(files.export.log, offsets: local.offsets), then: then)
             }
+        }
+    }
+
+    /// Writes the segment if it is intact, because the followers delete their copies after the
+    /// upload. A sole replica has the only copy, and rejecting it would stop all later uploads.
+    private func verify(
+        _ files: SegmentFiles, _ check: SegmentCheck, then: @escaping StoreClient.Then<Void>
+    ) {
+        let hasFollowers = cell.locked { $0.replicas.count > 1 }
+        guard hasFollowers, !check.isFinished else {
+            return services.awaitQuota(bytes: local.size) { [self] in write(files, then: then) }
+        }
+        services.context.scheduler.inBackground {
+            check.advanced()
+        } then: { [self] (result: Result<SegmentCheck, StoreError>) in
+            guard isWanted, isCurrent(files) else { return then(.success(())) }
+            result.continuing(then) { next in verify(files, next, then: then) }
         }
     }
 
