@@ -28,16 +28,16 @@ package struct CatalogEncoding {
         for branch in catalog.abandoned {
             let segments = entries(branch.segments, stored, pageSize)
             branches.append([
-                "sinceMs": number(branch.sinceMs), "epochs": Self.json(branch.epochs),
+                "sinceMs": .integer(branch.sinceMs), "epochs": Self.json(branch.epochs),
                 "segments": segments,
             ])
         }
         bytes = StoredObject.encode([
             ("topic", .string(catalog.topic)), ("topicId", .string(catalog.topicID.description)),
-            ("partition", number(catalog.partition)), ("writtenMs", number(catalog.writtenMs)),
+            ("partition", .integer(catalog.partition)), ("writtenMs", .integer(catalog.writtenMs)),
             ("backup", .boolean(catalog.isBackup)),
-            ("logStartOffset", number(catalog.logStartOffset.rawValue)),
-            ("discardedEnd", number(catalog.discardedEnd.rawValue)),
+            ("logStartOffset", .integer(catalog.logStartOffset.rawValue)),
+            ("discardedEnd", .integer(catalog.discardedEnd.rawValue)),
             ("epochs", Self.json(catalog.epochs)), ("segments", segments),
             ("abandoned", .array(branches)),
         ])
@@ -96,38 +96,36 @@ package struct CatalogEncoding {
     private mutating func reference(_ page: CatalogPage, skipping count: Int) -> JSONValue {
         pages.append(page)
         let name = page.key.dropFirst(catalog.layout.catalogsPrefix.count)
-        return ["page": .string(String(name)), "skip": number(count)]
+        return ["page": .string(String(name)), "skip": .integer(count)]
     }
 
     private static func json(_ epochs: [EpochStart]) -> JSONValue {
         .array(
             epochs.map { entry -> JSONValue in
                 [
-                    "epoch": number(entry.epoch.rawValue),
-                    "startOffset": number(entry.startOffset.rawValue),
+                    "epoch": .integer(entry.epoch.rawValue),
+                    "startOffset": .integer(entry.startOffset.rawValue),
                 ]
             })
     }
 
     private static func json(_ segment: RemoteSegment) -> JSONValue {
         func range(_ range: Range<Int>) -> JSONValue {
-            [number(range.lowerBound), number(range.upperBound)]
+            [.integer(range.lowerBound), .integer(range.upperBound)]
         }
         func offsets(_ range: Range<Offset>) -> JSONValue {
-            [number(range.lowerBound.rawValue), number(range.upperBound.rawValue)]
+            [.integer(range.lowerBound.rawValue), .integer(range.upperBound.rawValue)]
         }
         let indexes = segment.indexes
         var object: JSONObject = [
             "key": .string(segment.key), "offsets": offsets(segment.offsets),
-            "used": offsets(segment.used), "size": number(segment.size),
-            "maxTimestamp": number(segment.maxTimestamp), "offsetIndex": range(indexes.offset),
+            "used": offsets(segment.used), "size": .integer(segment.size),
+            "maxTimestamp": .integer(segment.maxTimestamp), "offsetIndex": range(indexes.offset),
             "timeIndex": range(indexes.timestamp), "producers": range(indexes.producerSnapshot),
             "epochs": range(indexes.leaderEpoch), "aborts": range(indexes.transaction),
         ]
         if segment.isCompressed { object["compressed"] = true }
-        if let fingerprint = segment.fingerprint { object["fingerprint"] = number(fingerprint) }
+        if let fingerprint = segment.fingerprint { object["fingerprint"] = .integer(fingerprint) }
         return .object(object)
     }
 }
-
-private func number(_ value: some FixedWidthInteger) -> JSONValue { .number(String(value)) }
