@@ -28,7 +28,9 @@ public enum UploadEvent: Sendable {
                 "remote-segments-abandoned", .storage, .warn,
                 "the uploaded offsets \(Self.text(offsets)) of \(partition) are not in this "
                     + "leader's log, because of an unclean election or a lost disk; they are no "
-                    + "longer served, and stay in the remote store until they expire",
+                    + "longer served, and stay in the remote store until retention or "
+                    + "DeleteRecords passes them, or for 7 days if the topic is compacted; "
+                    + "docs/operations/restore.md describes how to recover them",
                 [("partition", "\(partition)"), ("offsets", Self.text(offsets))])
         case .startRaised(let partition, let offsets):
             EventMessage(

@@ -124,6 +124,22 @@ import Testing
         #expect(try test.uploaded == 4..<6 && test.starts == [4, 6])
     }
 
+    @Test func interruptedRemovalResumesOnceItsConfigIsSetAgain() throws {
+        let test = try UploadingNode()
+        try test.produce(5)
+        test.run(seconds: 3)
+        test.stores.fails = { _ in TestStores.down }
+        try test.alter(["remote.storage.enable": "false", "remote.log.delete.on.disable": "true"])
+        try test.alter(["remote.log.delete.on.disable": "false"])
+        try test.kill()
+        test.stores.fails = { _ in nil }
+        test.run(seconds: 10)
+        #expect(test.stores.keys(endingIn: ".log").count == 4)
+        try test.alter(["remote.log.delete.on.disable": "true"])
+        test.run(seconds: 10)
+        #expect(test.stores.keys(endingIn: ".log").isEmpty)
+    }
+
     @Test func turningTieringOffAndOnAtOnceKeepsLocalRetentionWorking() throws {
         let test = try UploadingNode(["local.retention.bytes": "-1"])
         try test.produce(5)

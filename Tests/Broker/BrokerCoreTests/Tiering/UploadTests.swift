@@ -201,6 +201,7 @@ import Testing
         try test.stores.expectNoOrphans(test.topicID)
     }
 
+    /// The second half follows the recovery procedure in docs/operations/restore.md.
     @Test func leaderThatLostItsLogKeepsTheUploadedSegments() throws {
         let test = try UploadingNode()
         try test.produce(5)
@@ -213,6 +214,18 @@ import Testing
         #expect(try test.uploaded == 0..<2 && test.catalog.abandoned.map(\.segments) == [uploaded])
         #expect(test.hasReported("offsets 0 to 3 of t-0 are not in this leader's log"))
         try test.stores.expectNoOrphans(test.topicID)
+
+        let disk = test.node.fileSystem
+        for name in try disk.list("/data/t-0") where name != "partition.metadata" {
+            try disk.remove("/data/t-0/\(name)")
+        }
+        for (base, segment) in uploaded.enumerated() {
+            let bytes = try #require(test.stores.objects[segment.logKey])
+            try disk.replaceFile("/data/t-0/0000000000000000000\(base).log", with: bytes)
+        }
+        try test.kill()
+        test.run(seconds: 10)
+        #expect(try test.catalog.segments == uploaded && test.starts == [0, 3])
     }
 
     @Test func olderCatalogIsAGapUntilTheOperatorAcceptsTheLoss() throws {
