@@ -119,7 +119,8 @@ import ToolSupport
         ]
         let name = TopicName.shareGroupState
         let log = try stored.enumerated().map { try LostCluster.batch(at: Int64($0), $1) }
-        try cluster.upload(name, try cluster.addTopic(name, [:]), [log], isBackup: true)
+        let stateID = try cluster.addTopic(name, ["cleanup.policy": "compact"])
+        try cluster.upload(name, stateID, [log], isBackup: true)
         try cluster.restore()
         let expected = [
             state("a", epoch: 1, start: 3), state("b", epoch: 1, start: 1, done: 2...2),
