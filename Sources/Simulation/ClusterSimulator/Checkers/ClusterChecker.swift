@@ -156,15 +156,13 @@ final class ClusterChecker {
             checkStart(start, of: partition, of: topic, on: id)
             replica.locked {
                 guard $0.leaderEpoch != nil else { return }
-                // Expiry in its source moves a read-only partition's start, and with it the high
-                // watermark, without waiting for the followers.
-                let isReadOnly = world.history.sources[topic.name] != nil
-                if isReadOnly, $0.highWatermark.rawValue == start { return }
                 highWatermarks[key] = max(highWatermarks[key] ?? .zero, $0.highWatermark)
             }
         }
-        // An unclean election may lose committed records.
-        guard let committed = highWatermarks[key], topic.name != TierPlan.Topic.unclean.rawValue
+        // An unclean election may lose committed records. A read-only partition's records are all
+        // in the store, and a new leader serves them up to its own end.
+        guard let committed = highWatermarks[key], topic.name != TierPlan.Topic.unclean.rawValue,
+            world.history.sources[topic.name] == nil
         else { return }
         for id in partition.isr {
             guard let replica = replica(id, topic, partition.id) else { continue }

@@ -151,6 +151,8 @@ final class TierReader {
             guard let result, !world.history.mayBeDeleted(before: offset + 1, of: key) else {
                 return
             }
+            // A read-only partition's new leader may not have polled up to the record yet.
+            if result.offset < 0, partition.topic == .mirror { return }
             guard result.offset < 0 || result.offset > offset || result.timestamp < record.timestamp
             else { return }
             world.violation(
