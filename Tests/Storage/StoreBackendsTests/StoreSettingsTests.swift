@@ -167,7 +167,7 @@ import Testing
             "storage.backend.class": Self.backends + "filesystem.FileSystemStorage",
             "storage.root": "/mnt/t", "key.prefix": "a/",
         ]
-        #expect(try settings(aiven(values)).own?.location == "/mnt/t/a")
+        #expect(try settings(aiven(values)).own?.location == "/mnt/t/a/")
         values["key.prefix.mask"] = "true"
         #expect(try settings(aiven(values)).own?.location == "/mnt/t/<prefix>")
         values["key.prefix"] = "../"

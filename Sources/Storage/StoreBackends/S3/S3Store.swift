@@ -231,7 +231,8 @@ final class S3Store: RemoteStore {
 
     /// Returns an object's URL, for messages.
     private func name(_ key: String) -> String {
-        prefix.isEmpty || prefix.hasSuffix("/") ? "\(location)/\(key)" : location + key
+        let needsSlash = (prefix.isEmpty || prefix.hasSuffix("/")) && !location.hasSuffix("/")
+        return needsSlash ? "\(location)/\(key)" : location + key
     }
 
     private func send(

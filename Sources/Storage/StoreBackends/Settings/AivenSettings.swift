@@ -62,6 +62,7 @@ struct AivenSettings {
         default: return nil
         }
         var options = StoreOptions(backend, prefix: keyPrefix)
+        options.hasRawPrefix = true
         options.hidesPrefix = try flag("key.prefix.mask") == true
         return options
     }

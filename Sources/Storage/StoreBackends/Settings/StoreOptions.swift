@@ -18,6 +18,8 @@ package struct StoreOptions: Sendable {
     let prefix: String
     /// Whether messages omit the prefix.
     var hidesPrefix = false
+    /// Whether the prefix was configured as a string, whose trailing slash messages must show.
+    var hasRawPrefix = false
     /// Whether the opened store rejects writes and deletions.
     package var isReadOnly = false
 
@@ -80,7 +82,7 @@ package struct StoreOptions: Sendable {
             }
         if prefix.isEmpty { return base }
         if hidesPrefix { return "\(base)/<prefix>" }
-        return "\(base)/\(prefix.hasSuffix("/") ? prefix.dropLast() : prefix[...])"
+        return "\(base)/\(prefix.hasSuffix("/") && !hasRawPrefix ? prefix.dropLast() : prefix[...])"
     }
 
     /// The root of a directory store; `nil` for a bucket.
