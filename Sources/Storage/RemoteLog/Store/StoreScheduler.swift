@@ -4,7 +4,8 @@ import HeapModule
 /// the continuation of each when it completes.
 ///
 /// A continuation never runs before the call that registered it returns. The owner performs
-/// `takeEffects()` after each call, returns each result once, and calls `advance` at `nextDeadline`.
+/// `takeEffects()` after each call, returns each result once, and calls `advance` at
+/// `nextDeadline`.
 package final class StoreScheduler {
     /// Identifies a request or job in flight.
     package typealias Ticket = UInt64

@@ -28,8 +28,8 @@ extension BrokerConfigs {
                 + "that reads in flight can finish."),
         implemented(
             "martlet.remote.cache.dir", .string, nil, .nonEmptyString, .low, .readOnly,
-            "Directory of the cache of downloaded records. The default is "
-                + "`remote-log-index-cache` in the first log directory."),
+            "Directory of the cache of downloaded records. By default, the cache is in the first "
+                + "log directory."),
         implemented(
             "martlet.remote.cache.bytes", .long, "1073741824", .atLeast(1_048_576), .medium,
             .readOnly,
