@@ -228,6 +228,36 @@ import Testing
         #expect(try test.catalog.segments == uploaded && test.starts == [0, 3])
     }
 
+    @Test func firstUploadWaitsForTheFirstCatalog() throws {
+        let test = try UploadingNode()
+        test.stores.fails = { $0.writes("catalog-") ? TestStores.down : nil }
+        try test.produce(3)
+        test.run(seconds: 5)
+        #expect(test.segmentWrites == 0)
+        test.stores.fails = { _ in nil }
+        test.run(seconds: 5)
+        #expect(try test.uploaded == 0..<2)
+    }
+
+    @Test func emptyLeaderKeepsSegmentsWhoseCatalogIsLost() throws {
+        let test = try UploadingNode()
+        try test.produce(5)
+        test.run(seconds: 6)
+        let catalog = try test.catalog
+        let key = catalog.layout.catalogKey(catalog.version)
+        let bytes = test.stores.objects[key]
+        test.stores.objects[key] = nil
+        try test.node.fileSystem.removeTree("/data/t-0")
+        try test.kill()
+        try test.produce(3)
+        test.run(seconds: 20)
+        #expect(test.stores.keys(endingIn: ".log") == catalog.segments.map(\.logKey))
+        #expect(test.hasReported("has no catalog; restore the catalog"))
+        test.stores.objects[key] = bytes
+        test.run(seconds: 5)
+        #expect(try test.catalog.abandoned.map(\.segments) == [catalog.segments])
+    }
+
     @Test func olderCatalogIsAGapUntilTheOperatorAcceptsTheLoss() throws {
         let test = try UploadingNode()
         try test.produce(3)

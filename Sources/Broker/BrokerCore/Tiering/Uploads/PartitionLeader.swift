@@ -32,6 +32,9 @@ final class PartitionLeader {
     private var isInspected = false
     /// Whether the store has objects that a sweep will delete.
     private var hasOrphans = false
+    /// Whether `writer` has found or confirmed a catalog. Uploads wait for that, so that segments
+    /// without a catalog always mean that it was lost.
+    private var hasCatalog = false
     private var isBusy = false
     private var isStopped = false
 
@@ -61,7 +64,7 @@ final class PartitionLeader {
             survey.config.tiering == nil ? nil : state, of: cell.topicPartition)
         let plan = plan()
         needsRoll = plan?.needsRoll == true && mayWrite
-        if writer?.latest != nil, let plan, mayWrite {
+        if writer?.latest != nil, hasCatalog, let plan, mayWrite {
             if !plan.draft.isChanged { uploads?.accept(plan) }
             uploads?.start(plan, isBackup: survey.isBackup)
         }
@@ -230,13 +233,22 @@ final class PartitionLeader {
         }
         writer?.open(known: known.found?.catalog) { [self] result in
             result.continuing(then) { stored in
-                known.adopt(after: stored) { [self] result in
-                    then(
-                        result.map { adopted in
-                            if let catalog = adopted ?? stored { writer?.start(from: catalog) }
-                        })
+                hasCatalog = stored != nil
+                if hasCatalog { return startWriter(from: stored, then: then) }
+                known.loader.checkNoCatalogIsLost(topic: cell.topicPartition.topic) {
+                    [self] result in
+                    result.continuing(then) { _ in startWriter(from: nil, then: then) }
                 }
             }
+        }
+    }
+
+    private func startWriter(from stored: Catalog?, then: @escaping StoreClient.Then<Void>) {
+        known.adopt(after: stored) { [self] result in
+            then(
+                result.map { adopted in
+                    if let catalog = adopted ?? stored { writer?.start(from: catalog) }
+                })
         }
     }
 
@@ -261,6 +273,7 @@ final class PartitionLeader {
         writer?.commit(draft, isBackup: survey.isBackup) { [self] result in
             then(
                 result.map { commit in
+                    hasCatalog = true
                     known.accept(commit.found)
                     // A damaged catalog must not direct a deletion to another partition.
                     let prefix = known.loader.layout.segmentsPrefix(topic: name.topic)
