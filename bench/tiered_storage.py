@@ -103,7 +103,8 @@ def download_in_parallel(store: Any, port: int, partition: int) -> float:
     def download(key: str, start: int) -> None:
         if not hasattr(own, "connection"):
             own.connection, own.buffer = http.client.HTTPConnection("127.0.0.1", port), bytearray(1 << 20)
-        url = urllib.parse.urlsplit(store.client.generate_presigned_url("get_object", {"Bucket": store.bucket, "Key": key}))
+        signed = store.client.generate_presigned_url("get_object", {"Bucket": store.bucket, "Key": key})
+        url = urllib.parse.urlsplit(signed)
         headers = {"Host": url.netloc, "Range": f"bytes={start}-{start + RANGE_BYTES - 1}"}
         own.connection.request("GET", f"{url.path}?{url.query}", headers=headers)
         response = own.connection.getresponse()
@@ -157,11 +158,7 @@ def measure_reads(cluster: Any, store: Any, proxy: DelayingProxy, count: int) ->
         plain = download_in_parallel(store, proxy.port, 0)
         restart(cluster, node)
         fetched = remote * SIZE / seconds(lambda: fetch_range(node.port, 0, range(remote))) / 1e6
-        restart(cluster, node)
-        tool = ["console-consumer", "--topic", TOPIC, "--partition", 0, "--offset", remote - 1, "--max-messages", 1]
-        first = seconds(lambda tool=tool: martlet(cluster, *tool, "--formatter-property", "print.value=false"))  # type: ignore[misc]
-        print(f"parallel downloads {plain:.0f} MB/s; one consumer {fetched:.0f} MB/s ({fetched / plain:.0%}); "
-              f"one cold record after a restart {first:.2f} s")
+        print(f"parallel downloads {plain:.0f} MB/s; one consumer {fetched:.0f} MB/s ({fetched / plain:.0%})")
     restart(cluster, node)
     share = remote // COLD_READERS
     with concurrent.futures.ThreadPoolExecutor(COLD_READERS) as pool:

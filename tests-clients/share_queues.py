@@ -18,7 +18,7 @@ SMALL_NODE = {
 }
 
 
-def martlet(cluster, *arguments, check=True):
+def martlet(cluster: Any, *arguments: object, check: bool = True) -> subprocess.CompletedProcess[str]:
     """Runs a tool against a node or a cluster."""
     command = [BINARY, *map(str, arguments), "--bootstrap-server", cluster.bootstrap]
     done = subprocess.run(command, capture_output=True, text=True, timeout=180, check=False)

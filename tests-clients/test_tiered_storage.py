@@ -63,7 +63,8 @@ def test_clients_read_across_both_tiers_after_a_kill(node, java):
 
 def test_read_committed_skips_aborted_records_in_the_store(node):
     create_topic(node, TOPIC, config=SMALL_SEGMENTS)
-    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "t", "batch.size": 8192})
+    producer = confluent_kafka.Producer({
+        "bootstrap.servers": node.bootstrap, "transactional.id": "t", "batch.size": 8192})
     producer.init_transactions(60)
     for name, end in [(b"a", producer.abort_transaction), (b"c", producer.commit_transaction)] * 2:
         producer.begin_transaction()
