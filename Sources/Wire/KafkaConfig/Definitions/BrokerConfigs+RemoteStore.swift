@@ -83,7 +83,8 @@ extension BrokerConfigs {
         implemented(
             "martlet.remote.s3.checksum", .string, "crc32c", .oneOf(["crc32c", "md5", "none"]),
             .low, .readOnly,
-            "Checksum that the store verifies for each upload."),
+            "Checksum that the store verifies for each upload. The default is `md5` for Google "
+                + "Cloud Storage."),
         implemented(
             "martlet.remote.s3.timeout.ms", .long, "30000", .atLeast(1), .low, .readOnly,
             "Milliseconds without progress after which a request to the store fails. If it is set, "
