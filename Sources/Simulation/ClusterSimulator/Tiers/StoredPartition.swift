@@ -58,6 +58,13 @@ final class StoredPartition {
     func check(_ batch: DecodedBatch, in source: String, against replicas: [ReplicaState]) {
         let (offset, epoch) = (batch.header.baseOffset, batch.header.partitionLeaderEpoch)
         for replica in replicas where offset.rawValue >= replica.start {
+            // A crash can undo an advance of the log start offset after the epochs were trimmed to
+            // it. The records that reappear were deleted on purpose, and have no epochs.
+            if let first = replica.epochs.first?.startOffset, offset < first,
+                world.history.mayBeDeleted(before: first.rawValue, of: key)
+            {
+                continue
+            }
             guard replica.epochs.last(where: { $0.startOffset <= offset })?.epoch != epoch else {
                 continue
             }
