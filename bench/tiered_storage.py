@@ -38,8 +38,9 @@ PARTITIONS = 6
 SIZE = 10_000
 SEGMENT_BYTES = 64 << 20
 DELAY_SECONDS = 0.1
-# The defaults of the AWS command line.
-PARALLEL_DOWNLOADS, RANGE_BYTES = 10, 8 << 20
+PARALLEL_DOWNLOADS = 10
+# The default of the AWS command line, and the size of a broker's largest blocks.
+RANGE_BYTES = [8 << 20, 16 << 20]
 COLD_READERS = 100
 
 
@@ -94,7 +95,7 @@ def upload_with_boto3(store: Any, files: list[pathlib.Path]) -> float:
     return (time.process_time() - before) / sum(file.stat().st_size for file in files) * 1e9
 
 
-def download_in_parallel(store: Any, port: int, partition: int) -> float:
+def download_in_parallel(store: Any, port: int, partition: int, range_bytes: int) -> float:
     """Downloads a partition's segments through the proxy and discards them; returns MB/s."""
     listed = store.client.list_objects_v2(Bucket=store.bucket, Prefix=f"tiers/{TOPIC}-")["Contents"]
     objects = [one for one in listed if one["Key"].endswith(".log") and f"/{partition}/" in one["Key"]]
@@ -105,14 +106,14 @@ def download_in_parallel(store: Any, port: int, partition: int) -> float:
             own.connection, own.buffer = http.client.HTTPConnection("127.0.0.1", port), bytearray(1 << 20)
         signed = store.client.generate_presigned_url("get_object", {"Bucket": store.bucket, "Key": key})
         url = urllib.parse.urlsplit(signed)
-        headers = {"Host": url.netloc, "Range": f"bytes={start}-{start + RANGE_BYTES - 1}"}
+        headers = {"Host": url.netloc, "Range": f"bytes={start}-{start + range_bytes - 1}"}
         own.connection.request("GET", f"{url.path}?{url.query}", headers=headers)
         response = own.connection.getresponse()
         assert response.status == 206, response.read()
         while response.readinto(own.buffer):
             pass
 
-    ranges = [(one["Key"], start) for one in objects for start in range(0, one["Size"], RANGE_BYTES)]
+    ranges = [(one["Key"], start) for one in objects for start in range(0, one["Size"], range_bytes)]
     with concurrent.futures.ThreadPoolExecutor(PARALLEL_DOWNLOADS) as pool:
         elapsed = seconds(lambda: list(pool.map(download, *zip(*ranges, strict=True))))
     return float(sum(one["Size"] for one in objects) / elapsed / 1e6)
@@ -140,10 +141,11 @@ def fetch_range(port: int, partition: int, offsets: range) -> None:
 
 
 def restart(cluster: Any, node: Any) -> None:
-    """Empties a node's cache and resets its peak memory."""
+    """Empties a node's cache and resets its peak memory. Its catalogs are loaded again, as on any running leader."""
     node.stop()
     node.spawn()
     cluster.healed()
+    tiered.await_offsets(cluster, TOPIC, tiered.LATEST_TIERED, 0, PARTITIONS)
 
 
 def measure_reads(cluster: Any, store: Any, proxy: DelayingProxy, count: int) -> None:
@@ -153,12 +155,13 @@ def measure_reads(cluster: Any, store: Any, proxy: DelayingProxy, count: int) ->
     node = cluster.node(cluster.leader(TOPIC, 0))
     proxy.delay_seconds = DELAY_SECONDS
     # The first download brings the objects into the store's page cache.
-    download_in_parallel(store, proxy.port, 0)
+    download_in_parallel(store, proxy.port, 0, RANGE_BYTES[0])
     for _ in range(3):
-        plain = download_in_parallel(store, proxy.port, 0)
+        plain = {size: download_in_parallel(store, proxy.port, 0, size) for size in RANGE_BYTES}
         restart(cluster, node)
         fetched = remote * SIZE / seconds(lambda: fetch_range(node.port, 0, range(remote))) / 1e6
-        print(f"parallel downloads {plain:.0f} MB/s; one consumer {fetched:.0f} MB/s ({fetched / plain:.0%})")
+        print(f"one consumer: {fetched:.0f} MB/s;", "; ".join(
+            f"{fetched / rate:.0%} of {rate:.0f} MB/s in ranges of {size >> 20} MiB" for size, rate in plain.items()))
     restart(cluster, node)
     share = remote // COLD_READERS
     with concurrent.futures.ThreadPoolExecutor(COLD_READERS) as pool:

@@ -35,7 +35,7 @@ extension BrokerConfigs {
             .readOnly,
             "Maximum size in bytes of the cache of downloaded records."),
         implemented(
-            "martlet.remote.read.ahead.bytes", .long, "134217728", .atLeast(0), .low, .readOnly,
+            "martlet.remote.read.ahead.bytes", .long, "268435456", .atLeast(0), .low, .readOnly,
             "Maximum bytes that are downloaded ahead of a consumer that reads a partition in "
                 + "order."),
         implemented(
