@@ -54,4 +54,19 @@ import Testing
         try log.appendSegments(1, epoch: 3, at: 5)
         #expect(try !log.rollActiveSegment(olderThanMs: 100, now: 1199))
     }
+
+    @Test(arguments: [".log", ".index", ".timeindex"])
+    func keepsRecordsThatFollowAFailedRoll(suffix: String) throws {
+        let files = try TestLog.fileSystem()
+        var config = TestLog.tiered
+        config.segmentBytes = 1 << 20
+        let log = try TestLog.open(files, config)
+        try log.appendSegments(1)
+        files.fail(.init(operation: "create", suffix: "1" + suffix))
+        #expect(throws: LogError.self) { try log.rollActiveSegment(olderThanMs: 0, now: 1000) }
+        try log.appendSegments(2)
+        try log.flush()
+        let recovered = try TestLog.open(files, config)
+        #expect(recovered.logEndOffset == Offset(3) && recovered.setAside == nil)
+    }
 }

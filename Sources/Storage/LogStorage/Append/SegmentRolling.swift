@@ -45,13 +45,28 @@ extension PartitionLog {
             try writeSnapshot(at: logEndOffset)
         }
         sometimes(.segmentRolled)
-        let segment = try LogSegment.create(
-            directory: directory, baseOffset: baseOffset,
-            indexIntervalBytes: config.indexIntervalBytes, fileSystem: fileSystem, now: now)
+        unsynced.names = true
+        let segment: LogSegment
+        do throws(FileError) {
+            segment = try LogSegment.create(
+                directory: directory, baseOffset: baseOffset,
+                indexIntervalBytes: config.indexIntervalBytes, fileSystem: fileSystem, now: now)
+        } catch {
+            undoRoll(at: baseOffset)
+            throw error
+        }
         active.closeFiles()
         unsynced.segments.append(active)
-        unsynced.names = true
         segments.append(segment)
+    }
+
+    /// Removes the `.log` file of a segment whose creation failed, or else fails the log. Appends
+    /// continue in the previous segment, which this file would truncate at the next start.
+    private func undoRoll(at baseOffset: Offset) {
+        let name = SegmentFileName(baseOffset: baseOffset, kind: .log)
+        do throws(FileError) { try fileSystem.remove(directory + "/" + name.text) } catch {
+            if !error.isNotFound { markFailed(error) }
+        }
     }
 
     /// Writes a snapshot of the producer state at `offset`, without syncing it.

@@ -81,14 +81,7 @@ final class LogSegment {
         let log = try fileSystem.open(segment.path(.log), .create)
         if try log.size > 0 { try log.truncate(to: 0) }
         segment.log = log
-        do throws(FileError) {
-            try segment.createIndexes()
-        } catch {
-            // If file descriptors ran out, remove the new `.log` file. Appends continue in the
-            // previous segment, which this file would truncate at the next start.
-            if error.isOutOfDescriptors { try fileSystem.remove(segment.path(.log)) }
-            throw error
-        }
+        try segment.createIndexes()
         segment.maxTimestampSoFar = TimestampEntry(timestamp: -1, offset: baseOffset)
         return segment
     }

@@ -115,7 +115,7 @@ extension PartitionLog {
         do throws(FileError) {
             try rollSegment(at: logEndOffset, now: now)
         } catch {
-            // As after a failed roll in an append, the log is intact.
+            // A failed roll is undone, so appends can continue.
             throw .io(error)
         }
         return true

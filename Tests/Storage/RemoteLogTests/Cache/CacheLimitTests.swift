@@ -6,7 +6,7 @@ import Testing
 
 /// The read-ahead and the limits of the cache, in virtual time.
 @Suite struct CacheLimitTests {
-    /// The window of 128 KiB has the same 16 blocks as the default of 128 MiB.
+    /// The window of 128 KiB has the same 16 blocks as the default of 256 MiB.
     @Test(arguments: [9 << 10, 33 << 10, 1 << 20])
     func oneReaderKeepsAllDownloadsBusy(segmentBytes: Int) throws {
         let partition = try CachedPartition(segmentBytes: segmentBytes)
