@@ -16,13 +16,21 @@ import Testing
         #expect(try file.isCached(at: 0, count: bytes.count))
         try file.sync()
         let descriptor = try #require(file.descriptor)
-        posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED)
+        // A miss starts read-ahead, which can load the pages again before the next check.
+        func holdsAfterEviction(_ condition: () throws -> Bool) throws -> Bool {
+            try (0..<10_000).contains { _ in
+                posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED)
+                return try condition()
+            }
+        }
 
-        #expect(try !file.isCached(at: 0, count: bytes.count))
-        #expect(try !file.isCached(at: 300_000, count: 10))
+        #expect(try holdsAfterEviction { try !file.isCached(at: 0, count: bytes.count) })
+        #expect(try holdsAfterEviction { try !file.isCached(at: 300_000, count: 10) })
         var small = [UInt8](repeating: 0, count: 100)
-        let missing = try small.withUnsafeMutableBytes { try file.readCached(at: 5000, into: $0) }
-        #expect(missing == nil)
+        let isMiss = try holdsAfterEviction {
+            try small.withUnsafeMutableBytes { try file.readCached(at: 5000, into: $0) } == nil
+        }
+        #expect(isMiss)
 
         try file.prefetch(at: 0, count: bytes.count)
         #expect(try file.isCached(at: 0, count: bytes.count))
