@@ -32,7 +32,8 @@ package struct CatalogDraft {
         discardedEnd = max(
             base.discardedEnd, base.logStartOffset, isUnused ? lineage.endOffset : .zero)
         let main = CatalogBranch(sinceMs: nowMs, epochs: base.epochs, segments: base.segments)
-        let (shared, rest) = main.split(by: lineage, from: base.logStartOffset)
+        let (shared, rest) = main.split(
+            by: lineage, from: base.logStartOffset, acceptsUnknown: base.isBackup)
         if !shared.isEmpty { logStartOffset = max(logStartOffset, base.logStartOffset) }
         var runs = [CatalogBranch(sinceMs: nowMs, epochs: base.epochs, segments: shared)]
         for branch in base.abandoned {
@@ -161,14 +162,19 @@ extension CatalogBranch {
 
     /// Returns the segments that belong to a log, and the others. Offsets below `floor` have no
     /// known epochs.
+    ///
+    /// - Parameter acceptsUnknown: whether the offsets before either log's first epoch belong to
+    ///   both. A replica that has copied a compacted log lacks the epochs of the removed records.
     fileprivate func split(
-        by lineage: Lineage, from floor: Offset
+        by lineage: Lineage, from floor: Offset, acceptsUnknown: Bool = false
     ) -> (shared: [RemoteSegment], rest: [RemoteSegment]) {
         guard let end = segments.last?.used.upperBound else { return ([], []) }
         let start = max(startOffset, floor)
         let agreed =
             PlantedBug.tierIgnoredLineage.isPlanted
-            ? end : lineage.endOfAgreement(with: epochs, from: start, to: end)
+            ? end
+            : lineage.endOfAgreement(
+                with: epochs, from: start, to: end, acceptsUnknown: acceptsUnknown)
         guard let agreed else { return ([], segments.used(from: start)) }
         guard let index = segments.index(holding: agreed) else { return (segments, []) }
         var shared = Array(segments[...index])
@@ -182,7 +188,7 @@ extension Lineage {
     /// Returns the offset after the last one in a range at which this log has the same epoch as
     /// another, or `nil` if there is none. Both logs have the same records below it.
     fileprivate func endOfAgreement(
-        with other: [EpochStart], from start: Offset, to limit: Offset
+        with other: [EpochStart], from start: Offset, to limit: Offset, acceptsUnknown: Bool
     ) -> Offset? {
         let low = max(start, logStartOffset)
         var end = min(limit, endOffset)
@@ -191,6 +197,7 @@ extension Lineage {
             while let last = ours.last, last.startOffset >= end { ours.removeLast() }
             while let last = theirs.last, last.startOffset >= end { theirs.removeLast() }
             if ours.last?.epoch == theirs.last?.epoch { return end }
+            if acceptsUnknown, ours.isEmpty || theirs.isEmpty { return end }
             end = max(ours.last?.startOffset ?? low, theirs.last?.startOffset ?? low)
         }
         return nil

@@ -102,6 +102,12 @@ import Testing
             CatalogDraft(catalog(removal), for: log, nowMs: 0).discarded?.upperBound == Offset(40))
     }
 
+    @Test func backupSurvivesALeaderThatCopiedACompactedLog() {
+        let backup = Samples.catalog(Samples.segments(0..<50), isBackup: true)
+        let draft = CatalogDraft(backup, for: Samples.log(end: 80, epochs: [2: 60]), nowMs: 0)
+        #expect(!draft.isChanged && draft.cut == nil)
+    }
+
     @Test func cutBackupMustBeReplaced() {
         var segments = Samples.segments(0..<50)
         for index in segments.indices { segments[index].fingerprint = 1 }
