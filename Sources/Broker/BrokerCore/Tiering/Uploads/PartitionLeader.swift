@@ -254,6 +254,12 @@ final class PartitionLeader {
 
     private func commit(_ plan: PartitionUploads.Plan, then: @escaping StoreClient.Then<Void>) {
         let (draft, name) = (plan.draft, cell.topicPartition)
+        // Local retention may have followed a later leader's catalog. The draft then lacks offsets
+        // that are in the store, and must not raise the log start offset past them.
+        if let writer, let error = known.found?.listing.fencing(writer.id) {
+            forgetStore()
+            return then(.failure(error))
+        }
         if let gap = draft.gap {
             forgetStore()
             return then(.failure(known.gapError(gap)))
