@@ -341,7 +341,7 @@ public final class NodeController {
 
     /// The features in this node's registrations. Clients see only `supportedFeatures`.
     var registeredFeatures: [(name: String, min: Int16, max: Int16)] {
-        var names = [SupportedFeatures.shareExtensions]
+        var names = [SupportedFeatures.shareExtensions, SupportedFeatures.longPolls]
         if environment.stores.own != nil { names.append(SupportedFeatures.tieredStorage) }
         if environment.stores.source != nil { names.append(SupportedFeatures.remoteSource) }
         return supportedFeatures + names.map { ($0, 0, 1) }

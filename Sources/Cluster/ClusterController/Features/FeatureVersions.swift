@@ -59,6 +59,9 @@ public enum SupportedFeatures {
     public static let shareExtensions = "martlet.share.extensions"
     /// Registered by the Martlet brokers that have a remote store of their own. Never finalized.
     public static let tieredStorage = "martlet.tiered.storage"
+    /// Registered by the Martlet nodes that send and serve fetches with long waits, and that do not
+    /// depend on frequent no-op records (ADR 48, ADR 49). Never finalized.
+    public static let longPolls = "martlet.long.polls"
     /// Registered by the Martlet brokers that have `martlet.remote.source`. Never finalized.
     public static let remoteSource = "martlet.remote.source"
 

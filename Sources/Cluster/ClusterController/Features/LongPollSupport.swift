@@ -1,0 +1,20 @@
+/// Which nodes have registered `SupportedFeatures.longPolls`. Apache Kafka and older Martlet
+/// releases have not.
+extension MetadataImage {
+    /// Returns whether the broker is registered and supports long polls.
+    public func supportsLongPolls(broker id: Int32) -> Bool {
+        brokers[id]?.features[SupportedFeatures.longPolls] != nil
+    }
+
+    /// Returns whether the controller is registered and supports long polls.
+    public func supportsLongPolls(controller id: Int32) -> Bool {
+        controllers[id]?.features[SupportedFeatures.longPolls] != nil
+    }
+
+    /// Returns whether all registered brokers and controllers support long polls. It visits every
+    /// registration, so callers cache the result until the registrations change.
+    public func allNodesSupportLongPolls() -> Bool {
+        brokers.values.allSatisfy { $0.features[SupportedFeatures.longPolls] != nil }
+            && controllers.values.allSatisfy { $0.features[SupportedFeatures.longPolls] != nil }
+    }
+}
