@@ -36,6 +36,9 @@ public final class PartitionReplica {
     /// Set when a consumer's fetch finds no records. The poller of a read-only partition
     /// resets it.
     package var hasIdleConsumer = false
+    /// How often this replica has become a follower, and its high watermark at the last time.
+    package private(set) var stepDowns = 0
+    private(set) var highWatermarkAtStepDown = Offset.zero
     var waiters = Waiters()
     var flush = FlushProgress()
 
@@ -152,6 +155,8 @@ public final class PartitionReplica {
     public func becomeFollower(of leader: BrokerID, epoch: LeaderEpoch) -> Wakes {
         sometimes(.leaderStepsDown, when: leaderEpoch != nil)
         role = .follower(of: leader, epoch)
+        stepDowns += 1
+        highWatermarkAtStepDown = highWatermark
         followers = []
         epochStartOffset = .zero
         acknowledgedEnd = .zero

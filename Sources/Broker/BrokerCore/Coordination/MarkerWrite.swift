@@ -15,6 +15,8 @@ final class MarkerWrite: Resumable {
         let partition: TopicPartition
         let cell: PartitionCell
         let required: Offset
+        /// The replica's `stepDowns` before the append.
+        let stepDowns: Int
         let ticket: WaitTicket
     }
     private let marker: CoordinatorMarker
@@ -69,6 +71,7 @@ final class MarkerWrite: Resumable {
     ) {
         var log = CellLog(
             cell, durability: loop.view.settings.durability, now: now.wallMs)
+        let stepDowns = cell.locked { $0.stepDowns }
         switch log.append(
             marker.batch(now: now.wallMs), transactionVersion: marker.transactionVersion)
         {
@@ -77,7 +80,7 @@ final class MarkerWrite: Resumable {
             let ticket = loop.delayed.newTicket()
             loop.delayed.resume(self, whenWoken: ticket)
             waits.append(
-                Wait(partition: partition, cell: cell, required: offset + 1, ticket: ticket))
+                Wait(partition: partition, cell: cell, required: offset + 1, stepDowns: stepDowns, ticket: ticket))
             cell.locked { replica in
                 guard replica.highWatermark <= offset, replica.leaderEpoch != nil else { return }
                 replica.awaitHighWatermark(offset + 1, ticket: ticket)
@@ -140,11 +143,14 @@ final class MarkerWrite: Resumable {
 
     private func result(of wait: Wait, _ now: ClockReading) -> KafkaError? {
         wait.cell.locked { replica in
-            if replica.highWatermark >= wait.required { return KafkaError.none }
-            if replica.leaderEpoch == nil { return replica.unavailableError }
-            guard now.monotonicNs >= deadline else { return nil }
-            replica.cancelAwaitHighWatermark(ticket: wait.ticket)
-            return .requestTimedOut
+            switch replica.outcome(ofAppendEndingAt: wait.required, stepDowns: wait.stepDowns) {
+            case .committed: return KafkaError.none
+            case .unknown: return replica.unavailableError
+            case .pending:
+                guard now.monotonicNs >= deadline else { return nil }
+                replica.cancelAwaitHighWatermark(ticket: wait.ticket)
+                return .requestTimedOut
+            }
         }
     }
 }

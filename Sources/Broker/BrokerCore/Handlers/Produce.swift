@@ -155,7 +155,7 @@ struct ProduceHandler {
             let end = info.lastOffset + 1
             guard replica.highWatermark < end else { return }
             replica.awaitHighWatermark(end, ticket: ticket)
-            exchange.wait(for: end, in: cell, position)
+            exchange.wait(for: end, in: cell, stepDowns: replica.stepDowns, position)
         } else {
             replica.acknowledgeAll(durability: durability)
         }

@@ -32,6 +32,8 @@ final class ProduceExchange {
         let position: Int
         let cell: PartitionCell
         let required: Offset
+        /// The replica's `stepDowns` at the append.
+        let stepDowns: Int
     }
 
     private(set) var transactionalID: String?
@@ -124,8 +126,8 @@ final class ProduceExchange {
     var isWaiting: Bool { !waits.isEmpty }
 
     /// Delays the response until the partition's high watermark reaches `offset`.
-    func wait(for offset: Offset, in cell: PartitionCell, _ position: Int) {
-        waits.append(Wait(position: position, cell: cell, required: offset))
+    func wait(for offset: Offset, in cell: PartitionCell, stepDowns: Int, _ position: Int) {
+        waits.append(Wait(position: position, cell: cell, required: offset, stepDowns: stepDowns))
     }
 
     /// Stops waiting for the partitions that have completed, failed or, if `expired`, timed out.
@@ -141,17 +143,16 @@ final class ProduceExchange {
     private func isSettled(_ wait: Wait, _ ticket: WaitTicket, expired: Bool) -> Bool {
         let replica = wait.cell.enter()
         defer { wait.cell.leave() }
-        if replica.highWatermark >= wait.required {
+        switch replica.outcome(ofAppendEndingAt: wait.required, stepDowns: wait.stepDowns) {
+        case .committed:
             if replica.inSyncCount < replica.minInSyncReplicas {
                 fail(wait.position, .notEnoughReplicasAfterAppend)
             }
-        } else if replica.leaderEpoch == nil {
-            fail(wait.position, replica.unavailableError)
-        } else if expired {
+        case .unknown: fail(wait.position, replica.unavailableError)
+        case .pending:
+            guard expired else { return false }
             replica.cancelAwaitHighWatermark(ticket: ticket)
             fail(wait.position, .requestTimedOut)
-        } else {
-            return false
         }
         return true
     }

@@ -23,6 +23,8 @@ final class ReplicaCluster {
         case flush(Int32)
         case background(Int32)
         case metadata(Int32)
+        /// The requests that a change of role wakes. They are queued only while this lane is cut.
+        case wakes(Int32)
         case controller
     }
 
@@ -87,7 +89,8 @@ final class ReplicaCluster {
         for id in brokers.keys.sorted() {
             add(.metadata(id), of: id) { [self] broker in
                 let wakes = try broker.apply(image)
-                broker.loop.woken(wakes, now: now)
+                guard isCut(.wakes(id)) else { return broker.loop.woken(wakes, now: now) }
+                add(.wakes(id), of: id) { [self] broker in broker.loop.woken(wakes, now: now) }
             }
         }
     }

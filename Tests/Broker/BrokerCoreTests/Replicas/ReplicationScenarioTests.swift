@@ -118,7 +118,7 @@ import Testing
             default: false
             }
         }
-        try append(lost, to: 1)
+        if !lost.isEmpty { try append(lost, to: 1) }
         try cluster.elect(2, "words", isr: isr)
         try cluster.run(until: { [cluster] in
             try cluster.withReplica(2, "words") { $0.leaderEpoch != nil }
@@ -136,6 +136,21 @@ import Testing
         cluster.isCut = { _ in false }
         try settle()
         #expect(try end(1) == 4)
+    }
+
+    /// The producer's event loop resumes its request only after another loop has truncated the
+    /// record and committed the next leader's record at its offset.
+    @Test func formerLeaderDoesNotAcknowledgeTruncatedRecord() throws {
+        try part([])
+        try history.produce(to: 1)
+        try append(["kept"], to: 2)
+        cluster.isCut = { $0 == .wakes(1) }
+        try settle()
+        #expect(history.errors.isEmpty)
+        cluster.isCut = { _ in false }
+        try cluster.run(until: { [history] in history.errors.count + history.acknowledged.count > 0 })
+        #expect(history.errors == [.notLeaderOrFollower: 1])
+        try settle()
     }
 
     /// The replica's role changes while the truncation waits for an I/O thread.
