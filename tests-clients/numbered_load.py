@@ -32,7 +32,7 @@ class Load(threading.Thread):
         if error:
             self.failed.append(error)
             return
-        if message.offset() is None:  # librdkafka was told that it is a duplicate, not of what
+        if message.offset() is None:  # a later batch succeeded, from which librdkafka infers this one
             self.without_offset.add(message.value())
         else:
             self.acknowledged[message.offset()] = message.value()
@@ -149,15 +149,16 @@ class Follower(threading.Thread):
         return [self.consumer.get_watermark_offsets(one, timeout=30)[1] for one in self.partitions]
 
 
-def check(server, loads, followed=(), all_have_offsets=True):
+def check(server, loads, followed=()):
     """Every acknowledged record is there, once, in order, at its offset; a load is one partition.
-    What each reader of the whole time saw, (partition, offset, number), is the same. Apache Kafka
-    may forget the offsets of a producer's batches but the last one's when it is started again."""
+    What each reader of the whole time saw, (partition, offset, number), is the same.
+
+    A record may be acknowledged without its offset: a new leader can reject the retry of a batch that
+    it has replicated, because it does not lead yet, and accept the next batch a moment later."""
     seen = readers.with_confluent(server.bootstrap, loads[0].topic, len(loads), **server.client_settings)
     assert [load.left for load in loads] == [0] * len(loads), "records that were not taken within 60 s"
     for load in loads:
         stored = {one.offset: one.value for one in seen if one.partition == load.partition}
-        assert not (load.without_offset and all_have_offsets), load.without_offset
         assert len(load.acknowledged) + len(load.without_offset) == load.count
         told = load.acknowledged | {
             offset: value for offset, value in stored.items() if value in load.without_offset}

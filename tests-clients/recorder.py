@@ -87,6 +87,8 @@ class RecordingProducer:
                 self.producer.poll(0.1)
 
     def _delivered(self, value, error, message):
+        if error is None and message.offset() is None:
+            return  # Inferred from a later batch's success, which the history records.
         if error is None:
             self.recorder.note(
                 "acked", value=value, partition=message.partition(), offset=message.offset())

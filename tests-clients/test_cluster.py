@@ -142,13 +142,13 @@ class Failures:
             "progress of all loads", seconds)
         return time.monotonic() - begun
 
-    def check(self, **flags):
+    def check(self):
         for load in self.loads:
             load.ending.set()
         for load in self.loads:
             load.join()
             assert load.failed == []
-        check(self.cluster, self.loads, **flags)
+        check(self.cluster, self.loads)
         return sum(load.count for load in self.loads)
 
 

@@ -83,7 +83,7 @@ def test_nodes_of_each_kind_die_under_load(cluster):
         node.kill()
         failures.progress()
         start_again(cluster, node)
-    failures.check(all_have_offsets=False)
+    failures.check()
 
 
 def test_a_rolling_restart_under_load(cluster):
@@ -92,7 +92,7 @@ def test_a_rolling_restart_under_load(cluster):
         node.stop(60)
         failures.progress()
         start_again(cluster, node)
-    failures.check(all_have_offsets=False)
+    failures.check()
 
 
 def test_transactions_and_groups_across_brokers(cluster):
@@ -154,7 +154,7 @@ def test_a_cluster_changes_its_software_node_by_node_under_load(new_cluster, fro
         node.software = to()
         start_again(cluster, node)
         failures.progress()
-    failures.check(all_have_offsets=False)
+    failures.check()
 
 
 @pytest.mark.parametrize("is_killed", [False, True], ids=["stopped", "killed"])

@@ -80,7 +80,9 @@ final class MarkerWrite: Resumable {
             let ticket = loop.delayed.newTicket()
             loop.delayed.resume(self, whenWoken: ticket)
             waits.append(
-                Wait(partition: partition, cell: cell, required: offset + 1, stepDowns: stepDowns, ticket: ticket))
+                Wait(
+                    partition: partition, cell: cell, required: offset + 1, stepDowns: stepDowns,
+                    ticket: ticket))
             cell.locked { replica in
                 guard replica.highWatermark <= offset, replica.leaderEpoch != nil else { return }
                 replica.awaitHighWatermark(offset + 1, ticket: ticket)

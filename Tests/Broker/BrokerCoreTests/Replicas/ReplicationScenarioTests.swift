@@ -148,7 +148,8 @@ import Testing
         try settle()
         #expect(history.errors.isEmpty)
         cluster.isCut = { _ in false }
-        try cluster.run(until: { [history] in history.errors.count + history.acknowledged.count > 0 })
+        try cluster.run(until: { [history] in history.errors.count + history.acknowledged.count > 0
+            })
         #expect(history.errors == [.notLeaderOrFollower: 1])
         try settle()
     }
