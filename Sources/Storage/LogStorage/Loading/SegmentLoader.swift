@@ -71,6 +71,7 @@ struct SegmentLoader {
         var first = firstToRecover(segments, files)
         var end: Offset?
         if first == nil, let last = segments.last {
+            try last.readAheadFirstBatch()
             let found = try last.end()
             end = found.nextOffset
             // Recover the last segment if it ends in invalid bytes. Records appended after them
@@ -118,7 +119,7 @@ struct SegmentLoader {
         } else {
             table = try loadProducers(&snapshots, segments, logEnd)
         }
-        for segment in segments { segment.closeFiles() }
+        try prepareForUse(segments, files)
         return LoadedLog(
             logStartOffset: logStart, logEndOffset: logEnd,
             flushedOffset: cleanShutdown ? logEnd : max(min(recoveryPoint, logEnd), localStart),
@@ -232,6 +233,16 @@ struct SegmentLoader {
         let logs = files.filter { $0.kind == .log }.sorted { $0.baseOffset < $1.baseOffset }
         for file in logs { segments.append(try openSegment(file)) }
         return segments
+    }
+
+    /// Prepares the active segment for appends, and closes the files of all segments.
+    private func prepareForUse(
+        _ segments: [LogSegment], _ files: [SegmentFileName]
+    ) throws(FileError) {
+        let active = segments[segments.count - 1]
+        let name = SegmentFileName(baseOffset: active.baseOffset, kind: .transactionIndex)
+        try active.prepareForAppends(hasTransactionIndex: files.contains(name))
+        for segment in segments { segment.closeFiles() }
     }
 
     private func makeSegment(at offset: Offset) throws(FileError) -> LogSegment {

@@ -41,11 +41,6 @@ final class IndexFile {
         return file
     }
 
-    /// Opens the file if the last entry has to be read from it.
-    func openForLastEntry() throws(FileError) {
-        if tail.isEmpty, written > 0 { _ = try file() }
-    }
-
     /// Writes the buffer if it is full, so that several thousand more entries can be appended
     /// without failure.
     func makeRoom() throws(FileError) {

@@ -228,6 +228,7 @@ final class LogSegment {
     private func isPlausible(_ found: Indexes) throws(FileError) -> Bool {
         let last = found.offset.count - 1
         if last >= 0 {
+            try found.offset.file.keepInMemory(max(last - 1, 0)...last)
             let position = try found.offset.position(last)
             guard position > 0, position < size, try found.offset.offset(last) >= baseOffset
             else { return false }
@@ -239,7 +240,8 @@ final class LogSegment {
         }
         let lastTime = found.time.count - 1
         guard lastTime >= 0 else { return true }
-        let entry = try found.time.entry(lastTime)
+        try found.time.file.keepInMemory(max(lastTime - 1, 0)...lastTime)
+        let entry = try found.time.last()
         guard entry.offset >= baseOffset, entry.timestamp >= 0 else { return false }
         guard lastTime > 0 else { return true }
         return try found.time.timestamp(lastTime - 1) < entry.timestamp
@@ -336,6 +338,26 @@ final class LogSegment {
 
     // MARK: Growing and shrinking
 
+    /// Starts to load the first batch header without waiting for it, so that the disk reads it
+    /// together with the end of the segment.
+    func readAheadFirstBatch() throws(FileError) {
+        if size > 0 { _ = try file().isCached(at: 0, count: 1) }
+    }
+
+    /// Loads the state that appends need: the indexes, and the first and the largest timestamp.
+    /// It stays in memory when the files are closed, so appends, which run on event loops, read
+    /// nothing.
+    ///
+    /// - Parameter hasTransactionIndex: `false` if the `.txnindex` file is known not to exist.
+    func prepareForAppends(hasTransactionIndex: Bool = true) throws(FileError) {
+        if size == 0, indexes == nil { resetIndexes() }
+        if aborted == nil, !hasTransactionIndex { forgetAbortedTransactions() }
+        _ = try transactionIndex()
+        _ = try loadedIndexes().time.last()
+        _ = try maxTimestamp()
+        _ = try firstTimestamp()
+    }
+
     /// Appends and indexes batches. If the write fails, the file is truncated to its previous size,
     /// and `isIntact` reports whether that succeeded.
     ///
@@ -346,8 +368,6 @@ final class LogSegment {
         let indexes = try loadedIndexes()
         _ = try maxTimestamp()
         try makeIndexRoom(indexes)
-        // Open the time index before writing: failing to open it afterwards would fail the log.
-        try indexes.time.file.openForLastEntry()
         let start = size
         if mayDefer, unwritten.count + bytes.byteCount <= Self.maxUnwrittenBytes {
             unsafe bytes.withUnsafeBytes { unsafe unwritten.append(contentsOf: $0) }
@@ -418,6 +438,7 @@ final class LogSegment {
         let index = try indexes.offset.entry(atOrBelow: last.offset)
         maxTimestampSoFar = try largestTimestamp(
             after: last, from: index < 0 ? 0 : try indexes.offset.position(index))
+        try prepareForAppends()
     }
 
     /// Durably truncates the `.log` file to its valid bytes, after a recovery scan has filled the

@@ -52,10 +52,17 @@ struct TimestampEntry: Equatable, Sendable {
 
 /// `.timeindex`: the largest timestamp so far (int64) and the last offset of its batch, relative to
 /// the segment's base offset (int32). Both increase from entry to entry.
-struct TimeIndex {
+final class TimeIndex {
     static let entrySize = 12
     let baseOffset: Offset
     let file: IndexFile
+    /// The last entry, once it is known. Appends compare with it, and must not read the file.
+    private var cachedLast: TimestampEntry?
+
+    init(baseOffset: Offset, file: IndexFile) {
+        self.baseOffset = baseOffset
+        self.file = file
+    }
 
     var count: Int { file.count }
 
@@ -71,7 +78,11 @@ struct TimeIndex {
 
     /// Returns the last entry, or timestamp -1 at the base offset if the index is empty.
     func last() throws(FileError) -> TimestampEntry {
-        count == 0 ? TimestampEntry(timestamp: -1, offset: baseOffset) : try entry(count - 1)
+        if let cachedLast { return cachedLast }
+        guard count > 0 else { return TimestampEntry(timestamp: -1, offset: baseOffset) }
+        let last = try entry(count - 1)
+        cachedLast = last
+        return last
     }
 
     /// Appends an entry if it is later than the last one. An entry too far from the base offset,
@@ -85,6 +96,7 @@ struct TimeIndex {
             $0.appendBigEndian(UInt64(bitPattern: entry.timestamp))
             $0.appendBigEndian(UInt32(entry.offset - baseOffset))
         }
+        cachedLast = entry
     }
 
     /// Returns the last entry whose timestamp is at most `target`.
@@ -101,6 +113,7 @@ struct TimeIndex {
         let kept = try file.lastIndex { index throws(FileError) in
             try self.offset(index) < offset
         }
+        cachedLast = nil
         try file.truncate(toCount: kept + 1)
     }
 }

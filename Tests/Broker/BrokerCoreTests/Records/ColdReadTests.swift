@@ -48,6 +48,23 @@ import Testing
         #expect(node.fileSystem.readsFromDisk == before)
     }
 
+    @Test func firstAppendsAfterRestartDoNotBlockTheLoop() throws {
+        let first = try node()
+        var earlier = try TestProducer(first.connect(), "tx", timeoutMs: 900_000)
+        #expect(try earlier.produce(["committed"], to: "cold") == KafkaError.none)
+        #expect(try earlier.end(commits: true) == KafkaError.none)
+        let node = try first.restarted()
+        let client = node.connect()
+        // The coordinator reads its log when it loads, which is not on the event loop.
+        var producer = try TestProducer(client, "tx", timeoutMs: 900_000)
+        node.fileSystem.dropCaches()
+        let before = node.fileSystem.readsFromDisk
+        try client.produce([String(repeating: "x", count: 5000)], to: "cold")
+        #expect(try producer.produce(["aborted"], to: "cold") == KafkaError.none)
+        #expect(try producer.end(commits: false) == KafkaError.none)
+        #expect(node.fileSystem.readsFromDisk == before)
+    }
+
     @Test func dropsPrefetchOfDisconnectedConsumer() throws {
         let node = try node()
         node.fileSystem.dropCaches()

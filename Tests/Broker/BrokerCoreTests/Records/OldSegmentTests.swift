@@ -79,7 +79,8 @@ import Testing
             turns += 1
             return try replica.log.maxTimestampOffset()
         }
-        #expect(turns == Self.segments)
+        // The timestamps of the active segment were loaded at startup.
+        #expect(turns == Self.segments - 1)
     }
 
     @Test func lookupBlocksAfterRepeatedEviction() throws {
