@@ -70,8 +70,7 @@ extension Controller {
             }
             return change.record()
         }
-        let image = image
-        let rules = ElectionRules(self, mayLead: { $0 != broker.id && image.isActive($0) })
+        let rules = ElectionRules(self, excluding: [broker.id])
         var change = rules.changes(in: topic)(partition)
         change.directories[broker.id] = directory
         change.isr.removeAll { $0 == broker.id }

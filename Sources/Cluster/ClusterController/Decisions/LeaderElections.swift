@@ -2,8 +2,9 @@ import KafkaProtocol
 import KafkaWire
 
 extension Controller {
-    /// The maximum number of leader changes in one pass, as in Kafka.
-    static let maxElectionsAtOnce = 1000
+    /// The maximum number of leader changes in one pass, as in Kafka. After a pass that reaches
+    /// it, more elections may be due.
+    public static let maxElectionsAtOnce = 1000
 
     /// Moves leadership back to preferred leaders that are in sync
     /// (`auto.leader.rebalance.enable`). Scans every partition.

@@ -27,6 +27,25 @@ public struct TopicsImage: Equatable, Sendable {
     /// All topics in no particular order: only for results that do not depend on it.
     var unordered: some Sequence<TopicImage> { byID.unorderedValues }
 
+    /// Returns the partitions on any of `brokers` that satisfy `isIncluded`, in order of topic name
+    /// and number.
+    func partitions(
+        on brokers: Set<Int32>, where isIncluded: (PartitionImage) -> Bool
+    ) -> [(topic: TopicImage, partitions: [PartitionImage])] {
+        sorted.compactMap { topic in
+            let found = topic.partitions.filter {
+                ($0.replicas + $0.eligibleLeaderReplicas).contains(where: brokers.contains)
+                    && isIncluded($0)
+            }
+            return found.isEmpty ? nil : (topic, found)
+        }
+    }
+
+    /// Returns whether `broker` leads any partition.
+    func hasPartition(ledBy broker: Int32) -> Bool {
+        !partitions(on: [broker]) { $0.leader == broker }.isEmpty
+    }
+
     /// Returns an existing topic whose metric names would collide with those of `name`.
     func collision(with name: String) -> String? {
         TopicName.collisionKey(of: name).flatMap { collisions[$0]?.first }

@@ -12,25 +12,30 @@ struct ElectionRules {
     /// not override them.
     private let defaultMinISR: Int64
     private let defaultUnclean: ConfigValue?
-    /// Whether a broker may lead, ignoring its directories.
-    private let mayLead: (Int32) -> Bool
+    private let excluded: Set<Int32>
+    private let included: Int32?
 
     private static let minISRKey = "min.insync.replicas"
     private static let uncleanKey = "unclean.leader.election.enable"
 
     /// Gathers the brokers and configs for leader elections from the controller's image.
     ///
-    /// - Parameter mayLead: Whether a broker may lead. By default, active brokers may.
-    init(_ controller: Controller, mayLead: ((Int32) -> Bool)? = nil) {
+    /// - Parameters:
+    ///   - excluded: Brokers that must not lead, even though they are active.
+    ///   - included: A broker that may lead, even though it is not active yet.
+    init(
+        _ controller: Controller, excluding excluded: Set<Int32> = [],
+        including included: Int32? = nil
+    ) {
         let image = controller.image
-        let brokers = image.brokers
         options = image.recordOptions
-        self.brokers = brokers
+        brokers = image.brokers
         configs = image.configs
         let defaults = EffectiveTopicConfigs(own: [:], broker: controller.brokerConfigs)
         defaultMinISR = defaults.number(Self.minISRKey)
         defaultUnclean = defaults.value(Self.uncleanKey)
-        self.mayLead = mayLead ?? { brokers[$0]?.isActive ?? false }
+        self.excluded = excluded
+        self.included = included
     }
 
     /// Returns a topic's `min.insync.replicas`, capped at its number of replicas.
@@ -48,7 +53,8 @@ struct ElectionRules {
     /// Returns whether a broker may lead a partition: the broker must be eligible and the replica's
     /// directory online.
     func mayLead(_ broker: Int32, _ partition: PartitionImage) -> Bool {
-        guard mayLead(broker), let registration = brokers[broker],
+        guard !excluded.contains(broker), let registration = brokers[broker],
+            registration.isActive || broker == included,
             let directory = partition.directory(of: broker)
         else { return false }
         return registration.isOnline(directory)

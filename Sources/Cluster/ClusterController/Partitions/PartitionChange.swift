@@ -65,6 +65,15 @@ struct PartitionChange {
         replicas = requested + removing
     }
 
+    /// Removes `brokers` from the ISR. Without eligible leader replicas the ISR never becomes
+    /// empty, and the member that stays is the leader, which has the most records.
+    mutating func removeFromISR(_ brokers: Set<Int32>) {
+        let members = isr
+        isr.removeAll(where: brokers.contains)
+        guard isr.isEmpty, members.count > 1, !rules.options.eligibleLeaderReplicas else { return }
+        isr = [members.contains(partition.leader) ? partition.leader : members[0]]
+    }
+
     /// Returns the change record, or `nil` if nothing changes.
     func record() -> PartitionChangeRecord? {
         var work = self

@@ -14,9 +14,13 @@ extension Controller {
 
     /// Returns the leader, ISR and ELR changes that result from `event`.
     ///
-    /// Scans every partition, so the cost is linear in their number.
+    /// Visits only the partitions of the event's broker.
     func partitionChanges(after event: BrokerEvent) -> [MetadataRecord] {
-        partitionChanges(after: event, where: { concerns(event, $0) })
+        switch event {
+        case .left(let broker): partitionChanges(afterLeaving: [broker])
+        case .returned(let broker): elections(afterReturnOf: broker)
+        case .lostUnflushedData(let broker): partitionChanges(afterDataLossOn: broker)
+        }
     }
 
     /// Returns the changes that remove `broker` from the ISR of each partition in its failed log
@@ -24,53 +28,56 @@ extension Controller {
     func partitionChanges(
         afterLossOf directories: Set<KafkaUUID>, on broker: Int32
     ) -> [MetadataRecord] {
-        partitionChanges(
-            after: .left(broker),
-            where: { $0.directory(of: broker).map(directories.contains) ?? false })
+        let rules = ElectionRules(self, excluding: [broker])
+        let isLost = { (partition: PartitionImage) in
+            partition.directory(of: broker).map(directories.contains) ?? false
+        }
+        return changes(on: [broker], rules, where: isLost) { $0.removeFromISR([broker]) }
     }
 
-    private func partitionChanges(
-        after event: BrokerEvent, where isAffected: (PartitionImage) -> Bool
+    /// Returns the changes that remove `brokers` from every ISR, without electing any of them.
+    func partitionChanges(afterLeaving brokers: Set<Int32>) -> [MetadataRecord] {
+        let rules = ElectionRules(self, excluding: brokers)
+        let isInSync = { (partition: PartitionImage) in
+            partition.isr.contains(where: brokers.contains)
+        }
+        return changes(on: brokers, rules, where: isInSync) { $0.removeFromISR(brokers) }
+    }
+
+    private func elections(afterReturnOf broker: Int32) -> [MetadataRecord] {
+        let rules = ElectionRules(self, including: broker)
+        let isLeaderless = { (partition: PartitionImage) in
+            partition.leader == PartitionImage.noLeader
+        }
+        return changes(on: [broker], rules, where: isLeaderless) { _ in }
+    }
+
+    private func partitionChanges(afterDataLossOn broker: Int32) -> [MetadataRecord] {
+        let rules = ElectionRules(self, excluding: [broker])
+        let isElectable = { (partition: PartitionImage) in
+            partition.isr.contains(broker) || partition.eligibleLeaderReplicas.contains(broker)
+        }
+        return changes(on: [broker], rules, where: isElectable) { change in
+            change.removeFromISR([broker])
+            change.uncleanShutdown = [broker]
+        }
+    }
+
+    /// Applies `edit` to the affected partitions of `brokers`, in order of topic name and number.
+    private func changes(
+        on brokers: Set<Int32>, _ rules: ElectionRules, where isAffected: (PartitionImage) -> Bool,
+        _ edit: (inout PartitionChange) -> Void
     ) -> [MetadataRecord] {
-        let rules = ElectionRules(self, mayLead: mayLead(after: event))
         var records: [MetadataRecord] = []
-        for topic in image.topics.sorted where topic.partitions.contains(where: isAffected) {
+        for (topic, partitions) in image.topics.partitions(on: brokers, where: isAffected) {
             let change = rules.changes(in: topic)
-            for partition in topic.partitions where isAffected(partition) {
+            for partition in partitions {
                 var change = change(partition)
-                switch event {
-                case .left(let broker): change.isr.removeAll { $0 == broker }
-                case .returned: break
-                case .lostUnflushedData(let broker):
-                    change.isr.removeAll { $0 == broker }
-                    change.uncleanShutdown = [broker]
-                }
+                edit(&change)
                 if let record = change.record() { records.append(.partitionChangeRecord(record)) }
             }
         }
         return records
-    }
-
-    private func concerns(_ event: BrokerEvent, _ partition: PartitionImage) -> Bool {
-        switch event {
-        case .left(let broker):
-            partition.isr.contains(broker)
-        case .returned: partition.leader == PartitionImage.noLeader
-        case .lostUnflushedData(let broker):
-            partition.isr.contains(broker) || partition.eligibleLeaderReplicas.contains(broker)
-        }
-    }
-
-    private func mayLead(after event: BrokerEvent) -> (Int32) -> Bool {
-        let image = image
-        return { candidate in
-            switch event {
-            case .left(let broker), .lostUnflushedData(let broker):
-                candidate != broker && image.isActive(candidate)
-            case .returned(let broker):
-                candidate == broker || image.isActive(candidate)
-            }
-        }
     }
 }
 
