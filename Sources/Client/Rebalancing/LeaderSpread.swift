@@ -3,125 +3,101 @@
 /// If an overloaded and an underloaded broker share no partition, leadership is shifted through
 /// other brokers: each step of the shortest path transfers one partition.
 struct LeaderSpread {
-    private let tolerance: Double
+    /// One transfer of a chain: the partition, its new preferred leader, and the broker from which
+    /// the search arrived.
+    private typealias Step = (partition: Int, leader: Int, previous: Int)
 
-    init(_ goals: RebalanceGoals) { tolerance = goals.tolerance }
+    private let upper: Int
+    private let lower: Int
+    /// The step by which a search reached each broker.
+    private var steps: [Step]
+    /// The number of the search that last reached each broker; `.max` if the broker cannot be part
+    /// of a chain.
+    private var reachedIn: [Int] = []
+    private var search = 0
+    /// The number of replicas that were examined by searches that found no chain.
+    private(set) var misses = 0
+
+    init(_ state: ReplicaDistribution, _ goals: RebalanceGoals) {
+        let total = state.participants.reduce(0) { $0 + state.leaders[$1] }
+        let mean = Double(total) / Double(max(1, state.participants.count))
+        upper = Int(max(mean.rounded(.up), (mean * (1 + goals.tolerance)).rounded(.down)))
+        lower = Int(min(mean.rounded(.down), (mean * (1 - goals.tolerance)).rounded(.up)))
+        steps = Array(repeating: (0, 0, 0), count: state.brokers.count)
+    }
 
     /// Reorders replicas until all brokers that take part in the rebalance are the preferred leader
     /// of about as many partitions, or no transfer of leadership is possible.
-    func apply(to state: inout ReplicaDistribution) {
-        let participants = state.participants
-        guard participants.count > 1 else { return }
-        let mean =
-            Double(participants.reduce(0) { $0 + state.leaders[$1] }) / Double(participants.count)
-        let upper = Int(max(mean.rounded(.up), (mean * (1 + tolerance)).rounded(.down)))
-        let lower = Int(min(mean.rounded(.down), (mean * (1 - tolerance)).rounded(.up)))
-        // Repeat until a pass changes nothing, because its leadership transfers may enable others.
-        while pass(over: &state, upper, lower) {}
+    mutating func apply(to state: inout ReplicaDistribution) {
+        // Repeat until nothing changes, because leadership transfers may enable others.
+        while true {
+            let hasShed = pass(over: &state, sheds: true)
+            let hasGained = pass(over: &state, sheds: false)
+            if !hasShed && !hasGained { return }
+        }
     }
 
-    /// Transfers preferred leadership from brokers with too many leaders and to brokers with too
-    /// few, skipping a broker once no chain of transfers helps it. Returns whether any was
-    /// transferred.
-    private func pass(
-        over state: inout ReplicaDistribution, _ upper: Int, _ lower: Int
-    ) -> Bool {
-        var stuck: Set<Int> = []
+    /// Transfers preferred leadership from the brokers with too many leaders if `sheds`, and
+    /// otherwise to those with too few. Returns whether any was transferred.
+    private mutating func pass(over state: inout ReplicaDistribution, sheds: Bool) -> Bool {
+        reachedIn = state.isParticipant.map { $0 ? 0 : Int.max }
+        let sign = sheds ? -1 : 1
+        let limit = Double(sheds ? -upper : lower)
+        var order = BrokerOrder(state.participants) { Double(sign * state.leaders[$0]) }
         var hasMoved = false
-        while true {
-            let rest = state.participants.filter { !stuck.contains($0) }
-            guard let most = rest.max(by: { state.leaders[$0] < state.leaders[$1] }),
-                let least = rest.min(by: { state.leaders[$0] < state.leaders[$1] })
-            else { return hasMoved }
-            let isOver = state.leaders[most] > upper
-            guard isOver || state.leaders[least] < lower else { return hasMoved }
-            let way =
-                isOver
-                ? way(from: most, in: state) { state.leaders[$0] < upper }
-                : way(to: least, in: state) { state.leaders[$0] > lower }
-            guard let way else {
-                stuck.insert(isOver ? most : least)
+        while let start = order.entries.first, start.key < limit {
+            guard let end = chainEnd(from: start.broker, state, sheds: sheds) else {
+                order.update(start.broker, from: start.key, to: nil)
                 continue
             }
-            for step in way { state.lead(step.partition, by: step.broker) }
+            let endKey = Double(sign * state.leaders[end])
+            var broker = end
+            while broker != start.broker {
+                state.lead(steps[broker].partition, by: steps[broker].leader)
+                broker = steps[broker].previous
+            }
+            order.update(start.broker, from: start.key, to: start.key + 1)
+            order.update(end, from: endKey, to: endKey - 1)
             hasMoved = true
         }
+        return hasMoved
     }
 
-    private typealias Step = (partition: Int, broker: Int)
-
-    /// Returns the shortest chain of leadership transfers that moves one leadership to `target`
-    /// from a broker that satisfies `isWanted`.
-    private func way(
-        to target: Int, in state: ReplicaDistribution, _ isWanted: (Int) -> Bool
-    ) -> [Step]? {
-        let allowed = Set(state.participants)
-        var firstSteps: [Int: Step] = [:]
-        var queue = [target]
+    /// Searches breadth-first for the nearest broker that can take a leadership from `start` if
+    /// `sheds`, and otherwise give it one. `steps` then leads back from that broker.
+    private mutating func chainEnd(
+        from start: Int, _ state: ReplicaDistribution, sheds: Bool
+    ) -> Int? {
+        guard reachedIn[start] != .max else { return nil }
+        search += 1
+        reachedIn[start] = search
+        var queue = [start]
         var next = 0
         while next < queue.count {
             let broker = queue[next]
             next += 1
-            for partition in state.hosted[broker] {
-                guard let leader = state.replicas[partition].first, leader != broker,
-                    leader != target, firstSteps[leader] == nil, allowed.contains(leader),
-                    state.partitions[partition].isMovable
-                else { continue }
-                firstSteps[leader] = (partition, broker)
-                if isWanted(leader) { return steps(from: leader, to: target, firstSteps) }
-                queue.append(leader)
-            }
-        }
-        return nil
-    }
-
-    private func steps(from start: Int, to end: Int, _ firstSteps: [Int: Step]) -> [Step] {
-        var steps: [Step] = []
-        var broker = start
-        while broker != end, let step = firstSteps[broker] {
-            steps.append(step)
-            broker = step.broker
-        }
-        return steps
-    }
-
-    /// Returns the shortest chain of leadership transfers that moves one leadership from `source`
-    /// to a broker that satisfies `isWanted`.
-    private func way(
-        from source: Int, in state: ReplicaDistribution, _ isWanted: (Int) -> Bool
-    ) -> [Step]? {
-        let allowed = Set(state.participants)
-        var predecessors: [Int: (broker: Int, partition: Int)] = [:]
-        var queue = [source]
-        var next = 0
-        while next < queue.count {
-            let broker = queue[next]
-            next += 1
-            for partition in state.hosted[broker] {
-                let replicas = state.replicas[partition]
-                guard replicas.first == broker, state.partitions[partition].isMovable else {
-                    continue
-                }
-                for other in replicas.dropFirst()
-                where other != source && predecessors[other] == nil && allowed.contains(other) {
-                    predecessors[other] = (broker, partition)
-                    if isWanted(other) { return steps(to: other, from: source, predecessors) }
-                    queue.append(other)
+            for partition in state.movable[broker] {
+                let leader = state.preferred[partition]
+                if sheds, leader == broker {
+                    for other in state.replicas[partition] where reachedIn[other] < search {
+                        reachedIn[other] = search
+                        steps[other] = (partition, other, broker)
+                        if state.leaders[other] < upper { return other }
+                        queue.append(other)
+                    }
+                } else if !sheds, reachedIn[leader] < search {
+                    reachedIn[leader] = search
+                    steps[leader] = (partition, broker, broker)
+                    if state.leaders[leader] > lower { return leader }
+                    queue.append(leader)
                 }
             }
         }
-        return nil
-    }
-
-    private func steps(
-        to end: Int, from source: Int, _ predecessors: [Int: (broker: Int, partition: Int)]
-    ) -> [Step] {
-        var steps: [Step] = []
-        var broker = end
-        while broker != source, let step = predecessors[broker] {
-            steps.append((step.partition, broker))
-            broker = step.broker
+        // No chain leads out of these brokers, so the remaining searches of the pass skip them.
+        for broker in queue {
+            reachedIn[broker] = .max
+            misses += state.movable[broker].count
         }
-        return steps
+        return nil
     }
 }

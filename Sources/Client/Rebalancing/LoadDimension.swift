@@ -35,7 +35,7 @@ struct LoadDimension {
         _ kind: Kind, on broker: Int, _ distribution: ReplicaDistribution
     ) -> Double {
         kind == .bytes
-            ? Double(distribution.bytes[broker]) : Double(distribution.hosted[broker].count)
+            ? Double(distribution.bytes[broker]) : Double(distribution.replicaCounts[broker])
     }
 
     private static func weight(

@@ -13,8 +13,12 @@ struct ReplicaDistribution {
     let partitions: [LayoutPartition]
     /// The current brokers of each partition.
     private(set) var replicas: [[Int]]
-    /// The partitions of each broker, the largest first.
-    private(set) var hosted: [[Int]]
+    /// The preferred leader of each partition; -1 if it has no replicas.
+    private(set) var preferred: [Int]
+    /// The partitions of each broker that a plan may change, the largest first.
+    private(set) var movable: [[Int]]
+    /// The number of replicas on each broker.
+    private(set) var replicaCounts: [Int]
     /// The bytes stored on each broker.
     private(set) var bytes: [Int64]
     /// The number of partitions for which each broker is the preferred leader (the first replica).
@@ -31,8 +35,15 @@ struct ReplicaDistribution {
     let participants: [Int]
     /// The brokers that may receive replicas: all participants, or only those to be filled.
     let receivers: [Int]
+    /// Whether each broker is in `participants`.
+    let isParticipant: [Bool]
+    /// Whether each broker is in `receivers`.
+    let isReceiver: [Bool]
     /// The rack of each broker as a number; all zero unless every broker in service has one.
-    private let racks: [Int]
+    let racks: [Int]
+    /// A number above all those in `racks`.
+    let rackLimit: Int
+    /// The number of named racks that keep a broker.
     private let rackCount: Int
 
     init(_ layout: ClusterLayout, _ goals: RebalanceGoals) {
@@ -45,12 +56,15 @@ struct ReplicaDistribution {
         hasTails = layout.partitions.contains { $0.tailBytes != nil }
         let layouts = Dictionary(uniqueKeysWithValues: brokers.enumerated().map { ($1.id, $0) })
         replicas = partitions.map { $0.replicas.compactMap { layouts[$0] } }
-        hosted = Array(repeating: [], count: brokers.count)
+        preferred = replicas.map { $0.first ?? -1 }
+        movable = Array(repeating: [], count: brokers.count)
+        replicaCounts = Array(repeating: 0, count: brokers.count)
         bytes = Array(repeating: 0, count: brokers.count)
         leaders = Array(repeating: 0, count: brokers.count)
         for (partition, list) in replicas.enumerated() {
             for broker in list {
-                hosted[broker].append(partition)
+                if partitions[partition].isMovable { movable[broker].append(partition) }
+                replicaCounts[broker] += 1
                 bytes[broker] += partitions[partition].size
             }
             if let first = list.first { leaders[first] += 1 }
@@ -58,13 +72,17 @@ struct ReplicaDistribution {
         isDrained = brokers.map { goals.drained.contains($0.id) }
         let drained = isDrained
         let all = brokers
-        participants = brokers.indices.filter {
+        let takesPart = all.indices.map {
             all[$0].takesReplicas && !drained[$0] && !goals.excluded.contains(all[$0].id)
         }
-        receivers = participants.filter {
-            goals.filled.isEmpty || goals.filled.contains(all[$0].id)
+        let receives = all.indices.map {
+            takesPart[$0] && (goals.filled.isEmpty || goals.filled.contains(all[$0].id))
         }
+        (isParticipant, isReceiver) = (takesPart, receives)
+        participants = all.indices.filter { takesPart[$0] }
+        receivers = all.indices.filter { receives[$0] }
         (racks, rackCount) = Self.racks(of: brokers, without: drained)
+        rackLimit = (racks.max() ?? 0) + 1
         weights = Self.weights(of: brokers, participants)
     }
 
@@ -79,9 +97,9 @@ struct ReplicaDistribution {
             $0.lexicographicallyPrecedes($1)
         }
         let numbers = Dictionary(uniqueKeysWithValues: names.enumerated().map { ($1, $0) })
-        let racks = brokers.map { $0.rack.flatMap { numbers[Array($0.utf8)] } ?? -1 }
-        let kept = Set(zip(racks, drained).filter { !$0.1 && $0.0 >= 0 }.map(\.0))
-        return (racks, max(1, kept.count))
+        let racks = brokers.map { $0.rack.flatMap { numbers[Array($0.utf8)] } ?? names.count }
+        let kept = Set(zip(racks, drained).filter { !$0.1 && $0.0 < names.count }.map(\.0))
+        return kept.count > 1 ? (racks, kept.count) : (brokers.map { _ in 0 }, 1)
     }
 
     /// Returns weights proportional to disk capacity, or equal weights if any capacity is unknown.
@@ -102,9 +120,8 @@ struct ReplicaDistribution {
     /// most even spread, and always 0 without racks.
     func rackImbalance(_ list: [Int]) -> Int {
         guard rackCount > 1 else { return 0 }
-        var counts: [Int: Int] = [:]
-        for broker in list { counts[racks[broker], default: 0] += 1 }
-        return counts.values.reduce(0) { $0 + $1 * $1 }
+        // The sum of the squares of the racks' replica counts.
+        return list.reduce(0) { sum, broker in sum + list.count { racks[$0] == racks[broker] } }
     }
 
     /// Returns the lowest `rackImbalance` score that `count` replicas can have, which is that of an
@@ -120,30 +137,40 @@ struct ReplicaDistribution {
         replicas[partition].map { $0 == source ? target : $0 }
     }
 
-    /// Returns whether the move is allowed: the partition is movable, has no replica on the target,
-    /// and its rack spread does not get worse.
+    /// Returns whether a movable partition has no replica on the target, and the move does not
+    /// worsen its rack spread.
     func mayMove(_ partition: Int, from source: Int, to target: Int) -> Bool {
-        guard partitions[partition].isMovable, !replicas[partition].contains(target) else {
-            return false
+        mayMove(partition, from: source, toRack: racks[target])
+            && !replicas[partition].contains(target)
+    }
+
+    /// Returns whether moving a replica to `rack` does not worsen the partition's rack spread.
+    func mayMove(_ partition: Int, from source: Int, toRack rack: Int) -> Bool {
+        let own = racks[source]
+        guard own != rack else { return true }
+        var surplus = 0
+        for broker in replicas[partition] {
+            if racks[broker] == own { surplus += 1 } else if racks[broker] == rack { surplus -= 1 }
         }
-        guard rackCount > 1, racks[source] != racks[target] else { return true }
-        return rackImbalance(replacing(partition, source, by: target))
-            <= rackImbalance(replicas[partition])
+        return surplus > 0
     }
 
     // MARK: Changes
 
-    /// Moves a replica, keeping its position in the preference order.
+    /// Moves a replica of a movable partition, keeping its position in the preference order.
     mutating func move(_ partition: Int, from source: Int, to target: Int) {
         guard let place = replicas[partition].firstIndex(of: source) else { return }
         replicas[partition][place] = target
         bytes[source] -= partitions[partition].size
         bytes[target] += partitions[partition].size
-        let old = hosted[source].prefixLength { $0 < partition }
-        let new = hosted[target].prefixLength { $0 < partition }
-        hosted[source].remove(at: old)
-        hosted[target].insert(partition, at: new)
+        replicaCounts[source] -= 1
+        replicaCounts[target] += 1
+        let old = movable[source].prefixLength { $0 < partition }
+        let new = movable[target].prefixLength { $0 < partition }
+        movable[source].remove(at: old)
+        movable[target].insert(partition, at: new)
         guard place == 0 else { return }
+        preferred[partition] = target
         leaders[source] -= 1
         leaders[target] += 1
     }
@@ -153,6 +180,7 @@ struct ReplicaDistribution {
         guard let place = replicas[partition].firstIndex(of: broker), place > 0 else { return }
         leaders[replicas[partition][0]] -= 1
         leaders[broker] += 1
+        preferred[partition] = broker
         replicas[partition].swapAt(0, place)
     }
 
@@ -165,19 +193,5 @@ struct ReplicaDistribution {
                 partition: partitions[index].id, from: partitions[index].replicas, to: target,
                 size: partitions[index].copyBytes)
         }.sorted { $0.partition < $1.partition }
-    }
-}
-
-extension [Int] {
-    /// Returns the number of leading elements that satisfy `predicate`, by binary search. All
-    /// matching elements must precede the others.
-    func prefixLength(where predicate: (Int) -> Bool) -> Int {
-        var low = 0
-        var high = count
-        while low < high {
-            let middle = (low + high) / 2
-            if predicate(self[middle]) { low = middle + 1 } else { high = middle }
-        }
-        return low
     }
 }
