@@ -18,7 +18,7 @@ package struct DoctorReport {
 
     // MARK: Text
 
-    /// The maximum number of findings printed in full per check.
+    /// The maximum number of findings printed per check, and of skipped entities per kind of data.
     static let shown = 5
 
     /// The report as `martlet doctor` prints it.
@@ -32,11 +32,7 @@ package struct DoctorReport {
                     + "list all\n\n"
             }
         }
-        for gap in snapshot.gaps {
-            let subject = gap.subject.isEmpty ? "" : " of \(gap.subject)"
-            text +=
-                "not checked: \(checks(gap).joined(separator: ", "))\(subject): \(gap.reason)\n"
-        }
+        text += gapLines
         let brokers = Formatting.count(snapshot.brokers.count, "broker")
         let topics = Formatting.count(snapshot.topics.count, "topic")
         let groups = Formatting.count(snapshot.now.groups.count, "group")
@@ -44,6 +40,25 @@ package struct DoctorReport {
         return text
             + (findings.isEmpty ? "Nothing found" : Formatting.count(findings.count, "finding"))
             + " in \(seen).\n"
+    }
+
+    /// The lines about skipped checks.
+    private var gapLines: String {
+        let totals = Dictionary(grouping: snapshot.gaps, by: \.source).mapValues(\.count)
+        var counts: [ClusterSnapshot.Source: Int] = [:]
+        var text = ""
+        for gap in snapshot.gaps {
+            let count = counts[gap.source, default: 0]
+            counts[gap.source] = count + 1
+            guard count <= Self.shown else { continue }
+            let subject = gap.subject.isEmpty ? "" : " of \(gap.subject)"
+            let rest = totals[gap.source, default: 0] - Self.shown
+            let detail =
+                count < Self.shown
+                ? "\(subject): \(gap.reason)" : " of \(rest) more: use --json to list all"
+            text += "not checked: \(checks(gap).joined(separator: ", "))\(detail)\n"
+        }
+        return text
     }
 
     /// The findings grouped by check, in check order.

@@ -17,7 +17,8 @@ extension ClusterSnapshot {
     }
 
     func wrongAddresses() -> [Finding] {
-        brokers.compactMap { broker in
+        let isQuorumLost = isQuorumLost
+        return brokers.compactMap { broker in
             let cause: String
             switch broker.reachability {
             case .reachable, .isOffline, .tlsFailed: return nil
@@ -88,9 +89,10 @@ extension ClusterSnapshot {
 
     /// Returns the brokers with which TLS fails, unless an expired certificate explains it.
     func rejectedCertificates() -> [Finding] {
-        brokers.compactMap { broker in
+        let expired = Set(certificates.filter { $0.end < now.time }.map(\.address))
+        return brokers.compactMap { broker in
             guard case .tlsFailed(let reason) = broker.reachability,
-                !certificates.contains(where: { $0.address == broker.address && $0.end < now.time })
+                !expired.contains(broker.address)
             else { return nil }
             return Finding(
                 subject: "broker \(broker.id)",

@@ -6,7 +6,7 @@ import TierStatus
 struct ClusterSnapshot {
     /// The connection options to include in suggested commands.
     var connection = "--bootstrap-server …"
-    /// Registered brokers, by id.
+    /// The registered brokers, sorted by ID.
     var brokers: [Broker] = []
     /// The topics, by name.
     var topics: [String: Topic] = [:]
@@ -89,6 +89,7 @@ extension ClusterSnapshot {
     struct Sample {
         var time: Int64 = 0
         var partitions: [TopicPartition: Partition] = [:]
+        var internalTopics: Set<String> = []
         var groups: [Group] = []
         var shareGroups: [ShareGroup] = []
         var voters: [Voter] = []
@@ -169,6 +170,16 @@ extension ClusterSnapshot {
 extension ClusterSnapshot {
     /// The brokers that are reachable at their advertised address.
     var reachableBrokers: [Broker] { brokers.filter { $0.reachability == .reachable } }
+
+    /// Returns the registered broker with this ID, by binary search.
+    func broker(_ id: Int32) -> Broker? {
+        var (low, high) = (0, brokers.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if brokers[middle].id < id { low = middle + 1 } else { high = middle }
+        }
+        return low < brokers.count && brokers[low].id == id ? brokers[low] : nil
+    }
 
     /// The time between the two samples, formatted in seconds.
     var interval: String {

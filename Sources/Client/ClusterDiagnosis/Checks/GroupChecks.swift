@@ -4,15 +4,21 @@ import BlockingAdmin
 
 /// Checks of consumer groups and transactions.
 extension ClusterSnapshot {
+    /// The groups of the first sample, by ID.
+    private var earlierGroups: UTF8Dictionary<Group> {
+        UTF8Dictionary((before?.groups ?? []).map { ($0.id, $0) })
+    }
+
     func groupsWithoutCommits() -> [Finding] {
         guard let before else { return [] }
+        let earlierGroups = earlierGroups
         return now.groups.compactMap { group in
-            let earlier = before.groups.first { $0.id.hasSameBytes(as: group.id) }
+            let earlier = earlierGroups[group.id]
             guard group.committed.isEmpty, let earlier, earlier.committed.isEmpty else {
                 return nil
             }
             // Count the records appended to partitions that were assigned in both samples.
-            let arrived = group.assigned.filter(earlier.assigned.contains).reduce(Int64(0)) {
+            let arrived = Set(group.assigned).intersection(earlier.assigned).reduce(Int64(0)) {
                 $0 + max(0, (now.partitions[$1]?.end ?? 0) - (before.partitions[$1]?.end ?? .max))
             }
             guard arrived > 0 else { return nil }
@@ -38,11 +44,9 @@ extension ClusterSnapshot {
 
     func growingLags() -> [Finding] {
         guard let before else { return [] }
+        let earlierGroups = earlierGroups
         return now.groups.compactMap { group in
-            guard let earlier = before.groups.first(where: { $0.id.hasSameBytes(as: group.id) })
-            else {
-                return nil
-            }
+            guard let earlier = earlierGroups[group.id] else { return nil }
             var (then, now) = (Int64(0), Int64(0))
             for (id, committed) in group.committed {
                 guard let recent = ages[id]?.lastMinute, committed < recent,
@@ -71,8 +75,11 @@ extension ClusterSnapshot {
     }
 
     func groupsLosingRecords() -> [Finding] {
-        now.groups.compactMap { group in
-            let endangered = group.committed.keys.filter { isEndangered($0, group) }.sorted()
+        let earlierGroups = earlierGroups
+        return now.groups.compactMap { group in
+            let earlier = earlierGroups[group.id]
+            let endangered = group.committed.keys.filter { isEndangered($0, group, earlier) }
+                .sorted()
             guard let first = endangered.first else { return nil }
             let topic = topics[first.topic]
             let limit =
@@ -100,13 +107,12 @@ extension ClusterSnapshot {
 
     /// Returns whether retention will delete the group's next records before it reads them at its
     /// current rate.
-    private func isEndangered(_ id: TopicPartition, _ group: Group) -> Bool {
+    private func isEndangered(_ id: TopicPartition, _ group: Group, _ earlier: Group?) -> Bool {
         guard let committed = group.committed[id], let partition = now.partitions[id],
             let start = partition.start, let end = partition.end, committed >= start,
             committed < end, let topic = topics[id.topic]
         else { return false }
-        let earlier = before?.groups.first { $0.id.hasSameBytes(as: group.id) }?.committed[id]
-        let pace = earlier.map { Double(committed - $0) } ?? 0
+        let pace = earlier?.committed[id].map { Double(committed - $0) } ?? 0
         let window = Double(before.map { now.time - $0.time } ?? 0)
         if let limit = topic.retentionMs, let safe = ages[id]?.safe, committed < safe {
             // At most a fifth of the retention time remains to read these records.
@@ -116,8 +122,8 @@ extension ClusterSnapshot {
         guard let limit = topic.retentionBytes, limit > 0, pace <= 0, end > start else {
             return false
         }
-        let bytes = reachableBrokers.compactMap { broker in
-            broker.directories.values.compactMap { $0.replicas[id] }.max()
+        let bytes = partition.replicas.compactMap { replica in
+            broker(replica)?.directories.values.compactMap { $0.replicas[id] }.max()
         }.max()
         let unread = Double(bytes ?? 0) * Double(end - committed) / Double(end - start)
         return unread > 0.8 * Double(limit)

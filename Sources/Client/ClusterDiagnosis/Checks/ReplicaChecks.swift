@@ -29,8 +29,10 @@ extension ClusterSnapshot {
             peers[replica.leader, default: []].insert(replica.follower)
             peers[replica.follower, default: []].insert(replica.leader)
         }
+        let expired = Set(
+            certificates.filter { $0.isBetweenNodes && $0.end < now.time }.compactMap(\.broker))
         let byCulprit = Dictionary(grouping: stuck) {
-            isLeaderAtFault($0, peers) ? $0.leader : $0.follower
+            isLeaderAtFault($0, peers, expired) ? $0.leader : $0.follower
         }
         return byCulprit.sorted { $0.key < $1.key }.flatMap { broker, replicas in
             [
@@ -42,24 +44,25 @@ extension ClusterSnapshot {
 
     /// Returns whether the leader, not the follower, keeps a replica out of sync.
     ///
-    /// - Parameter peers: for each broker, those with which replication fails in either direction.
-    private func isLeaderAtFault(_ replica: StuckReplica, _ peers: [Int32: Set<Int32>]) -> Bool {
+    /// - Parameters:
+    ///   - peers: for each broker, those with which replication fails in either direction.
+    ///   - expired: the brokers whose certificate for connections between nodes has expired.
+    private func isLeaderAtFault(
+        _ replica: StuckReplica, _ peers: [Int32: Set<Int32>], _ expired: Set<Int32>
+    ) -> Bool {
         guard throttle(of: replica.follower) == nil else { return false }
         let ofLeader = peers[replica.leader]?.count ?? 0
         let ofFollower = peers[replica.follower]?.count ?? 0
         // The faulty broker is the one that fails with more peers.
         if ofLeader != ofFollower { return ofLeader > ofFollower }
-        func hasExpired(_ broker: Int32) -> Bool {
-            certificates.contains { $0.broker == broker && $0.isBetweenNodes && $0.end < now.time }
-        }
-        if hasExpired(replica.follower) { return false }
-        return hasExpired(replica.leader)
+        if expired.contains(replica.follower) { return false }
+        return expired.contains(replica.leader)
             || fetchFailure(replica)?.contains("peer's certificate") == true
     }
 
     /// Returns why the follower's fetches from the leader fail, if its metrics show that.
     private func fetchFailure(_ replica: StuckReplica) -> String? {
-        brokers.first { $0.id == replica.follower }?.metrics?.fetchFailures[replica.leader]
+        broker(replica.follower)?.metrics?.fetchFailures[replica.leader]
     }
 
     private func finding(ofLeader broker: Int32, _ replicas: [StuckReplica]) -> Finding? {
@@ -106,7 +109,7 @@ extension ClusterSnapshot {
     /// Returns a broker's follower replication throttle in bytes per second, or `nil` if it is
     /// unthrottled.
     private func throttle(of broker: Int32) -> Int64? {
-        let text = brokers.first { $0.id == broker }?.settings[Self.throttleKey]
+        let text = self.broker(broker)?.settings[Self.throttleKey]
         return text.flatMap { Int64($0) }.flatMap { $0 == .max ? nil : $0 }
     }
 

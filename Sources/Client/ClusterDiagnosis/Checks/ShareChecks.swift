@@ -38,8 +38,9 @@ extension ClusterSnapshot {
 /// Checks of share groups.
 extension ClusterSnapshot {
     func blockedQueues() -> [Finding] {
-        now.shareGroups.flatMap { group in
-            let earlier = before?.shareGroups.first { $0.id.hasSameBytes(as: group.id) }
+        let earlierGroups = UTF8Dictionary((before?.shareGroups ?? []).map { ($0.id, $0) })
+        return now.shareGroups.flatMap { group in
+            let earlier = earlierGroups[group.id]
             return group.statuses.sorted { $0.key < $1.key }.compactMap { id, status -> Finding? in
                 guard Self.isStuck(status), let blockage = status.blockage,
                     earlier?.statuses[id]?.startOffset == status.startOffset

@@ -75,13 +75,17 @@ extension ClusterSnapshot {
     private func moreReplicas(_ topic: String, _ partitions: [(number: Int32, Partition)]) -> String
     {
         let ids = brokers.filter { $0.reachability != .isOffline }.map(\.id)
+        let positions = Dictionary(zip(ids, ids.indices)) { first, _ in first }
         let moved = partitions.map { number, partition in
             let first = partition.replicas[0]
-            let place = ids.firstIndex(of: first) ?? 0
-            let others = (ids[place...] + ids[..<place]).filter { $0 != first }
+            // The other brokers follow the first replica's in cyclic order.
+            let start = positions[first].map { $0 + 1 } ?? 0
+            let others = positions[first] == nil ? ids.count : ids.count - 1
+            var replicas = [first]
             // Rotate by partition number, to spread the new replicas over all other brokers.
-            let turn = others.isEmpty ? 0 : Int(number) % others.count
-            let replicas = [first] + (others[turn...] + others[..<turn]).prefix(2)
+            for step in 0..<min(2, others) {
+                replicas.append(ids[(start + (Int(number) + step) % others) % ids.count])
+            }
             return JSONValue.members([
                 "topic": .string(topic), "partition": .integer(number),
                 "replicas": .array(replicas.map { .integer($0) }),

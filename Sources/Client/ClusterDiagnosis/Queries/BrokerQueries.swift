@@ -9,59 +9,79 @@ struct BrokerQueries {
     let session: TolerantSession
     let clusterID: String
 
-    /// Probes the brokers at their advertised addresses.
+    /// Probes the brokers at their advertised addresses. Returns them sorted by ID.
     func brokers(_ nodes: [ClusterDescription.Node]) -> [ClusterSnapshot.Broker] {
-        let queried = nodes.filter { !$0.isFenced && HostNames.isKnown($0.address.host) }
-        let resources = queried.map { ConfigResource.broker($0.id) }
-        let configs = session.call(.settings) {
-            try await $0.describeConfigs(resources, includingSynonyms: true)
+        let clusterID = clusterID
+        let probes = session.each(nodes.sorted { $0.id < $1.id }) { node, admin in
+            await Self.probe(node, in: clusterID, admin)
         }
-        return nodes.map { node in
-            var broker = ClusterSnapshot.Broker(
-                id: node.id.rawValue, address: node.address.description)
-            if node.isFenced {
-                broker.reachability = .isOffline
-            } else if !queried.contains(node) {
-                broker.reachability = .unknownHost
-            } else {
-                switch configs?[.broker(node.id)] {
-                case .success(let entries)?:
-                    broker.reachability = verifyCluster(for: node.id)
-                    broker.take(entries)
-                case .failure(let error)?: broker.reachability = reachability(error, node.id)
-                case nil: break
-                }
-            }
-            return broker
+        for (broker, error) in probes {
+            if let error { session.recordGap(.settings, "broker \(broker.id)", error.cause) }
         }
+        return probes.map(\.broker)
     }
 
-    /// Classifies a broker's reachability from the error of a request to its address.
-    private func reachability(_ error: ClientError, _ id: BrokerID)
-        -> ClusterSnapshot.Broker.Reachability
-    {
+    /// Returns the broker, and the error of a query that failed although the broker is reachable.
+    private static func probe(
+        _ node: ClusterDescription.Node, in clusterID: String, _ admin: Admin
+    ) async -> (broker: ClusterSnapshot.Broker, error: ClientError?) {
+        var broker = ClusterSnapshot.Broker(id: node.id.rawValue, address: node.address.description)
+        guard !node.isFenced else {
+            broker.reachability = .isOffline
+            return (broker, nil)
+        }
+        let resource = ConfigResource.broker(node.id)
+        do throws(ClientError) {
+            let configs = try await admin.describeConfigs([resource], includingSynonyms: true)
+            broker.take(try configs[resource]?.get() ?? [])
+        } catch {
+            guard let reachability = reachability(error, node) else { return (broker, error) }
+            broker.reachability = reachability
+            return (broker, nil)
+        }
+        do throws(ClientError) {
+            if let other = try await otherCluster(of: node.id, than: clusterID, admin) {
+                broker.reachability = .wrongNode("a broker of another cluster, \(other)")
+            }
+        } catch { return (broker, error) }
+        return (broker, nil)
+    }
+
+    /// Classifies a broker's reachability from the error of a request to its address. Returns `nil`
+    /// if the broker is reachable.
+    private static func reachability(
+        _ error: ClientError, _ node: ClusterDescription.Node
+    ) -> ClusterSnapshot.Broker.Reachability? {
         switch error {
         // A broker rejects requests for another broker's configs.
         case .broker(.invalidRequest, _): return .wrongNode("another broker of the cluster")
-        case .disconnected(let reason): return .connectionFailed(reason)
-        case .timedOut: return .connectionFailed("the request timed out")
+        case .disconnected(let reason):
+            return HostNames.isKnown(node.address.host) ? .connectionFailed(reason) : .unknownHost
+        case .timedOut:
+            return HostNames.isKnown(node.address.host)
+                ? .connectionFailed("the request timed out") : .unknownHost
         case .security(.untrustedCertificate), .security(.wrongHostName), .security(.tls):
             return .tlsFailed(error.description)
-        default:
-            session.recordGap(.settings, "broker \(id)", error.cause)
-            return .reachable
+        default: return nil
         }
     }
 
-    /// Checks whether the broker at this ID's address belongs to this cluster.
-    private func verifyCluster(for id: BrokerID) -> ClusterSnapshot.Broker.Reachability {
-        let response = session.call(.settings, "broker \(id)") {
-            try await $0.send(DescribeClusterRequest(), to: .broker(id)).response
+    /// Returns the cluster ID of the node at a broker's address, if it differs from `clusterID`.
+    private static func otherCluster(
+        of id: BrokerID, than clusterID: String, _ admin: Admin
+    ) async throws(ClientError) -> String? {
+        // ApiVersions v5 verifies the IDs (KIP-1242), whereas DescribeCluster lists all brokers.
+        var request = ApiVersionsRequest()
+        (request.clientSoftwareName, request.clientSoftwareVersion) = ("martlet", "doctor")
+        (request.clusterID, request.nodeID) = (clusterID, id.rawValue)
+        do throws(ClientError) {
+            let reply = try await admin.send(request, to: .broker(id), versions: 5...Int16.max)
+            if reply.response.errorCode == 0 { return nil }
+        } catch {
+            guard case .unsupportedRequest = error else { throw error }
         }
-        guard let response, response.errorCode == 0, response.clusterID != clusterID else {
-            return .reachable
-        }
-        return .wrongNode("a broker of another cluster, \(response.clusterID)")
+        let response = try await admin.send(DescribeClusterRequest(), to: .broker(id)).response
+        return response.errorCode == 0 && response.clusterID != clusterID ? response.clusterID : nil
     }
 }
 
@@ -85,10 +105,10 @@ extension NodeMetrics {
     /// Fetches a broker's metrics over HTTP, from `address` or else from its configured listener.
     static func fetch(
         _ broker: ClusterSnapshot.Broker, at address: BrokerAddress?
-    ) throws(QueryError) -> NodeMetrics {
+    ) async throws(QueryError) -> NodeMetrics {
         let address = if let address { address } else { try listener(of: broker) }
         let begin = Clocks.wall
-        let text = try MetricsQuery.text(address)
+        let text = try await MetricsQuery.text(address)
         let metrics = NodeMetrics(text, queried: begin...max(begin, Clocks.wall))
         guard metrics.isOf(broker) else {
             let who = metrics.brokerID.map { "broker \($0) at \(metrics.address ?? "?")" }

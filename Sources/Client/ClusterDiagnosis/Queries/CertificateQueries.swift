@@ -25,13 +25,15 @@ struct CertificateQueries {
                 found.append(certificate)
             case .failure(let error):
                 // The broker's metrics cover a listener that this machine cannot reach.
-                let broker = snapshot.brokers.first { $0.id == certificate.broker }
+                let broker = certificate.broker.flatMap(snapshot.broker)
                 guard broker?.metrics?.certificates.isEmpty ?? true else { continue }
                 let subject = certificate.broker.map { "broker \($0)" } ?? certificate.address
                 session.recordGap(.certificates, subject, error.reason)
             }
         }
-        return found + snapshot.reachableBrokers.flatMap { stored(by: $0, except: found) }
+        let presented = Dictionary(grouping: found, by: \.broker)
+        return found
+            + snapshot.reachableBrokers.flatMap { stored(by: $0, except: presented[$0.id] ?? []) }
     }
 
     /// Returns the TLS listeners of a broker, without their expiry.
@@ -95,7 +97,7 @@ struct CertificateQueries {
     private func stored(
         by broker: ClusterSnapshot.Broker, except presented: [ClusterSnapshot.Certificate]
     ) -> [ClusterSnapshot.Certificate] {
-        let shown = Set(presented.filter { $0.broker == broker.id }.map(\.end))
+        let shown = Set(presented.map(\.end))
         let others = (broker.metrics?.certificates ?? []).filter {
             $0.store != "keystore" || !shown.contains($0.end)
         }

@@ -1,3 +1,5 @@
+import BulkRequests
+import BlockingAdmin
 import KafkaTLS
 import MartletClient
 import NIOCore
@@ -12,20 +14,29 @@ enum CertificateQuery {
     /// Returns the expiry time of the certificate at each `host:port`, in milliseconds since 1970.
     /// The addresses are queried concurrently.
     static func ends(at addresses: [String]) -> [Result<Int64, QueryError>] {
-        let attempts = addresses.map { text in Result { try fetch(text) } }
-        return zip(addresses, attempts).map { text, attempt in
-            Result { try attempt.get().wait() }.mapError { error in
-                error as? QueryError
-                    ?? QueryError(reason: "cannot read the certificate of \(text): \(error.reason)")
-            }
+        guard !addresses.isEmpty else { return [] }
+        let context = Result { try NIOSSLContext(configuration: .client()) }
+        return blocking {
+            await addresses.concurrentMap(limit: BulkLimits.brokers) { await end(at: $0, context) }
         }
     }
 
-    private static func fetch(_ text: String) throws -> EventLoopFuture<Int64> {
+    private static func end(
+        at text: String, _ context: Result<NIOSSLContext, any Error>
+    ) async -> Result<Int64, QueryError> {
+        do { return .success(try await fetch(text, context.get()).get()) } catch {
+            return .failure(
+                error as? QueryError
+                    ?? QueryError(reason: "cannot read the certificate of \(text): \(error.reason)"))
+        }
+    }
+
+    private static func fetch(
+        _ text: String, _ context: NIOSSLContext
+    ) throws -> EventLoopFuture<Int64> {
         guard let address = try BrokerAddress.list(text).first else {
             throw QueryError(reason: "'\(text)' is not a valid address")
         }
-        let context = try NIOSSLContext(configuration: .client())
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
         let end = eventLoop.makePromise(of: Int64.self)
         let timeout = eventLoop.scheduleTask(in: timeLimit) {

@@ -9,22 +9,17 @@ import BlockingAdmin
 struct ControllerQueries {
     let session: TolerantSession
 
-    /// Sends DescribeQuorum to every reachable broker, which forwards it to the active controller.
-    /// If none gets a response, probes the controllers' addresses.
+    /// Sends a request to every reachable broker, which forwards it to the active controller. If
+    /// none gets a response, probes the controllers' addresses.
     func probe(_ snapshot: inout ClusterSnapshot) {
-        let ids = snapshot.reachableBrokers.map(\.id)
-        let results = session.call(.quorum) { admin in
-            await withTaskGroup(of: (Int32, Bool?).self) { group in
-                for id in ids {
-                    group.addTask { (id, await Self.reachesController(id, admin)) }
-                }
-                var results: [Int32: Bool] = [:]
-                for await (id, result) in group { results[id] = result }
-                return results
-            }
+        let brokers = snapshot.brokers
+        let indices = brokers.indices.filter { brokers[$0].reachability == .reachable }
+        // Query all brokers at once, because without a controller every request times out.
+        let results = session.each(indices, limit: .max) { index, admin in
+            await Self.reachesController(brokers[index].id, admin)
         }
-        for index in snapshot.brokers.indices {
-            snapshot.brokers[index].reachesController = results?[snapshot.brokers[index].id]
+        for (index, result) in zip(indices, results) {
+            snapshot.brokers[index].reachesController = result
         }
         guard snapshot.isQuorumLost, let broker = snapshot.reachableBrokers.first else { return }
         session.recordGap(.quorum, "", "no controller is active")
@@ -34,15 +29,12 @@ struct ControllerQueries {
 
     /// Returns `nil` if the outcome proves nothing, as when the request is denied.
     private static func reachesController(_ broker: Int32, _ admin: Admin) async -> Bool? {
-        let request = DescribeQuorumRequest(
-            topics: [.init(topicName: "__cluster_metadata", partitions: [.init(partitionIndex: 0)])]
-        )
+        // The response is empty, whereas that of DescribeQuorum would list all brokers.
+        let request = ListPartitionReassignmentsRequest(timeoutMs: 10_000, topics: [])
         do throws(ClientError) {
             let response = try await admin.send(request, to: .broker(BrokerID(broker))).response
-            let codes =
-                [response.errorCode] + response.topics.flatMap(\.partitions).map(\.errorCode)
-            if codes.allSatisfy({ $0 == 0 }) { return true }
-            return codes.contains(KafkaError.requestTimedOut.rawValue) ? false : nil
+            if response.errorCode == 0 { return true }
+            return response.errorCode == KafkaError.requestTimedOut.rawValue ? false : nil
         } catch {
             if case .timedOut = error { return false }
             return nil

@@ -16,22 +16,27 @@ package enum LogTimeQuery {
         listeners: [Int32: BrokerAddress], failed: (Int32, String) -> Void
     ) -> Int64? {
         guard let found = try? cluster.call({ try await $0.describeCluster() }) else { return nil }
-        let brokers = BrokerQueries(
-            session: TolerantSession(cluster), clusterID: found.clusterID
-        ).brokers(found.nodes)
+        let session = TolerantSession(cluster)
+        let brokers = BrokerQueries(session: session, clusterID: found.clusterID)
+            .brokers(found.nodes).filter { $0.reachability == .reachable }
         let path = "/log-time/\(partition.topic)/\(partition.partition)/\(offset)"
-        for broker in brokers where broker.reachability == .reachable {
+        let texts = session.each(brokers) { broker, _ -> Result<String, QueryError> in
             do throws(QueryError) {
                 let address =
                     if let known = listeners[broker.id] { known } else {
                         try NodeMetrics.listener(of: broker)
                     }
-                let response = try? JSONValue(parsingDocument: try MetricsQuery.text(address, path))
+                return .success(try await MetricsQuery.text(address, path))
+            } catch { return .failure(error) }
+        }
+        for (broker, text) in zip(brokers, texts) {
+            switch text {
+            case .success(let text):
+                let response = try? JSONValue(parsingDocument: text)
                 // The port may belong to another node on the same machine.
                 guard response?["clusterId"]?.string == found.clusterID else { continue }
                 if let time = response?["readableSinceMs"]?.int64 { return time }
-            } catch {
-                failed(broker.id, error.reason)
+            case .failure(let error): failed(broker.id, error.reason)
             }
         }
         return nil

@@ -9,11 +9,11 @@ enum MetricsQuery {
     /// Returns the response body of `http://host:port/path`.
     static func text(
         _ address: BrokerAddress, _ path: String = "/metrics"
-    ) throws(QueryError) -> String {
+    ) async throws(QueryError) -> String {
         do throws(HTTPFailure) {
             var call = try HTTPCall("GET", url: "http://\(address)\(path)")
             call.maxResponseBytes = maxResponseBytes
-            return String(decoding: try call.sendAndWait().successfulBody(), as: UTF8.self)
+            return String(decoding: try await call.send().successfulBody(), as: UTF8.self)
         } catch {
             throw QueryError(reason: "the HTTP request to \(address) failed: \(error)")
         }

@@ -13,7 +13,10 @@ struct SampleQueries {
         // Without a controller, the request would only time out again.
         let contacts = brokers.compactMap(\.reachesController)
         if contacts.isEmpty || contacts.contains(true) { sample.voters = voters() }
-        for (id, partition) in try session.cluster.partitions() {
+        let topics = try session.cluster.call { try await $0.describeTopics(nil) }
+            .unwrapped { "Topic '\($0)'" }
+        sample.internalTopics = Set(topics.values.filter(\.isInternal).map(\.name))
+        for (id, partition) in topics.byPartition {
             sample.partitions[id] = .init(
                 leader: partition.leader?.rawValue, replicas: partition.replicas.map(\.rawValue),
                 inSync: partition.inSyncReplicas.map(\.rawValue))
@@ -23,8 +26,7 @@ struct SampleQueries {
         // end.
         let listings = session.call(.groups) { try await $0.listGroups() } ?? []
         sample.groups = groups(listings)
-        sample.shareGroups = listings.filter { $0.type.lowercased() == "share" }
-            .compactMap { shareGroup($0.id) }
+        sample.shareGroups = shareGroups(listings)
         let reachable = sample.partitions.filter {
             $0.value.leader.map(reachableBrokers.contains) == true
         }
@@ -65,8 +67,8 @@ struct SampleQueries {
         }
         for (id, partition) in sample.partitions {
             func bytes(_ broker: Int32) -> Int64? {
-                brokers.first { $0.id == broker }?.directories.values
-                    .compactMap { $0.replicas[id] }.first
+                found[BrokerID(broker)]?.values.compactMap { $0.replicas[id] }
+                    .first { !$0.isFuture }?.size
             }
             let late = partition.replicas.filter { !partition.inSync.contains($0) }
             guard !late.isEmpty, let whole = partition.leader.flatMap(bytes) else { continue }
@@ -80,28 +82,18 @@ struct SampleQueries {
 
     private func groups(_ listings: [GroupListing]) -> [ClusterSnapshot.Group] {
         let ids = listings.filter(\.isConsumerGroup).map(\.id)
-        let results = session.call(.groups) { admin in
-            Dictionary(
-                uniqueKeysWithValues: await admin.describeGroups(exactIDs: ids).map {
-                    (UTF8Key($0.key), $0.value)
-                })
-        }
-        let descriptions = session.found(.groups, results, { "group \($0)" })
-        return ids.compactMap { id in
-            guard let description = descriptions[UTF8Key(id)],
-                let committed = session.call(
-                    .groups, "group \(id)", { try await $0.listGroupOffsets(id) })
-            else { return nil }
+        return session.eachGroup(ids, kind: "group") { id, admin -> ClusterSnapshot.Group in
+            let members = try await admin.describeGroups(exactIDs: [id])[id]?.get().members ?? []
+            let committed = try await admin.listGroupOffsets(id)
             return .init(
-                id: id, assigned: description.members.flatMap(\.assignment),
-                hasMembers: !description.members.isEmpty,
+                id: id, assigned: members.flatMap(\.assignment), hasMembers: !members.isEmpty,
                 committed: committed.mapValues(\.offset.rawValue))
         }
     }
 
-    private func shareGroup(_ id: String) -> ClusterSnapshot.ShareGroup? {
-        let subject = "share group \(id)"
-        let found = session.call(.groups, subject) { admin in
+    private func shareGroups(_ listings: [GroupListing]) -> [ClusterSnapshot.ShareGroup] {
+        let ids = listings.filter { $0.type.lowercased() == "share" }.map(\.id)
+        let found = session.eachGroup(ids, kind: "share group") { id, admin in
             let partitions = Array(try await admin.sharePartitions(of: id).keys)
             let configs = try await admin.describeConfigs([.group(id)]).values.first?.get() ?? []
             let (statuses, error) = await admin.shareStatus(id, of: partitions)
@@ -110,8 +102,10 @@ struct SampleQueries {
             for config in configs { group.settings[config.name] = config.value }
             return (group: group, error: error)
         }
-        if let error = found?.error { session.recordGap(.groups, subject, error.cause) }
-        return found?.group
+        for (group, error) in found {
+            if let error { session.recordGap(.groups, "share group \(group.id)", error.cause) }
+        }
+        return found.map(\.group)
     }
 
     // MARK: Voters

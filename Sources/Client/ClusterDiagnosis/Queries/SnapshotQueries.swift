@@ -1,3 +1,4 @@
+import BulkRequests
 import MartletClient
 import BlockingAdmin
 import TierQueries
@@ -29,7 +30,7 @@ struct SnapshotQueries {
         ControllerQueries(session: session).probe(&snapshot)
         let samples = SampleQueries(session: session)
         snapshot.now = try samples.takeSample(&snapshot.brokers)
-        snapshot.topics = topics(Set(snapshot.now.partitions.keys.map(\.topic)))
+        snapshot.topics = topics(snapshot.now)
         if Self.needsSecondSample(snapshot) {
             waiting()
             snapshot.before = snapshot.now
@@ -74,19 +75,17 @@ struct SnapshotQueries {
         "cleanup.policy", "errors.deadletterqueue.group.enable",
     ]
 
-    private func topics(_ names: Set<String>) -> [String: ClusterSnapshot.Topic] {
-        guard !names.isEmpty else { return [:] }
-        let internals = Set(
-            (session.call(.settings) { try await $0.listTopics(includingInternal: true) } ?? [])
-                .filter(\.isInternal).map(\.name))
-        let resources = names.sorted().map { ConfigResource.topic($0) }
-        let results = session.call(.settings) {
-            try await $0.describeConfigs(resources, names: Self.topicKeys)
-        }
+    private func topics(_ sample: ClusterSnapshot.Sample) -> [String: ClusterSnapshot.Topic] {
+        let names = Set(sample.partitions.keys.map(\.topic)).sorted()
         var topics: [String: ClusterSnapshot.Topic] = [:]
-        for (resource, entries) in session.found(.settings, results, { "topic \($0.name)" }) {
-            topics[resource.name] = Self.topic(
-                entries, isInternal: internals.contains(resource.name))
+        for resources in names.map(ConfigResource.topic).batches(of: BulkLimits.topics) {
+            let results = session.call(.settings) {
+                try await $0.describeConfigs(resources, names: Self.topicKeys)
+            }
+            for (resource, entries) in session.found(.settings, results, { "topic \($0.name)" }) {
+                topics[resource.name] = Self.topic(
+                    entries, isInternal: sample.internalTopics.contains(resource.name))
+            }
         }
         return topics
     }
@@ -175,12 +174,19 @@ struct SnapshotQueries {
     }
 
     private func fetchMetrics(_ brokers: inout [ClusterSnapshot.Broker]) {
-        for index in brokers.indices where brokers[index].reachability == .reachable {
+        let (known, addresses) = (brokers, metrics)
+        let indices = known.indices.filter { known[$0].reachability == .reachable }
+        let results = session.each(indices) { index, _ -> Result<NodeMetrics, QueryError> in
+            let broker = known[index]
             do throws(QueryError) {
-                brokers[index].metrics = try NodeMetrics.fetch(
-                    brokers[index], at: metrics[brokers[index].id])
-            } catch {
-                session.recordGap(.metrics, "broker \(brokers[index].id)", error.reason)
+                return .success(try await NodeMetrics.fetch(broker, at: addresses[broker.id]))
+            } catch { return .failure(error) }
+        }
+        for (index, result) in zip(indices, results) {
+            switch result {
+            case .success(let found): brokers[index].metrics = found
+            case .failure(let error):
+                session.recordGap(.metrics, "broker \(known[index].id)", error.reason)
             }
         }
     }

@@ -1,3 +1,4 @@
+import BulkRequests
 import MartletClient
 import BlockingAdmin
 
@@ -6,15 +7,15 @@ import BlockingAdmin
 final class TolerantSession {
     let cluster: AdminSession
     private(set) var gaps: [ClusterSnapshot.Gap] = []
+    /// The entities in `gaps`, by kind of data.
+    private var subjects: [ClusterSnapshot.Source: Set<String>] = [:]
 
     init(_ cluster: AdminSession) { self.cluster = cluster }
 
     /// Records that some cluster data could not be collected, at most once per kind of data and
     /// entity.
     func recordGap(_ source: ClusterSnapshot.Source, _ subject: String, _ reason: String) {
-        guard !gaps.contains(where: { $0.source == source && $0.subject == subject }) else {
-            return
-        }
+        guard subjects[source, default: []].insert(subject).inserted else { return }
         gaps.append(.init(source: source, subject: subject, reason: reason))
     }
 
@@ -30,17 +31,51 @@ final class TolerantSession {
         }
     }
 
+    /// Runs `body` for each item, `limit` at a time. Returns the results in the order of the items.
+    func each<Item: Sendable, Value: Sendable>(
+        _ items: [Item], limit: Int = BulkLimits.brokers,
+        _ body: @escaping @Sendable (Item, Admin) async -> Value
+    ) -> [Value] {
+        let results = call(.settings) { admin in
+            await items.concurrentMap(limit: limit) { await body($0, admin) }
+        }
+        return results ?? []
+    }
+
+    /// Runs `body` for each group, several at a time. Returns the successful results in the order
+    /// of the groups, and records each failed one for the report.
+    func eachGroup<Value: Sendable>(
+        _ ids: [String], kind: String,
+        _ body: @escaping @Sendable (String, Admin) async throws -> Value
+    ) -> [Value] {
+        let results = each(ids, limit: 32) { id, admin -> Result<Value, any Error> in
+            do { return .success(try await body(id, admin)) } catch { return .failure(error) }
+        }
+        var found: [Value] = []
+        for (id, result) in zip(ids, results) {
+            switch result {
+            case .success(let value): found.append(value)
+            case .failure(let error): recordGap(.groups, "\(kind) \(id)", error.cause)
+            }
+        }
+        return found
+    }
+
     /// Returns the successful results, and records each failed one for the report.
     func found<Key: Comparable, Value>(
         _ source: ClusterSnapshot.Source, _ results: [Key: Result<Value, ClientError>]?,
         _ subject: (Key) -> String
     ) -> [Key: Value] {
         var found: [Key: Value] = [:]
-        for (key, result) in (results ?? [:]).sorted(by: { $0.key < $1.key }) {
+        var failures: [(key: Key, error: ClientError)] = []
+        for (key, result) in results ?? [:] {
             switch result {
             case .success(let value): found[key] = value
-            case .failure(let error): recordGap(source, subject(key), error.cause)
+            case .failure(let error): failures.append((key, error))
             }
+        }
+        for (key, error) in failures.sorted(by: { $0.key < $1.key }) {
+            recordGap(source, subject(key), error.cause)
         }
         return found
     }

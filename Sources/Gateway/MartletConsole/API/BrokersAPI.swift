@@ -1,3 +1,4 @@
+import BulkRequests
 import KafkaText
 import Hummingbird
 import MartletClient
@@ -135,7 +136,13 @@ extension ConsoleAPI {
         }
         let partitions = chosen
         return try await changed {
-            for result in try await admin.electLeaders(.preferred, partitions).values {
+            let results =
+                if let partitions {
+                    try await admin.electLeadersInBatches(.preferred, partitions)
+                } else {
+                    try await admin.electLeaders(.preferred)
+                }
+            for result in results.values {
                 do throws(ClientError) { try result.get() } catch {
                     // Ignore ELECTION_NOT_NEEDED: the preferred replica is already the leader.
                     guard error.kafkaError == .electionNotNeeded else { throw error }

@@ -1,3 +1,4 @@
+import BulkRequests
 import KafkaText
 import Hummingbird
 import MartletClient

@@ -18,6 +18,8 @@ actor ClusterSnapshotCache {
 
     /// The number of partitions above which requests do not wait for figures.
     static let maxAwaitedPartitions = 5_000
+    /// The number of brokers above which requests do not wait for figures.
+    private static let maxAwaitedBrokers = 50
     /// The maximum age of a snapshot that is served while a refresh is in progress.
     private static let maxAge = Duration.seconds(60)
     /// The maximum age on a cluster with authentication, where a snapshot reflects the user's ACLs
@@ -80,7 +82,7 @@ actor ClusterSnapshotCache {
         let start = ContinuousClock.now
         defer { if running?.number == mine { running = nil } }
         var snapshot = try await ClusterSnapshot.layout(clients.admin)
-        if snapshot.partitionCount <= maxAwaitedPartitions {
+        if !isLarge(snapshot) {
             snapshot = await measure(snapshot)
         } else {
             if measured?.isDue ?? true { _ = measureOnce(snapshot) }
@@ -90,12 +92,17 @@ actor ClusterSnapshotCache {
         return snapshot
     }
 
+    private func isLarge(_ snapshot: ClusterSnapshot) -> Bool {
+        snapshot.partitionCount > maxAwaitedPartitions
+            || snapshot.cluster.nodes.count > Self.maxAwaitedBrokers
+    }
+
     /// Starts querying the figures, unless that is in progress.
     private func measureOnce(_ layout: ClusterSnapshot) -> Task<ClusterSnapshot, Never> {
         if let measuring { return measuring }
         let task = Task {
             let snapshot = await measure(layout)
-            if let shown = latest?.snapshot, shown.partitionCount > maxAwaitedPartitions {
+            if let shown = latest?.snapshot, isLarge(shown) {
                 latest?.snapshot = shown.withFigures(of: snapshot)
             }
             measuring = nil

@@ -1,3 +1,4 @@
+import BulkRequests
 import MartletClient
 
 /// Runs a rebalance plan a few partitions at a time, whether or not the page stays open.
@@ -70,27 +71,32 @@ actor RebalanceRun {
 
     private func follow(_ moves: [(TopicPartition, [BrokerID])]) async throws {
         var started = min(moves.count, Self.concurrency)
+        var active = moves.prefix(started).map(\.0)
+        var mustWait = true
         while progress?.done != moves.count {
-            try await Task.sleep(for: Self.interval)
+            if mustWait { try await Task.sleep(for: Self.interval) }
+            try Task.checkCancellation()
             guard await isAuthenticated() else {
                 throw ConsoleError(
                     401, "the password of the user who started the rebalance is no longer valid")
             }
             do {
                 let ongoing = try await admin.listPartitionReassignments()
-                let inFlight = moves.prefix(started).count { ongoing[$0.0] != nil }
-                progress?.done = started - inFlight
-                let next = moves.dropFirst(started).prefix(
-                    Self.concurrency - min(inFlight, Self.concurrency))
+                active.removeAll { ongoing[$0] == nil }
+                progress?.done = started - active.count
+                let next = moves.dropFirst(started).prefix(Self.concurrency - active.count)
                 try await begin(next)
                 started += next.count
+                active += next.map(\.0)
+                // Moves that copy nothing complete immediately, so poll again at once.
+                mustWait = next.isEmpty && !active.isEmpty
             } catch let error as ClientError where error.isRetriable {
                 // Try again at the next poll, because brokers may be temporarily offline.
-                continue
+                mustWait = true
             }
         }
         // Elect the preferred leaders and ignore per-partition errors: the controller's periodic
         // leader rebalance elects a replica that cannot lead yet.
-        _ = try await admin.electLeaders(.preferred, moves.map(\.0))
+        _ = try await admin.electLeadersInBatches(.preferred, moves.map(\.0))
     }
 }

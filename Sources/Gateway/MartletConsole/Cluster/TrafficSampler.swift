@@ -1,3 +1,4 @@
+import BulkRequests
 import ConsoleCore
 import Foundation
 import KafkaText
@@ -12,8 +13,8 @@ actor TrafficSampler {
     private typealias Commits = UTF8Dictionary<GroupProgress>
     private typealias Sample = (time: Int64, logs: LogPositions, commits: Commits?)
 
-    /// The cost of querying one group, in partitions.
-    private static let groupCost = 50
+    /// The cost of querying one group or one broker, in partitions.
+    private static let queryCost = 50
 
     private let clients: ClusterClients
     private let snapshots: ClusterSnapshotCache
@@ -25,7 +26,7 @@ actor TrafficSampler {
     private var sleep: Task<Void, any Error>?
     private var lastViewed: ContinuousClock.Instant?
     private var isStopped = false
-    /// The partitions that the last sample covered, with `groupCost` for each group.
+    /// The partitions that the last sample covered, with `queryCost` for each group and broker.
     private var size = 0
 
     init(
@@ -110,7 +111,9 @@ actor TrafficSampler {
         }
         if previous != nil || snapshot == nil { history.append(interval) }
         previous = snapshot.map { (now, LogPositions($0), commits) }
-        if let snapshot { size = snapshot.partitionCount + Self.groupCost * (commits?.count ?? 0) }
+        guard let snapshot else { return }
+        let queries = snapshot.cluster.nodes.count + (commits?.count ?? 0)
+        size = snapshot.partitionCount + Self.queryCost * queries
     }
 
     /// Returns the committed offsets of all groups, or nil if some are unknown.

@@ -1,3 +1,4 @@
+import BulkRequests
 import KafkaText
 import MartletClient
 
@@ -43,23 +44,6 @@ extension GroupLag {
         } catch {
             guard error.kafkaError == .groupIDNotFound else { throw error }
             return 0
-        }
-    }
-}
-
-extension Array where Element: Sendable {
-    /// Transforms the elements, at most 32 at a time. The results are in no particular order.
-    func concurrentMap<Value: Sendable>(
-        _ transform: @escaping @Sendable (Element) async throws -> Value
-    ) async throws -> [Value] {
-        try await withThrowingTaskGroup(of: Value.self) { tasks in
-            var results: [Value] = []
-            for (index, element) in enumerated() {
-                if index >= 32, let result = try await tasks.next() { results.append(result) }
-                tasks.addTask { try await transform(element) }
-            }
-            for try await result in tasks { results.append(result) }
-            return results
         }
     }
 }
