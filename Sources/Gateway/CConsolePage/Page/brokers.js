@@ -1,6 +1,6 @@
 import { h, fill, button, failure, loading } from './dom.js';
 import { get, post } from './api.js';
-import { list } from './list.js';
+import { list, paged } from './list.js';
 import { change } from './change.js';
 import { command } from './commands.js';
 import { configs } from './configs.js';
@@ -80,9 +80,15 @@ export async function brokers(page) {
         h('h2', null, 'Metadata quorum'),
         quorum,
     );
+    const brokerPages = paged('brokers', brokerText, nodeTable);
+    const quorumPages = paged('nodes', (row) => `${row.id} ${row.role}`, quorumTable);
+    const hint = h('p', { class: 'hint' });
     const refresh = () => {
-        part(page, nodes, ['brokers'], nodeTable);
-        part(page, quorum, ['quorum'], quorumTable);
+        part(page, nodes, ['brokers'], ({ rows }) => [brokerPages.show(rows)]);
+        part(page, quorum, ['quorum'], ({ rows, epoch }) => {
+            hint.textContent = `Epoch ${epoch}, ${counted(rows.length, 'node')}.`;
+            return [quorumPages.show(rows), hint];
+        });
     };
     page.every(5000, refresh);
     refresh();
@@ -91,7 +97,9 @@ export async function brokers(page) {
 /** Fills a part of the page by itself: what one request may not see does not hide the rest. */
 async function part(page, element, path, draw) {
     try {
-        fill(element, draw(await get(path, {}, page.signal)));
+        const content = draw(await get(path, {}, page.signal));
+        // Inserting the same nodes again would take the focus from the search field.
+        if (content[0].parentNode !== element) fill(element, content);
     } catch (error) {
         if (error.name !== 'AbortError') fill(element, failure(error));
     }
@@ -108,7 +116,10 @@ const head = (titles) =>
         ),
     );
 
-function nodeTable({ rows }) {
+const brokerText = (row) =>
+    `${row.id} ${row.host}:${row.port} ${row.rack ?? ''} ${row.isFenced ? 'offline' : ''}`;
+
+function nodeTable(rows) {
     return h(
         'div',
         { class: 'result' },
@@ -182,47 +193,44 @@ function disk(row) {
     );
 }
 
-function quorumTable({ rows, epoch }) {
+function quorumTable(rows) {
     const now = Date.now();
-    return [
+    return h(
+        'div',
+        { class: 'result' },
         h(
-            'div',
-            { class: 'result' },
+            'table',
+            { class: 'plain', 'aria-label': 'Metadata quorum' },
+            head([
+                ['Node'],
+                ['Role', 'wide'],
+                ['Log end offset', 'number rank2'],
+                ['Lag', 'number'],
+                ['Last fetch', 'number rank2'],
+            ]),
             h(
-                'table',
-                { class: 'plain', 'aria-label': 'Metadata quorum' },
-                head([
-                    ['Node'],
-                    ['Role', 'wide'],
-                    ['Log end offset', 'number rank2'],
-                    ['Lag', 'number'],
-                    ['Last fetch', 'number rank2'],
-                ]),
-                h(
-                    'tbody',
-                    null,
-                    rows.map((row) =>
+                'tbody',
+                null,
+                rows.map((row) =>
+                    h(
+                        'tr',
+                        null,
+                        h('th', { scope: 'row' }, row.id),
+                        h('td', { class: 'wide' }, row.role),
+                        h('td', { class: 'number rank2' }, count(row.end)),
+                        h('td', { class: 'number' }, count(row.lag)),
                         h(
-                            'tr',
-                            null,
-                            h('th', { scope: 'row' }, row.id),
-                            h('td', { class: 'wide' }, row.role),
-                            h('td', { class: 'number rank2' }, count(row.end)),
-                            h('td', { class: 'number' }, count(row.lag)),
-                            h(
-                                'td',
-                                { class: 'number rank2' },
-                                row.lastFetch === null || row.role === 'leader'
-                                    ? unknown
-                                    : `${duration(Math.max(0, now - row.lastFetch))} ago`,
-                            ),
+                            'td',
+                            { class: 'number rank2' },
+                            row.lastFetch === null || row.role === 'leader'
+                                ? unknown
+                                : `${duration(Math.max(0, now - row.lastFetch))} ago`,
                         ),
                     ),
                 ),
             ),
         ),
-        h('p', { class: 'hint' }, `Epoch ${epoch}, ${counted(rows.length, 'node')}.`),
-    ];
+    );
 }
 
 function cancel(row, moves) {

@@ -1,4 +1,4 @@
-import { h, fill, failure } from './dom.js';
+import { h, fill, button, failure } from './dom.js';
 import { count } from './format.js';
 
 const pageSize = 100;
@@ -248,6 +248,67 @@ class List {
             else if (!old.isEqualNode(cell)) old.replaceWith(cell);
         });
     }
+}
+
+/** The number of rows on one page of `paged`. */
+const pagedRows = 25;
+
+/**
+ * Shows rows that the browser already holds, one page at a time. The search field and the page
+ * buttons appear only if there are several pages, and keep their state when `show` replaces the rows.
+ *
+ * - `name`: the plural noun for the rows. `text(row)`: the string that a search matches.
+ * - `draw(rows)` returns the table for one page.
+ */
+export function paged(name, text, draw) {
+    let all = [];
+    let from = 0;
+    const turn = (step) => {
+        from = step ? from + step : 0;
+        update();
+    };
+    const input = h('input', {
+        type: 'search',
+        'aria-label': `Search ${name}`,
+        placeholder: `Search ${name}`,
+        oninput: (event) => {
+            // An enclosing dialog treats input events as changes to its form.
+            event.stopPropagation();
+            turn(0);
+        },
+        onkeydown: (event) => {
+            if (event.key === 'Enter') event.preventDefault();
+        },
+    });
+    const previous = button('Previous', () => turn(-pagedRows), { class: 'quiet' });
+    const next = button('Next', () => turn(pagedRows), { class: 'quiet' });
+    const summary = h('p', { class: 'summary' });
+    const tools = h('div', { class: 'tools' }, input, previous, next, summary);
+    const body = h('div');
+    const element = h('div', { class: 'listing' }, body);
+
+    function update() {
+        const isLong = all.length > pagedRows;
+        if (!isLong) tools.remove();
+        else if (!tools.parentNode) element.prepend(tools);
+        const search = isLong ? input.value.trim().toLowerCase() : '';
+        const found = all.filter((row) => text(row).toLowerCase().includes(search));
+        if (from >= found.length) from = 0;
+        const rows = found.slice(from, from + pagedRows);
+        previous.disabled = from === 0;
+        next.disabled = from + pagedRows >= found.length;
+        summary.textContent = rows.length
+            ? `${count(from + 1)}–${count(from + rows.length)} of ${count(found.length)}`
+            : '0 found';
+        fill(body, draw(rows));
+    }
+
+    function show(rows) {
+        all = rows;
+        update();
+        return element;
+    }
+    return { show };
 }
 
 /** A click anywhere in a row does what its link does. */

@@ -2,8 +2,11 @@ import { h, fill, button, failure, field, loading, sentence } from './dom.js';
 import { get, post, remove } from './api.js';
 import { change } from './change.js';
 import { command } from './commands.js';
-import { debounced } from './list.js';
+import { debounced, paged } from './list.js';
 import { bytes, count, counted } from './format.js';
+
+/** The number of unmet goals that the preview lists. */
+const shownProblems = 10;
 
 const words = (input) => input.value.split(/[\s,]+/).filter(Boolean);
 
@@ -81,15 +84,7 @@ function planTable(plan) {
                 h('td', { class: 'number' }, `${show(before[name])} → ${show(after[name])}`),
             ),
         );
-    return [
-        h(
-            'p',
-            null,
-            plan.moves.length
-                ? `${counted(plan.moves.length, 'partition')} would change, and ${bytes(plan.bytes)} would be copied.`
-                : 'Nothing to do: the cluster is balanced.',
-        ),
-        plan.problems.map((text) => h('p', { class: 'badge warn' }, text)),
+    const table = (rows) =>
         h(
             'table',
             { 'aria-label': 'Preview' },
@@ -103,8 +98,20 @@ function planTable(plan) {
                     columns.map(([title]) => h('th', { class: 'number' }, title)),
                 ),
             ),
-            h('tbody', null, plan.brokers.map(line)),
+            h('tbody', null, rows.map(line)),
+        );
+    const hidden = plan.problems.length - shownProblems;
+    return [
+        h(
+            'p',
+            null,
+            plan.moves.length
+                ? `${counted(plan.moves.length, 'partition')} would change, and ${bytes(plan.bytes)} would be copied.`
+                : 'Nothing to do: the cluster is balanced.',
         ),
+        plan.problems.slice(0, shownProblems).map((text) => h('p', { class: 'badge warn' }, text)),
+        hidden > 0 && h('p', { class: 'badge warn' }, `${counted(hidden, 'more problem')}.`),
+        paged('brokers', (row) => String(row.id), table).show(plan.brokers),
     ];
 }
 
