@@ -96,6 +96,7 @@ let swiftTargets: [Target] = [
     shell(
         "Client/BlockingAdmin",
         ["KafkaProtocol", "KafkaTLS", "KafkaWire", "MartletClient", "ShareStatus"]),
+    shell("Client/BulkRequests", ["MartletClient"]),
     core(
         "Client/ClientCore",
         [
@@ -105,9 +106,9 @@ let swiftTargets: [Target] = [
     shell(
         "Client/ClusterDiagnosis",
         [
-            "BlockingAdmin", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
-            "MartletClient", "NIOCore", "NIOPosix", "NIOSSL", "ShareStatus", "SimpleHTTP",
-            "TierQueries", "TierStatus",
+            "BlockingAdmin", "BulkRequests", "KafkaConfig", "KafkaProtocol", "KafkaTLS",
+            "KafkaText", "KafkaWire", "MartletClient", "NIOCore", "NIOPosix", "NIOSSL",
+            "ShareStatus", "SimpleHTTP", "TierQueries", "TierStatus",
         ]),
     shell(
         "Client/MartletClient",
@@ -205,9 +206,9 @@ let swiftTargets: [Target] = [
     shell(
         "Gateway/MartletConsole",
         [
-            "BlockingAdmin", "CConsolePage", "ClusterDiagnosis", "ConsoleCore", "Hummingbird",
-            "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
-            "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "RecordDecoding",
+            "BlockingAdmin", "BulkRequests", "CConsolePage", "ClusterDiagnosis", "ConsoleCore",
+            "Hummingbird", "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire",
+            "Logging", "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "RecordDecoding",
             "RegistryService", "SchemaLanguages", "SchemaRegistry", "ShareStatus", "SharedFetching",
             "SimpleHTTP", "TierQueries",
         ]),
@@ -248,9 +249,9 @@ let swiftTargets: [Target] = [
     shell(
         "Tools/AdminTools",
         [
-            "ClusterController", "Coordinators", "KafkaProtocol", "KafkaSecurity", "KafkaText",
-            "KafkaWire", "LogStorage", "MartletClient", "PosixFiles", "Rebalancing", "ShareStatus",
-            "TierQueries", "ToolSupport",
+            "BulkRequests", "ClusterController", "Coordinators", "KafkaProtocol", "KafkaSecurity",
+            "KafkaText", "KafkaWire", "LogStorage", "MartletClient", "PosixFiles", "Rebalancing",
+            "ShareStatus", "TierQueries", "ToolSupport",
         ]),
     shell(
         "Tools/ContainerImages",
@@ -406,12 +407,16 @@ let testTargets: [Target] = [
             "Replication", "TestSupport",
         ], data: ["Golden"]),
     tests("Broker/MartletTesting", ["MartletClient", "MartletTesting"]),
+    tests("Client/BulkRequests", ["BulkRequests"]),
     tests(
         "Client/ClientCore",
         ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire"]),
     tests(
         "Client/ClusterDiagnosis",
-        ["BlockingAdmin", "ClusterDiagnosis", "KafkaWire", "ShareStatus", "TierStatus"]),
+        [
+            "BlockingAdmin", "ClusterDiagnosis", "KafkaProtocol", "KafkaWire", "MartletClient",
+            "ShareStatus", "TierStatus", "ToolTestSupport",
+        ]),
     tests(
         "Client/MartletClient",
         [

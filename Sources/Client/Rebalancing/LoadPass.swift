@@ -83,7 +83,8 @@ struct LoadPass {
         from source: Int, to target: Int, _ state: ReplicaDistribution
     ) {
         let rack = state.racks[target]
-        if state.movable[source].contains(where: { state.mayMove($0, from: source, toRack: rack) }) {
+        if state.movable[source].contains(where: { state.mayMove($0, from: source, toRack: rack) })
+        {
             if failedTargets[source].isEmpty {
                 failedTargets[source] = Array(repeating: false, count: state.brokers.count)
             }

@@ -185,9 +185,7 @@ import ToolTestSupport
 
                 """#)
         #expect(
-            cluster.changes.withLock { $0 } == [
-                "topic t follower.replication.throttled.replicas=0:2,0:3",
-                "topic t leader.replication.throttled.replicas=0:1,1:1",
+            cluster.changes.withLock { $0.sorted() } == [
                 "broker 1 follower.replication.throttled.rate=1000",
                 "broker 1 leader.replication.throttled.rate=1000",
                 "broker 2 follower.replication.throttled.rate=1000",
@@ -195,6 +193,8 @@ import ToolTestSupport
                 "broker 3 follower.replication.throttled.rate=1000",
                 "broker 3 leader.replication.throttled.rate=1000",
                 "broker 3 replica.alter.log.dirs.io.max.bytes.per.second=2000",
+                "topic t follower.replication.throttled.replicas=0:2,0:3",
+                "topic t leader.replication.throttled.replicas=0:1,1:1",
             ])
         let asked = cluster.altered.withLock { $0 }
         #expect(asked.count == 1 && asked[0].allowReplicationFactorChange)
@@ -282,6 +282,58 @@ import ToolTestSupport
         let kept = try run(broker, "--verify", "--preserve-throttles", plan: finished)
         #expect(!kept.out.contains("Clearing"))
         #expect(cluster.changes.withLock { $0.count } == 13)
+    }
+
+    @Test func skipsOfflineBrokers() throws {
+        let cluster = Cluster()
+        let broker = try broker(cluster)
+        defer { broker.stop() }
+        let session = try AdminSession(servers: broker.address, [:], id: "test")
+        defer { session.close() }
+        let partition = TopicPartition(topic: "t", partition: 0)
+        let online = ReplicaID(broker: 1, partition: partition)
+        let offline = ReplicaID(broker: 9, partition: partition)
+        let queries = ReassignmentQueries(session)
+        #expect(try queries.sizes(of: [online, offline]) == [online: 1])
+        #expect(try queries.plan(of: [partition: [1, 9]]).directories == [online: "/a"])
+        let console = Console(captures: true)
+        let throttles = ReplicationThrottles(session, console)
+        try throttles.limit(
+            [partition: .init(sources: [1, 9], destinations: [2])], to: 1000, online: [1, 2, 3])
+        try throttles.clear(ReassignmentPlan([partition: [2, 9]]), brokers: [1, 2, 3])
+        #expect(console.output.contains("throttles on brokers 1,2,3\n"))
+        #expect(cluster.changes.withLock { $0.count } == 6 + 11)
+    }
+
+    @Test(arguments: [(5000, [5000]), (5001, [5000, 1])])
+    func splitsLargeRequestsToTheController(_ count: Int, _ sizes: [Int]) throws {
+        let cluster = Cluster()
+        let broker = try broker(cluster)
+        defer { broker.stop() }
+        let session = try AdminSession(servers: broker.address, [:], id: "test")
+        defer { session.close() }
+        var targets: [TopicPartition: [Int32]?] = [:]
+        for number in 0..<Int32(count) {
+            targets[TopicPartition(topic: "t", partition: number)] = [2]
+        }
+        let queries = ReassignmentQueries(session)
+        #expect(try queries.alter(targets, allowsReplicationFactorChange: true).isEmpty)
+        let requests = cluster.altered.withLock { $0 }
+        #expect(requests.map { $0.topics[0].partitions.count } == sizes)
+    }
+
+    @Test func throttlesAllReplicasIfTheListIsTooLong() {
+        // Each entry takes 8 bytes with its comma, so 4,096 entries take exactly 32,767.
+        func leaders(_ count: Int32) -> String? {
+            var moves: [TopicPartition: ReplicationThrottles.Move] = [:]
+            for number in 10_000..<10_000 + count {
+                moves[TopicPartition(topic: "t", partition: number)] = .init(
+                    sources: [1], destinations: [])
+            }
+            return ReplicationThrottles.replicas(moves).first?.leaders
+        }
+        #expect(leaders(4096)?.utf8.count == ReplicationThrottles.maxValueBytes)
+        #expect(leaders(4097) == "*")
     }
 
     @Test func cancelsActiveReassignments() throws {

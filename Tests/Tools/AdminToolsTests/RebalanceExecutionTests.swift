@@ -35,6 +35,25 @@ import ToolSupport
         #expect(progress.diverted == [partition(4)])
     }
 
+    @Test func followsProgressWithoutDescribingTopics() {
+        let ids = (0..<Int32(4)).map(partition)
+        let targets: [TopicPartition: [Int32]] = [
+            ids[0]: [2], ids[1]: [2], ids[2]: [2], ids[3]: [2],
+        ]
+        var progress = RebalanceExecution.Progress(
+            ReassignmentPlan(targets), targets.mapValues { _ in [1] }, [:])
+        let copying = OngoingReassignment(replicas: [2, 1], adding: [2], removing: [1])
+        progress.update(started: 2, [ids[1]: copying, partition(9): copying], targets: targets)
+        #expect(progress.done == [ids[0]] && Array(progress.inProgress.keys) == [ids[1]])
+        #expect(progress.waiting == [ids[2], ids[3]])
+        // Another client starts a partition of the plan, and then moves one elsewhere.
+        progress.update(started: 0, [ids[3]: copying], targets: targets)
+        #expect(progress.done == [ids[0], ids[1]] && progress.waiting == [ids[2]])
+        let other = OngoingReassignment(replicas: [3, 1], adding: [3], removing: [1])
+        progress.update(started: 0, [ids[2]: other], targets: targets)
+        #expect(throws: Failure.self) { try progress.checkNotDiverted() }
+    }
+
     @Test func displaysCopiedBytes() {
         let plan = ReassignmentPlan([partition(0): [1, 4], partition(1): [4, 2]])
         let ongoing = [

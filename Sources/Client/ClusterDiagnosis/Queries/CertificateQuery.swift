@@ -27,7 +27,8 @@ enum CertificateQuery {
         do { return .success(try await fetch(text, context.get()).get()) } catch {
             return .failure(
                 error as? QueryError
-                    ?? QueryError(reason: "cannot read the certificate of \(text): \(error.reason)"))
+                    ?? QueryError(reason: "cannot read the certificate of \(text): \(error.reason)")
+            )
         }
     }
 

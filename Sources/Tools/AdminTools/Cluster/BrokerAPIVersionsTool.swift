@@ -1,3 +1,4 @@
+import BulkRequests
 import KafkaProtocol
 import MartletClient
 import ToolSupport
@@ -22,16 +23,18 @@ enum APIVersionsReport {
     /// Prints the API versions of all brokers, or of the controllers if the session connects to
     /// them.
     static func run(_ cluster: AdminSession, _ console: Console) throws {
-        for node in try cluster.call({ try await $0.describeCluster() }).nodes {
-            let name =
-                "\(node.address) (id: \(node.id) rack: \(node.rack ?? "null") "
-                + "isFenced: \(node.isFenced))"
-            do {
-                let versions = try cluster.call { try await $0.apiVersions(of: node.id) }
-                console.print("\(name) -> \(text(versions))")
-            } catch {
-                console.print("\(name) -> ERROR: \(error.cause)")
+        let nodes = try cluster.call { try await $0.describeCluster() }.nodes
+        let reports = try cluster.call { admin in
+            await nodes.concurrentMap(limit: BulkLimits.brokers) { node -> String in
+                do { return text(try await admin.apiVersions(of: node.id)) } catch {
+                    return "ERROR: \(error.cause)"
+                }
             }
+        }
+        for (node, report) in zip(nodes, reports) {
+            console.print(
+                "\(node.address) (id: \(node.id) rack: \(node.rack ?? "null") "
+                    + "isFenced: \(node.isFenced)) -> \(report)")
         }
     }
 

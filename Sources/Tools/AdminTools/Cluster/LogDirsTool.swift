@@ -51,9 +51,8 @@ enum LogDirsTool: Tool {
         _ options: ParsedOptions, _ known: [BrokerID]
     ) throws -> [BrokerID] {
         let wanted = (options.value("--broker-list") ?? "").split(separator: ",").map(String.init)
-        let missing = wanted.filter { name in
-            !known.contains { $0.description == name.trimmed }
-        }
+        let names = Set(known.map(\.description))
+        let missing = wanted.filter { !names.contains($0.trimmed) }
         guard missing.isEmpty else {
             throw Failure(
                 "ERROR: The given brokers do not exist from --broker-list: "

@@ -1,3 +1,4 @@
+import BulkRequests
 import KafkaText
 import MartletClient
 import ToolSupport
@@ -51,10 +52,27 @@ extension AdminSession {
     func alterConfigs(
         of resource: ConfigResource, _ changes: [(name: String, value: String?)]
     ) throws {
-        var wanted: [String: ConfigChange] = [:]
-        for (name, value) in changes { wanted[name] = value.map { .set($0) } ?? .delete }
-        let all = [resource: wanted]
-        try call { try await $0.alterConfigs(all) }[resource]?.get()
+        try alterConfigs([(resource, changes)])
+    }
+
+    /// Sets configs of many brokers or many topics, in batches. A `nil` value deletes the config.
+    ///
+    /// - Throws: the error of the first resource that fails. Others may have been altered.
+    func alterConfigs(
+        _ changes: [(resource: ConfigResource, configs: [(name: String, value: String?)])]
+    ) throws {
+        // Each broker receives a request of its own, whereas topics share one.
+        let size = changes.first?.resource.kind == .topic ? BulkLimits.topics : BulkLimits.brokers
+        for batch in changes.batches(of: size) {
+            var wanted: [ConfigResource: [String: ConfigChange]] = [:]
+            for (resource, configs) in batch {
+                var entries: [String: ConfigChange] = [:]
+                for (name, value) in configs { entries[name] = value.map { .set($0) } ?? .delete }
+                wanted[resource] = entries
+            }
+            let results = try call { [wanted] in try await $0.alterConfigs(wanted) }
+            for (resource, _) in batch { try results[resource]?.get() }
+        }
     }
 
     /// Returns the names of all resources of a kind that have configs (KIP-1142).

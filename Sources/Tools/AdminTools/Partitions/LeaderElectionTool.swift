@@ -1,3 +1,4 @@
+import BulkRequests
 import KafkaText
 import MartletClient
 import ToolSupport
@@ -44,7 +45,10 @@ enum LeaderElectionTool: Tool {
         }
         let cluster = try AdminSession(options, id: "leader-election-tool")
         defer { cluster.close() }
-        let results = try cluster.call { try await $0.electLeaders(kind, partitions) }
+        let results = try cluster.call { admin in
+            guard let partitions else { return try await admin.electLeaders(kind) }
+            return try await admin.electLeadersInBatches(kind, partitions)
+        }
         return try show(results, kind, options, console)
     }
 
@@ -70,6 +74,7 @@ enum LeaderElectionTool: Tool {
             throw Failure("Replica election data is missing \"partitions\" field")
         }
         var partitions: [TopicPartition] = []
+        var seen: Set<TopicPartition> = []
         for entry in entries {
             guard let topic = entry["topic"]?.string,
                 let number = entry["partition"]?.int64.flatMap(Int32.init(exactly:))
@@ -80,7 +85,7 @@ enum LeaderElectionTool: Tool {
                     remedy: "Write {\"topic\": \"name\", \"partition\": 0}.")
             }
             let partition = TopicPartition(topic: topic, partition: number)
-            guard !partitions.contains(partition) else {
+            guard seen.insert(partition).inserted else {
                 throw Failure(
                     "Replica election data contains duplicate partitions: \(partition)")
             }

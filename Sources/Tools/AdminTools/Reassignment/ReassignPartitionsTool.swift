@@ -158,9 +158,8 @@ enum ReassignPartitionsTool: Tool {
         let wanted = try brokers(options)
         let queries = ReassignmentQueries(cluster)
         let current = try queries.replicas(ofTopics: topics)
-        if let missing = topics.first(where: { topic in
-            !current.keys.contains { $0.topic == topic }
-        }) {
+        let found = Set(current.keys.map(\.topic))
+        if let missing = topics.first(where: { !found.contains($0) }) {
             throw Failure("Topic \(missing) not found.")
         }
         let existing = try queries.plan(of: current)

@@ -91,7 +91,7 @@ struct Reassignment {
         if let rate = settings.throttle {
             let moves = ReplicationThrottles.moves(
                 ongoing: ongoing, targets: plan.replicas, current: current)
-            try throttles.limit(moves, to: rate)
+            try throttles.limit(moves, to: rate, online: Set(try queries.brokers().map(\.id)))
         }
         if let rate = settings.directoryThrottle {
             try throttles.limitDirectories(

@@ -94,13 +94,14 @@ struct ReassignmentPlan {
         let document = try JSONValue(document: text)
         try checkVersion(document)
         var topics: [String] = []
+        var seen: Set<String> = []
         for entry in document["topics"]?.array ?? [] {
             guard let topic = entry["topic"]?.string else {
                 throw Failure(
                     "Invalid entry \(entry) in \"topics\": expected an object with a topic name.",
                     remedy: "Write {\"topic\": \"name\"}.")
             }
-            guard !topics.contains(topic) else {
+            guard seen.insert(topic).inserted else {
                 throw Failure("List of topics to reassign contains duplicate entries: \(topic)")
             }
             topics.append(topic)

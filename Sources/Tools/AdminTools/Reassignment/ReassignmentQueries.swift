@@ -1,3 +1,4 @@
+import BulkRequests
 import MartletClient
 import ToolSupport
 
@@ -64,22 +65,31 @@ struct ReassignmentQueries {
         return found
     }
 
-    /// Returns the existing assignment `current` as a plan, with each replica's log directory.
+    /// Returns the existing assignment `current` as a plan, with the log directory of each replica
+    /// whose broker is online.
     func plan(of current: [TopicPartition: [Int32]]) throws -> ReassignmentPlan {
         let places = current.flatMap { partition, brokers in
             brokers.map { ReplicaID(broker: $0, partition: partition) }
         }
-        let paths = try directories(of: places).compactMapValues(\.current)
+        let paths = try directories(of: online(places)).compactMapValues(\.current)
         return ReassignmentPlan(current, directories: paths)
     }
 
-    /// Returns the size of each replica in bytes, omitting replicas that do not exist yet.
+    /// Returns the size of each replica in bytes, omitting replicas that do not exist yet or
+    /// whose broker is offline.
     func sizes(of places: [ReplicaID]) throws -> [ReplicaID: Int64] {
         var sizes: [ReplicaID: Int64] = [:]
-        for (replicaID, _, replica) in try replicas(at: places) where !replica.isFuture {
+        for (replicaID, _, replica) in try replicas(at: online(places)) where !replica.isFuture {
             sizes[replicaID] = replica.size
         }
         return sizes
+    }
+
+    /// Returns the replicas whose broker is online.
+    private func online(_ places: [ReplicaID]) throws -> [ReplicaID] {
+        guard !places.isEmpty else { return [] }
+        let alive = Set(try brokers().map(\.id))
+        return places.filter { alive.contains($0.broker) }
     }
 
     private func replicas(
@@ -87,13 +97,15 @@ struct ReassignmentQueries {
     ) throws -> [(replicaID: ReplicaID, directory: String, replica: LogDirDescription.Replica)] {
         var found: [(replicaID: ReplicaID, directory: String, replica: LogDirDescription.Replica)] =
             []
-        for (broker, places) in Self.byBroker(places) {
-            let id = BrokerID(broker)
-            let partitions = places.map(\.partition)
-            let directories =
-                try cluster.call {
-                    try await $0.describeLogDirs(of: [id], partitions)
-                }[id]?.get() ?? [:]
+        let groups = Self.byBroker(places)
+        let responses = try cluster.call { admin in
+            try await groups.concurrentMap(limit: BulkLimits.brokers) { group in
+                let id = BrokerID(group.broker)
+                let found = try await admin.describeLogDirs(of: [id], group.places.map(\.partition))
+                return try found[id]?.get() ?? [:]
+            }
+        }
+        for (broker, directories) in zip(groups.map(\.broker), responses) {
             for (path, directory) in directories.sorted(by: { $0.key < $1.key }) {
                 for (partition, replica) in directory.replicas {
                     found.append(
@@ -111,7 +123,7 @@ struct ReassignmentQueries {
     ) throws -> [(partition: TopicPartition, error: ClientError)] {
         let wanted = targets.mapValues { replicas in replicas?.map { BrokerID($0) } }
         return try cluster.call {
-            try await $0.alterPartitionReassignments(
+            try await $0.alterReassignmentsInBatches(
                 wanted, allowsFactorChange: allowsReplicationFactorChange)
         }.sorted { $0.key < $1.key }.compactMap { partition, result in
             guard case .failure(let error) = result else { return nil }
@@ -123,12 +135,16 @@ struct ReassignmentQueries {
     /// a broker does not have yet are omitted. Throws for any other error.
     func move(_ directories: [ReplicaID: String]) throws -> [ReplicaID] {
         var started: [ReplicaID] = []
-        for (broker, places) in Self.byBroker(Array(directories.keys)) {
-            let moves = Dictionary(
-                places.map { ($0.partition, directories[$0] ?? "") }, uniquingKeysWith: { $1 })
-            let results = try cluster.call {
-                try await $0.alterReplicaLogDirs(moves, on: BrokerID(broker))
+        let groups = Self.byBroker(Array(directories.keys))
+        let responses = try cluster.call { admin in
+            try await groups.concurrentMap(limit: BulkLimits.brokers) { group in
+                let moves = Dictionary(
+                    group.places.map { ($0.partition, directories[$0] ?? "") },
+                    uniquingKeysWith: { $1 })
+                return try await admin.alterReplicaLogDirs(moves, on: BrokerID(group.broker))
             }
+        }
+        for (broker, results) in zip(groups.map(\.broker), responses) {
             for (partition, result) in results.sorted(by: { $0.key < $1.key }) {
                 let replicaID = ReplicaID(broker: broker, partition: partition)
                 switch result {

@@ -9,6 +9,9 @@ struct ReplicationThrottles {
     private static let followerRate = "follower.replication.throttled.rate"
     private static let directoryRate = "replica.alter.log.dirs.io.max.bytes.per.second"
 
+    /// The maximum length of a config value in bytes.
+    static let maxValueBytes = Int(Int16.max)
+
     /// Brokers that a partition is copied from and to.
     struct Move: Equatable {
         var sources: Set<Int32>
@@ -43,14 +46,16 @@ struct ReplicationThrottles {
     }
 
     /// Returns each topic's throttled replicas as `partition:broker` lists: sources as leaders,
-    /// destinations as followers.
+    /// destinations as followers. A list that is too long for a config value becomes `*`, which
+    /// throttles all of the topic's replicas that are out of sync.
     static func replicas(
         _ moves: [TopicPartition: Move]
     ) -> [(topic: String, leaders: String, followers: String)] {
         func text(_ moves: [(TopicPartition, Move)], _ side: (Move) -> Set<Int32>) -> String {
-            moves.flatMap { partition, move in
+            let list = moves.flatMap { partition, move in
                 side(move).map { "\(partition.partition):\($0)" }
             }.sorted().joined(separator: ",")
+            return list.utf8.count > maxValueBytes ? "*" : list
         }
         return Dictionary(grouping: moves, by: \.key.topic).sorted { $0.key < $1.key }.map {
             topic, moves in
@@ -60,14 +65,19 @@ struct ReplicationThrottles {
     }
 
     /// Throttles inter-broker replication to `rate` bytes per second.
-    func limit(_ moves: [TopicPartition: Move], to rate: Int64) throws {
-        for (topic, leaders, followers) in Self.replicas(moves) {
-            try cluster.alterConfigs(
-                of: .topic(topic),
-                [(Self.leaderReplicas, leaders), (Self.followerReplicas, followers)])
-        }
+    ///
+    /// - Parameter online: the brokers that are online. An offline source is skipped: it sends no
+    ///   data, and its configs cannot be altered.
+    func limit(_ moves: [TopicPartition: Move], to rate: Int64, online: Set<Int32>) throws {
+        try cluster.alterConfigs(
+            Self.replicas(moves).map { topic, leaders, followers in
+                (
+                    .topic(topic),
+                    [(Self.leaderReplicas, leaders), (Self.followerReplicas, followers)]
+                )
+            })
         let brokers = moves.values.reduce(into: Set<Int32>()) {
-            $0.formUnion($1.sources)
+            $0.formUnion($1.sources.filter(online.contains))
             $0.formUnion($1.destinations)
         }
         try alter(brokers, [(Self.leaderRate, "\(rate)"), (Self.followerRate, "\(rate)")])
@@ -83,14 +93,15 @@ struct ReplicationThrottles {
     private func alter(
         _ brokers: Set<Int32>, _ changes: [(name: String, value: String?)]
     ) throws {
-        for broker in brokers.sorted() {
-            try cluster.alterConfigs(of: .broker(BrokerID(broker)), changes)
-        }
+        try cluster.alterConfigs(brokers.sorted().map { (.broker(BrokerID($0)), changes) })
     }
 
-    /// Removes all throttles from `brokers` and from the plan's brokers and topics.
+    /// Removes all throttles from `brokers` and from the plan's topics. Unless the session connects
+    /// to controllers, `brokers` are those that are online, and the plan's other brokers are
+    /// reported instead, because only a broker itself accepts changes to its configs.
     func clear(_ plan: ReassignmentPlan, brokers: [Int32]) throws {
-        let all = Set(brokers).union(plan.targets.flatMap(\.replicas))
+        let others = Set(plan.targets.flatMap(\.replicas)).subtracting(brokers).sorted()
+        let all = Set(brokers).union(cluster.asksControllers ? others : [])
         let names = all.sorted().map(String.init).joined(separator: ",")
         console.print(
             "Clearing broker-level throttles on broker\(all.count == 1 ? "" : "s") \(names)")
@@ -101,9 +112,11 @@ struct ReplicationThrottles {
         console.print(
             "Clearing topic-level throttles on topic\(topics.count == 1 ? "" : "s") "
                 + topics.joined(separator: ","))
-        for topic in topics {
-            try cluster.alterConfigs(
-                of: .topic(topic), [(Self.leaderReplicas, nil), (Self.followerReplicas, nil)])
-        }
+        try cluster.alterConfigs(
+            topics.map { (.topic($0), [(Self.leaderReplicas, nil), (Self.followerReplicas, nil)]) })
+        guard !cluster.asksControllers, !others.isEmpty else { return }
+        console.error(
+            "Warning: Throttles cannot be cleared on offline \(Formatting.brokers(others)). If any "
+                + "were set, verify the plan again after a restart of each broker.")
     }
 }

@@ -25,7 +25,7 @@ struct RebalanceExecution {
         /// The partitions being reassigned to their planned replicas.
         var inProgress: [TopicPartition: OngoingReassignment] = [:]
         /// The partitions whose reassignment has not started.
-        var waiting: [TopicPartition] = []
+        var waiting: ArraySlice<TopicPartition> = []
         /// Partitions that do not exist any more.
         var gone: [TopicPartition] = []
         /// The partitions being reassigned to replicas other than the planned ones.
@@ -42,12 +42,7 @@ struct RebalanceExecution {
                     continue
                 }
                 if let one = ongoing[partition] {
-                    let goal = Set(one.replicas).subtracting(one.removing)
-                    if goal == Set(target) {
-                        inProgress[partition] = one
-                    } else {
-                        diverted.append(partition)
-                    }
+                    track(partition, one, target)
                 } else if replicas == target {
                     done.insert(partition)
                 } else {
@@ -55,9 +50,54 @@ struct RebalanceExecution {
                 }
             }
         }
+
+        /// Applies the reassignments in progress, without the cost of describing the plan's topics.
+        /// A reassignment that has ended counts as done, although it may have been cancelled.
+        ///
+        /// - Parameter started: the number of waiting partitions that have been started.
+        mutating func update(
+            started: Int, _ ongoing: [TopicPartition: OngoingReassignment],
+            targets: [TopicPartition: [Int32]]
+        ) {
+            done.formUnion(inProgress.keys)
+            done.formUnion(waiting.prefix(started))
+            waiting = waiting.dropFirst(started)
+            (inProgress, diverted) = ([:], [])
+            var hasOthers = false
+            for (partition, one) in ongoing.sorted(by: { $0.key < $1.key }) {
+                guard let target = targets[partition] else { continue }
+                if done.remove(partition) == nil { hasOthers = true }
+                track(partition, one, target)
+            }
+            // Another client has started partitions that were waiting.
+            if hasOthers { waiting = waiting.filter { ongoing[$0] == nil }[...] }
+        }
+
+        private mutating func track(
+            _ partition: TopicPartition, _ one: OngoingReassignment, _ target: [Int32]
+        ) {
+            if Set(one.replicas).subtracting(one.removing) == Set(target) {
+                inProgress[partition] = one
+            } else {
+                diverted.append(partition)
+            }
+        }
+
+        /// Throws if another reassignment is moving one of the partitions to different brokers.
+        func checkNotDiverted() throws(Failure) {
+            guard !diverted.isEmpty else { return }
+            throw Failure(
+                "Another reassignment is moving "
+                    + "\(diverted.map(\.description).joined(separator: ", ")) to "
+                    + "brokers that differ from the plan.",
+                remedy: "Wait for it to complete, or cancel it; martlet reassign-partitions "
+                    + "--list shows it.")
+        }
     }
 
     private let plan: ReassignmentPlan
+    /// The planned replicas of each partition.
+    private let targets: [TopicPartition: [Int32]]
     private let console: Console
     private let queries: ReassignmentQueries
     private let rebalancing: RebalanceQueries
@@ -65,6 +105,7 @@ struct RebalanceExecution {
 
     init(_ plan: ReassignmentPlan, _ cluster: AdminSession, _ console: Console) {
         self.plan = plan
+        targets = plan.replicas
         self.console = console
         queries = ReassignmentQueries(cluster)
         rebalancing = RebalanceQueries(cluster)
@@ -79,14 +120,7 @@ struct RebalanceExecution {
         let ongoing = try queries.ongoing()
         let current = try queries.replicas(ofTopics: plan.topicNames)
         let progress = Progress(plan, current, ongoing)
-        guard progress.diverted.isEmpty else {
-            throw Failure(
-                "Another reassignment is moving "
-                    + "\(progress.diverted.map(\.description).joined(separator: ", ")) to "
-                    + "brokers that differ from the plan.",
-                remedy: "Wait for it to complete, or cancel it; martlet reassign-partitions "
-                    + "--list shows it.")
-        }
+        try progress.checkNotDiverted()
         return progress
     }
 
@@ -105,9 +139,13 @@ struct RebalanceExecution {
         Interruption.watch()
         while progress.done.count < plan.targets.count {
             guard !Interruption.isRequested else { return false }
-            try retrying(settings) { try start(progress, settings) }
+            try fill(&progress, settings)
             Clocks.pause(milliseconds: settings.pollMilliseconds)
-            progress = try retrying(settings) { try self.progress() }
+            try update(&progress, started: 0, settings)
+            // Compare the actual replicas with the plan once all reassignments have ended.
+            if progress.done.count == plan.targets.count {
+                progress = try retrying(settings) { try self.progress() }
+            }
             try retrying(settings) {
                 let sizes = try queries.sizes(of: display.places(progress))
                 display.show(progress, sizes)
@@ -122,25 +160,34 @@ struct RebalanceExecution {
         guard let rate = settings.throttle, progress.done.count < plan.targets.count else { return }
         let current = try queries.replicas(ofTopics: plan.topicNames)
         let rest = plan.replicas.filter { !progress.done.contains($0.key) }
-        // Do not throttle source brokers that are offline: they send no data, and their configs
-        // cannot be altered.
-        let alive = Set(try queries.brokers().map(\.id))
         let moves = ReplicationThrottles.moves(
             ongoing: progress.inProgress, targets: rest, current: current
-        ).filter { !$0.value.destinations.isEmpty }.mapValues { move in
-            ReplicationThrottles.Move(
-                sources: move.sources.intersection(alive), destinations: move.destinations)
-        }
-        try throttles.limit(moves, to: rate)
+        ).filter { !$0.value.destinations.isEmpty }
+        try throttles.limit(moves, to: rate, online: Set(try queries.brokers().map(\.id)))
     }
 
-    /// Starts waiting reassignments, up to the concurrency limit.
-    private func start(_ progress: Progress, _ settings: Settings) throws {
-        let room = settings.concurrency - progress.inProgress.count
-        guard room > 0, !progress.waiting.isEmpty else { return }
-        let targets = plan.replicas
+    /// Starts waiting reassignments up to the concurrency limit, for at most one polling interval.
+    /// Those that copy nothing complete immediately and are replaced.
+    private func fill(_ progress: inout Progress, _ settings: Settings) throws {
+        let deadline = Deadline(milliseconds: settings.pollMilliseconds)
+        repeat {
+            let room = max(0, settings.concurrency - progress.inProgress.count)
+            let next = progress.waiting.prefix(room)
+            guard !next.isEmpty else { return }
+            try retrying(settings) { try start(next) }
+            try update(&progress, started: next.count, settings)
+        } while !deadline.hasPassed && !Interruption.isRequested
+    }
+
+    private func update(_ progress: inout Progress, started: Int, _ settings: Settings) throws {
+        let ongoing = try retrying(settings) { try queries.ongoing() }
+        progress.update(started: started, ongoing, targets: targets)
+        try progress.checkNotDiverted()
+    }
+
+    private func start(_ partitions: ArraySlice<TopicPartition>) throws {
         var next: [TopicPartition: [Int32]?] = [:]
-        for partition in progress.waiting.prefix(room) { next[partition] = targets[partition] }
+        for partition in partitions { next[partition] = targets[partition] }
         let failures = try queries.alter(next, allowsReplicationFactorChange: true).filter {
             $0.error.kafkaError != .unknownTopicOrPartition
         }
@@ -180,10 +227,11 @@ struct RebalanceExecution {
     /// Prints the plan's progress and returns whether it is complete. If so, removes the throttles.
     func verify() throws -> Bool {
         let progress = try progress()
-        for (partition, target) in plan.replicas.sorted(by: { $0.key < $1.key }) {
+        let gone = Set(progress.gone)
+        for (partition, target) in targets.sorted(by: { $0.key < $1.key }) {
             let names = target.map(String.init).joined(separator: ",")
             let state =
-                if progress.gone.contains(partition) {
+                if gone.contains(partition) {
                     "no longer exists"
                 } else if progress.done.contains(partition) {
                     "is on \(names)"

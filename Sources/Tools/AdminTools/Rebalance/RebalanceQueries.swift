@@ -1,3 +1,4 @@
+import BulkRequests
 import MartletClient
 import Rebalancing
 import TierQueries
@@ -39,7 +40,9 @@ struct RebalanceQueries {
     /// failure.
     func electPreferred(_ partitions: [TopicPartition]) throws -> [String] {
         guard !partitions.isEmpty else { return [] }
-        let results = try cluster.call { try await $0.electLeaders(.preferred, partitions) }
+        let results = try cluster.call {
+            try await $0.electLeadersInBatches(.preferred, partitions)
+        }
         return results.sorted { $0.key < $1.key }.compactMap { partition, result in
             guard case .failure(let error) = result, error.kafkaError != .electionNotNeeded else {
                 return nil

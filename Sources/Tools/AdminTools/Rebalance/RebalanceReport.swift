@@ -55,8 +55,9 @@ struct RebalanceReport {
         let before = layout.holdings
         let after = layout.applying(plan).holdings
         let ids = Set(layout.brokers.map(\.id)).union(before.keys).sorted()
+        let brokers = Dictionary(layout.brokers.map { ($0.id, $0) }) { first, _ in first }
         let rows = ids.map { id in
-            let broker = layout.brokers.first { $0.id == id }
+            let broker = brokers[id]
             let (old, new) = (before[id] ?? Holding(), after[id] ?? Holding())
             return [
                 "\(id)", broker?.rack ?? "-", broker?.takesReplicas == true ? "yes" : "no",
