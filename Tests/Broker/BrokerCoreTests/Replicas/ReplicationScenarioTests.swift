@@ -148,8 +148,7 @@ import Testing
         try settle()
         #expect(history.errors.isEmpty)
         cluster.isCut = { _ in false }
-        try cluster.run(until: { [history] in history.errors.count + history.acknowledged.count > 0
-            })
+        try cluster.run(until: { [history] in !history.errors.isEmpty })
         #expect(history.errors == [.notLeaderOrFollower: 1])
         try settle()
     }
