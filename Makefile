@@ -65,7 +65,7 @@ LIBRARIES := libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev openssl libmimalloc
 .DEFAULT_GOAL := build
 MAKEFLAGS += --no-print-directory
 .PHONY: build start cluster test test-swift test-debug test-clients $(SUITES:%=test-%) verify format lint \
-    generate check-generated check-docs check-released bench link-order chaos coverage docs screenshots \
+    generate check-generated check-docs check-released bench scale link-order chaos coverage docs screenshots \
     simulate simulate-seeds planted marks power-cuts fuzz fuzz-smoke soak install package package-test clean \
     libraries all-libraries clients servers programs build-tests test-planted test-suites build-in-background \
     checks-in-background build-debug-tests debug lint-swift lint-scripts
@@ -205,6 +205,10 @@ ifndef ONLY
 	$(VENV)/bin/python bench/tiered_storage.py
 	$(PYTEST) -s -m timing
 endif
+
+## scale: clusters of up to 1000 broker processes on this machine; SIZES="100x1000" selects brokers and partitions
+scale: build clients
+	$(VENV)/bin/python bench/scale.py $(SIZES)
 
 ## link-order: profile which functions a node runs, and link them together (ADR 24)
 link-order: build clients

@@ -148,10 +148,12 @@ class Cursor:
         return self.array(lambda: self.take("i"))
 
 
-def metadata(port, timeout=30.0):
-    """The node's Metadata answer (version 5) about all topics: (brokers, partitions)."""
+def metadata(port, timeout=30.0, topics=None):
+    """The node's Metadata answer (version 5) about these topics, or all: (brokers, partitions)."""
+    names = b"".join(struct.pack(">h", len(name)) + name for name in map(str.encode, topics or []))
+    body = struct.pack(">i", -1 if topics is None else len(topics)) + names + b"\0"
     with connect(port, timeout) as connection:
-        connection.sendall(request(3, 5, 9, struct.pack(">ib", -1, 0)))
+        connection.sendall(request(3, 5, 9, body))
         cursor = Cursor(read_frame(connection))
     cursor.take("i"), cursor.take("i")
     brokers = cursor.array(lambda: (cursor.take("i"), cursor.text(), cursor.take("i"), cursor.text()))
