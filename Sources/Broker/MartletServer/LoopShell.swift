@@ -263,7 +263,7 @@ final class LoopShell: @unchecked Sendable {
         case .peer(let request): peers.submit(request)
         case .brokerDisconnected(let id, let epoch):
             node.onController { $0.brokerDisconnected(id, epoch: epoch) }
-        case .isr(let proposal): node.onController { $0.propose([proposal]) }
+        case .isr(let proposals): node.onController { $0.propose(proposals) }
         case .complete(let ticket, let message): node.complete(ticket, message)
         case .reloadCoordinator(let cell): node.onController { $0.reloadCoordinator(cell) }
         case .directoryFailed(let path, let error): node.directoryFailed(path, error)

@@ -71,6 +71,8 @@ public final class FetchSession {
     /// Whether the client identifies topics by id (version 13 and later). A session never mixes ids
     /// and names.
     public let usesTopicIDs: Bool
+    /// Whether the session is a follower's, which may evict a consumer's from a full cache.
+    fileprivate var isPrivileged = false
     private var slots: [Slot] = []
     private var places: [FetchInterest.Key: Place] = [:]
     /// The indexes in `slots` that removed partitions have left free for reuse.
@@ -233,16 +235,18 @@ public struct FetchSessionCache {
     public var count: Int { sessions.count }
 
     /// Creates a session, or returns `nil` if the cache is full and no session can be evicted.
+    ///
+    /// - Parameter isPrivileged: Whether the session is an authorized follower's. It may evict a
+    ///   consumer's session that is in use.
     public mutating func create<G: RandomNumberGenerator>(
-        usesTopicIDs: Bool, now: Int64, using generator: inout G
+        usesTopicIDs: Bool, isPrivileged: Bool = false, now: Int64, using generator: inout G
     ) -> FetchSession? {
         if sessions.count >= slots {
-            let leastRecentlyUsed = sessions.values.min {
-                ($0.lastUsed, $0.id) < ($1.lastUsed, $1.id)
+            let evictable = sessions.values.filter {
+                now - $0.lastUsed > Self.evictionMs || (isPrivileged && !$0.isPrivileged)
             }
-            guard let leastRecentlyUsed, now - leastRecentlyUsed.lastUsed > Self.evictionMs else {
-                return nil
-            }
+            let leastRecentlyUsed = evictable.min { ($0.lastUsed, $0.id) < ($1.lastUsed, $1.id) }
+            guard let leastRecentlyUsed else { return nil }
             sessions[leastRecentlyUsed.id] = nil
             evictions += 1
         }
@@ -250,6 +254,7 @@ public struct FetchSessionCache {
             let id = Int32.random(in: 1...Int32.max, using: &generator)
             guard sessions[id] == nil else { continue }
             let session = FetchSession(id: id, usesTopicIDs: usesTopicIDs, now: now)
+            session.isPrivileged = isPrivileged
             sessions[id] = session
             return session
         }

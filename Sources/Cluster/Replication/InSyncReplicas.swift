@@ -34,6 +34,14 @@ struct FollowerState: Sendable {
         lastFetch = (now, leaderEnd)
     }
 
+    /// Records that the follower had the leader's whole log from its fetch at `fetchTime` until
+    /// `end`. The time between the two counts only once the follower fetches again.
+    mutating func wasCaughtUp(at fetchTime: Int64, until end: Int64) {
+        lastCaughtUp = max(lastCaughtUp ?? fetchTime, fetchTime)
+        guard let last = lastFetch, last.leaderEnd == logEndOffset else { return }
+        lastFetch = (max(last.at, end), logEndOffset)
+    }
+
     /// Resets the follower's progress after the controller removed it from the ISR. It may return
     /// with an empty disk, so the high watermark must not wait for it until it has caught up.
     mutating func hasLeft() {

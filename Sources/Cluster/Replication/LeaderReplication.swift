@@ -55,6 +55,7 @@ extension PartitionReplica {
         guard leaderEpoch != nil,
             let index = followers.firstIndex(where: { $0.broker == fetch.broker })
         else { return progress }
+        if !quietSessions.isEmpty { interruptQuiet(ofFollowerAt: index, by: fetch, now: now) }
         let before = followers[index]
         let leaderEnd = log.logEndOffset
         followers[index].fetched(fetch, leaderEnd: leaderEnd, now: now)
@@ -64,10 +65,12 @@ extension PartitionReplica {
                 && followers[index].isCaughtUp(leaderEnd: leaderEnd, now: now, maxLagMs: maxLagMs)
             progress.proposal = isEligible ? expansion(by: followers[index]) : nil
         }
-        if followers[index].logEndOffset != before.logEndOffset
-            || before.isJoining != followers[index].isJoining || progress.proposal != nil
-        {
+        let affectsIsr = before.isJoining != followers[index].isJoining || progress.proposal != nil
+        if affectsIsr || fetch.offset != before.logEndOffset {
             progress.wakes = advanceHighWatermark(durability: durability)
+        }
+        if affectsIsr || fetch.offset < before.logEndOffset {
+            progress.wakes += waiters.takeLagCheck()
         }
         return progress
     }
@@ -120,7 +123,7 @@ extension PartitionReplica {
                 sometimes(.joinerFallsBehind)
                 followers[index].isJoining = false
             }
-            if !isCaughtUp { late.append(broker) }
+            if !isCaughtUp, !hasQuietSession(broker) { late.append(broker) }
         }
         if let lost = inSync.takeLost() {
             progress.proposal = lost
@@ -144,7 +147,9 @@ extension PartitionReplica {
         guard let leaderEpoch,
             inSync.answered(proposal, response, leaderEpoch: leaderEpoch)
         else { return [] }
-        return advanceHighWatermark(durability: durability)
+        let wakes = advanceHighWatermark(durability: durability)
+        guard case .accepted = response else { return wakes }
+        return wakes + waiters.takeAfterIsrChange()
     }
 
     // MARK: Reading from followers (KIP-392)

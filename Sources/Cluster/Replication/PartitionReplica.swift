@@ -29,6 +29,8 @@ public final class PartitionReplica {
     var inSync = InSyncReplicas()
     /// The leader's view of its followers. Empty on followers and for a sole replica.
     var followers: [FollowerState] = []
+    /// The fetch sessions of followers that have nothing to fetch.
+    var quietSessions: [QuietSession] = []
     /// The log end offset when this replica became leader; 0 on followers.
     var epochStartOffset = Offset.zero
     /// One past the last record that was acknowledged without waiting for the disk; 0 on followers.
@@ -117,7 +119,7 @@ public final class PartitionReplica {
             wakes = lead(in: assignment.leaderEpoch)
         }
         keepFollowers(of: assignment, besides: node)
-        return wakes + advanceHighWatermark(durability: durability)
+        return wakes + advanceHighWatermark(durability: durability) + waiters.takeAfterIsrChange()
     }
 
     /// Becomes the leader. Earlier appends keep waiting for the high watermark; delayed fetches are
@@ -126,6 +128,7 @@ public final class PartitionReplica {
         role = .leader(epoch)
         epochStartOffset = log.logEndOffset
         followers = []
+        quietSessions = []
         if PlantedBug.hastyLeader.isPlanted { highWatermark = log.logEndOffset }
         return waiters.takeFetches()
     }
@@ -237,7 +240,7 @@ public final class PartitionReplica {
     /// Whether a consumer waits for the high watermark to move.
     package var hasWaitingConsumers: Bool { !waiters.consumers.isEmpty }
 
-    /// Wakes `ticket`, a follower's fetch, at the next append or change of role.
+    /// Wakes `ticket`, a follower's fetch, at the next append or change of role or ISR.
     public func awaitAppend(ticket: WaitTicket) { waiters.replicas.insert(ticket) }
 
     /// Cancels the wait of a fetch that completed for another reason.

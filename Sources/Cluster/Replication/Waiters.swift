@@ -8,8 +8,10 @@ struct Waiters {
     private var produces: [(offset: Offset, ticket: WaitTicket)] = []
     /// Consumers' fetches that wait for the high watermark to move.
     var consumers: Set<WaitTicket> = []
-    /// Followers' fetches that wait for an append.
+    /// Followers' fetches that wait for an append, and the lag check while it does.
     var replicas: Set<WaitTicket> = []
+    /// The leader's next check of its followers' lag.
+    var lagCheck: WaitTicket?
     /// The readers and replica fetchers of this node that wait for the log to be flushed up to an
     /// offset.
     private var syncs: [(offset: Offset, ticket: WaitTicket, urgency: FlushUrgency)] = []
@@ -59,6 +61,17 @@ struct Waiters {
     mutating func takeConsumers() -> Wakes { Self.take(&consumers) }
 
     mutating func takeReplicas() -> Wakes { Self.take(&replicas) }
+
+    /// Removes and returns the lag check.
+    mutating func takeLagCheck() -> Wakes {
+        guard let ticket = lagCheck else { return [] }
+        lagCheck = nil
+        replicas.remove(ticket)
+        return [ticket]
+    }
+
+    /// Removes and returns the waiters that depend on the ISR: the lag check and follower fetches.
+    mutating func takeAfterIsrChange() -> Wakes { takeLagCheck() + takeReplicas() }
 
     /// Removes and returns the requests whose offset the high watermark has reached, and all
     /// consumer fetches.

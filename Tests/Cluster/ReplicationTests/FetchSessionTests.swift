@@ -65,6 +65,22 @@ import Testing
         _ = try cache.resume(id: young.id, epoch: 1, usesTopicIDs: true, now: now).get()
     }
 
+    @Test func followersEvictConsumersButNotEachOther() throws {
+        var cache = FetchSessionCache(slots: 1000)
+        var generator = self.generator
+        let consumer = try makeSession(&cache, now: 0)
+        for _ in 0..<1000 {
+            let follower = cache.create(
+                usesTopicIDs: true, isPrivileged: true, now: 1, using: &generator)
+            #expect(follower != nil)
+        }
+        #expect(cache.count == 1000 && cache.evictions == 1)
+        let evicted = cache.resume(id: consumer.id, epoch: 1, usesTopicIDs: true, now: 2)
+        #expect(evicted.failure == .fetchSessionIDNotFound)
+        let beyond = cache.create(usesTopicIDs: true, isPrivileged: true, now: 2, using: &generator)
+        #expect(beyond == nil)
+    }
+
     @Test func closedSessionIsRemoved() throws {
         var cache = FetchSessionCache(slots: 2)
         let session = try makeSession(&cache)

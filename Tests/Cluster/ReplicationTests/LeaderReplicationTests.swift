@@ -262,6 +262,60 @@ import Testing
         #expect(check(at: 10_000) == nil)
     }
 
+    // MARK: Quiet followers
+
+    private func startQuietFollower() {
+        lead(replicas: [1, 2], isr: [1, 2])
+        fetch(by: 2, at: 0, now: 0)
+        replica.startQuiet(of: BrokerID(2), ticket: ticket(1))
+    }
+
+    @Test func lagOfQuietFollowerCountsFromItsLastRequest() throws {
+        startQuietFollower()
+        try append(1)
+        // The session has not handled the append yet.
+        #expect(check(at: 5000) == nil)
+        replica.endQuiet(ticket: ticket(1), lastFetch: 4950, now: 5000)
+        #expect(check(at: 5050) == nil)
+        #expect(check(at: 5051) != nil)
+    }
+
+    @Test func nextFetchCountsTheQuietPeriodAsCaughtUp() throws {
+        startQuietFollower()
+        try append(5)
+        replica.endQuiet(ticket: ticket(1), lastFetch: 4950, now: 5000)
+        fetch(by: 2, at: 1, now: 5010)
+        #expect(check(at: 5100) == nil)
+        #expect(check(at: 5101) != nil)
+    }
+
+    @Test(arguments: [[1, 2], [2, 1]] as [[UInt64]])
+    func abandonedSessionDoesNotHideTheCurrentOne(order: [UInt64]) throws {
+        startQuietFollower()
+        replica.startQuiet(of: BrokerID(2), ticket: ticket(2))
+        try append(1)
+        for number in order {
+            replica.endQuiet(ticket: ticket(number), lastFetch: number == 1 ? 0 : 4950, now: 5000)
+            #expect(check(at: 5000) == nil)
+        }
+    }
+
+    @Test func lagCheckIsNeededOnlyWhileAFollowerIsBehind() throws {
+        func next(_ number: UInt64) -> Int64? {
+            replica.awaitLagCheck(ticket: ticket(number), now: 50, maxLagMs: 100)
+        }
+        lead(replicas: [1, 2], isr: [1, 2])
+        fetch(by: 2, at: 0, now: 10)
+        #expect(next(1) == nil)
+        #expect(try append(1) == [ticket(1)])
+        #expect(next(2) == 110)
+        #expect(try append(1).isEmpty)
+        #expect(fetch(by: 2, at: 2, now: 20).wakes.isEmpty)
+        #expect(next(3) == nil)
+        // A follower that has lost records is behind without any append.
+        #expect(fetch(by: 2, at: 0, now: 30).wakes == [ticket(3)])
+    }
+
     // MARK: Responses
 
     @Test func rejectedProposalIsDroppedOrAwaitsMetadata() throws {

@@ -23,6 +23,7 @@ extension ShareMachine: HostedMachine {
                         (try? replica.log.deleteRecords(before: offset)) != nil
                     else { return }
                     replica.logStartOffsetMoved()
+                    loop.emit(.wake(replica.takeFollowerFetches()))
                 }
             }
         }

@@ -44,6 +44,9 @@ extension FetchHandler {
             if let watcher {
                 let isQuiet = !hasChanged && replica.isQuiet(interest, for: state.reader)
                 if !isQuiet { watch?.markDirty(place, &loop.delayed) }
+                if isQuiet, case .replica(let broker, _) = state.reader {
+                    replica.startQuiet(of: broker, ticket: watcher)
+                }
                 if isQuiet || mayWait { register(watcher, with: replica, in: cell, state.reader) }
             } else if let ticket, mayWait {
                 state.waitingOn.append(cell)

@@ -16,6 +16,8 @@ struct FetchSessions {
     /// The delayed fetch of each session that has one.
     private var polls: [Int32: WaitTicket] = [:]
     private var watches: [Int32: SessionWatch] = [:]
+    /// The number of views published so far.
+    private(set) var viewNumber = 0
 
     /// A fetch session stops tracking changes in its partitions if it receives no request for a
     /// whole interval of this many ms.
@@ -34,10 +36,12 @@ struct FetchSessions {
 
     /// Creates, continues or closes the request's session, according to its session id and epoch.
     ///
-    /// - Parameter added: the partitions that the request names.
+    /// - Parameters:
+    ///   - added: the partitions that the request names.
+    ///   - isFollower: whether the requester is an authorized follower.
     mutating func open(
-        _ request: FetchRequest, naming added: [FetchInterest], _ context: RequestContext,
-        using random: inout SplitMix64, _ delayed: inout DelayedRequests
+        _ request: FetchRequest, naming added: [FetchInterest], isFollower: Bool,
+        _ context: RequestContext, using random: inout SplitMix64, _ delayed: inout DelayedRequests
     ) -> Result<Opened, KafkaError> {
         let usesIDs = context.apiVersion >= 13
         let now = context.now.monotonicMs
@@ -48,7 +52,8 @@ struct FetchSessions {
         case (let id, 0):
             close(id, &delayed)
             guard !added.isEmpty,
-                let session = cache.create(usesTopicIDs: usesIDs, now: now, using: &random)
+                let session = cache.create(
+                    usesTopicIDs: usesIDs, isPrivileged: isFollower, now: now, using: &random)
             else { return .success((.sessionless(added, usesTopicIDs: usesIDs), false, false)) }
             // End any change tracking that an evicted session with the same id has left behind.
             endWatch(of: session.id, &delayed)
@@ -58,7 +63,9 @@ struct FetchSessions {
             switch cache.resume(id: id, epoch: epoch, usesTopicIDs: usesIDs, now: now) {
             case .failure(let error): return .failure(error)
             case .success(let session):
-                session.update(with: added, forgetting: request.forgottenPartitions)
+                let forgotten = request.forgottenPartitions
+                if !forgotten.isEmpty { watches[id]?.forget(forgotten, &delayed) }
+                session.update(with: added, forgetting: forgotten)
                 guard session.isEmpty else { return .success((session, true, true)) }
                 // The session has no partitions left, so it ends with this response.
                 close(id, &delayed)
@@ -128,11 +135,9 @@ struct FetchSessions {
         return watch
     }
 
-    /// Makes the next request of every fetch session read all its partitions, because the cluster
+    /// Makes the next request of every consumer's session read all its partitions, because the cluster
     /// metadata has changed.
-    func viewChanged() {
-        for watch in watches.values { watch.viewChanged() }
-    }
+    mutating func viewChanged() { viewNumber += 1 }
 
     private mutating func endWatch(of session: Int32, _ delayed: inout DelayedRequests) {
         watches.removeValue(forKey: session)?.end(&delayed)
@@ -141,7 +146,9 @@ struct FetchSessions {
     private static func scheduleIdleCheck(
         of watch: SessionWatch, now: ClockReading, _ delayed: inout DelayedRequests
     ) {
-        delayed.after(watchIdleMs, now: now) { [weak watch] loop, now in
+        // The checks of all sessions share one wakeup.
+        let due = (now.monotonicMs / watchIdleMs + 1) * watchIdleMs
+        _ = delayed.whenWoken(orAt: due * 1_000_000) { [weak watch] loop, now in
             if let watch { loop.fetchSessions.checkIdle(watch, now: now, &loop.delayed) }
         }
     }

@@ -14,6 +14,8 @@ final class PendingFetch {
     /// Whether this request's fetch offsets have already been recorded as the follower's progress,
     /// so that a retry of the delayed fetch does not record them again.
     var hasReported = false
+    /// Whether the fetch waits as a `QuietPoll`, which must end once its session is not quiet.
+    var isQuietPoll = false
     /// The partitions with which the delayed fetch is registered for a wake-up. Empty if its
     /// session tracks partition changes itself.
     var waitingOn: [PartitionCell] = []

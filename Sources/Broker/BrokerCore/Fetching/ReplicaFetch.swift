@@ -14,7 +14,32 @@ extension FetchHandler {
             now: now.monotonicNs / 1_000_000, maxLagMs: loop.view.settings.replication.maxLagMs,
             durability: loop.view.settings.durability)
         if !progress.wakes.isEmpty { loop.emit(.wake(progress.wakes)) }
-        if let proposal = progress.proposal { loop.emit(.isr(proposal)) }
+        if let proposal = progress.proposal { loop.emit(.isr([proposal])) }
+    }
+
+    // MARK: Quiet polls (ADR 48)
+
+    /// Returns when a fetch that is about to wait expires (monotonic ns), and records whether it
+    /// waits as a quiet poll.
+    func deadline(of state: PendingFetch, now: ClockReading) -> Int64 {
+        let maxWaitMs = Int64(state.request.maxWaitMs)
+        guard state.reader.isReplica, state.request.offersQuietPoll else {
+            return now.deadline(afterMs: maxWaitMs)
+        }
+        let settings = loop.view.settings
+        let waitMs = min(
+            maxWaitMs, QuietPoll.waitMs(within: settings.replication.maxLagMs),
+            (loop.limits.idleNs ?? .max) / 2_000_000)
+        state.isQuietPoll = waitMs > QuietPoll.normalWaitMs && isQuiet(state)
+        guard state.isQuietPoll else {
+            return now.deadline(afterMs: min(maxWaitMs, QuietPoll.normalWaitMs))
+        }
+        return QuietPoll.deadline(within: waitMs, at: settings.nodeID, now: now)
+    }
+
+    /// Returns whether the last pass has left all partitions of the fetch's session quiet.
+    func isQuiet(_ state: PendingFetch) -> Bool {
+        loop.fetchSessions.watch(of: state)?.isQuiet == true
     }
 
     // MARK: Throttles (KIP-73)

@@ -7,15 +7,18 @@ import Replication
 /// A partition is either *dirty*, so that the next pass reads it, or *quiet*. A pass leaves it
 /// quiet only if the reader is up to date and, if it is a follower, in sync. A quiet partition is
 /// registered with its replica or has a wake in flight. It is marked dirty by a request that names
-/// it, by a wake, by new metadata, and periodically, because leaders must see their followers fetch
-/// and readers must learn of a new log start offset.
+/// it, by a wake, and periodically. New metadata marks all partitions of a consumer, and wakes
+/// those of a follower that it changes.
 final class SessionWatch {
     let session: FetchSession
     let reader: FetchReader
     /// The change-tracking state of each partition, indexed by its slot in the fetch session.
     private var partitions: [WatchedPartition?] = []
     private var dirty: [WatchedPartition] = []
-    private var hasNewView = true
+    /// The number of the view at the last request; `nil` before the first.
+    private var viewNumber: Int?
+    /// When the last request arrived (monotonic ms).
+    fileprivate var lastRequestMs: Int64 = 0
     /// The position of the round-robin sweep that periodically rereads idle partitions, and the
     /// time up to which it has run (monotonic, ns).
     private var cursor = 0
@@ -23,9 +26,9 @@ final class SessionWatch {
     /// Whether the session has received a Fetch request since the last idle check.
     var isUsed = true
 
-    /// The minimum number of times that each partition is read for a follower per
-    /// `replica.lag.time.max.ms`.
-    static let sweepsPerLag: Int64 = 10
+    /// Each partition of a follower's fetch session is read at least once in this many ms. This is
+    /// only a safeguard, because every change that concerns a follower causes a wake.
+    static let followerSweepMs: Int64 = 600_000
     /// Each partition of a consumer's fetch session is read at least once in this many ms, even if
     /// it is idle, so that the consumer learns of a new log start offset.
     static let consumerSweepMs: Int64 = 3000
@@ -37,27 +40,36 @@ final class SessionWatch {
 
     // MARK: Change notifications
 
-    /// Makes the next request read all partitions, because the cluster has changed.
-    func viewChanged() { hasNewView = true }
+    /// Whether no partition is marked for reading.
+    var isQuiet: Bool { dirty.isEmpty }
 
     /// Marks for reading the partitions that a new Fetch request names and the idle ones that are
-    /// due for their periodic read, or all partitions after a metadata change.
+    /// due for their periodic read, or all of a consumer's after a metadata change.
     ///
-    /// - Parameter maxLagMs: `replica.lag.time.max.ms`.
+    /// - Parameter view: a number that changes with each view.
     func requested(
-        _ named: [FetchInterest], maxLagMs: Int64, now: Int64, _ delayed: inout DelayedRequests
+        _ named: [FetchInterest], view: Int, now: Int64, _ delayed: inout DelayedRequests
     ) {
         isUsed = true
-        guard !hasNewView else {
-            (hasNewView, sweptUntil) = (false, now)
+        lastRequestMs = now / 1_000_000
+        guard let viewNumber, viewNumber == view || reader.isReplica else {
+            (self.viewNumber, sweptUntil) = (view, now)
             for place in session.inOrder { markDirty(place, &delayed) }
             return
         }
         for interest in named {
             if let place = session.place(of: interest.key) { markDirty(place, &delayed) }
         }
-        let periodMs = reader.isReplica ? maxLagMs / Self.sweepsPerLag : Self.consumerSweepMs
-        sweep(every: periodMs, now: now)
+        sweep(every: reader.isReplica ? Self.followerSweepMs : Self.consumerSweepMs, now: now)
+    }
+
+    /// Stops tracking partitions that a request is about to remove from the session, so that later
+    /// requests do not count as fetches of them.
+    func forget(_ keys: [FetchInterest.Key], _ delayed: inout DelayedRequests) {
+        for key in keys {
+            guard let slot = session.place(of: key)?.slot, slot < partitions.count else { continue }
+            partitions[slot]?.leave(&delayed)
+        }
     }
 
     /// Marks idle partitions for reading in round-robin order, at a rate that covers all of the
@@ -152,15 +164,20 @@ private final class WatchedPartition: Resumable {
     /// That fetch resumes after all wake-ups delivered with this one, so that one response carries
     /// the records of all those partitions.
     func resume(on loop: BrokerLoop, now: ClockReading) {
-        leave(&loop.delayed)
+        leave(&loop.delayed, wokenAt: now.monotonicMs)
         watch.markDirty(self)
         if let poll = loop.fetchSessions.poll(of: watch.session.id) { loop.emit(.wake([poll])) }
     }
 
-    func leave(_ delayed: inout DelayedRequests) {
+    /// Unregisters the wake-up, and reports a quiet follower's last fetch to the replica.
+    func leave(_ delayed: inout DelayedRequests, wokenAt: Int64? = nil) {
         guard let cell else { return }
         self.cell = nil
-        cell.locked { $0.cancelAwaitData(ticket: ticket) }
+        let lastFetch = watch.lastRequestMs
+        cell.locked {
+            $0.cancelAwaitData(ticket: ticket)
+            $0.endQuiet(ticket: ticket, lastFetch: lastFetch, now: wokenAt ?? lastFetch)
+        }
         delayed.removeOperation(ticket)
     }
 }

@@ -30,8 +30,13 @@ struct FetchHandler {
     func fetch(_ request: FetchRequest, _ context: RequestContext) {
         expirePoll(of: request.sessionID)
         let named = interests(of: request)
+        let reader = FetchReader(request, version: context.apiVersion)
+        let isFollower =
+            reader.isReplica
+            && loop.allows(.clusterAction, .cluster, ACLResource.clusterName, context)
         let opened = loop.fetchSessions.open(
-            request, naming: named, context, using: &loop.random, &loop.delayed)
+            request, naming: named, isFollower: isFollower, context, using: &loop.random,
+            &loop.delayed)
         guard case .success(let session) = opened else {
             if case .failure(let error) = opened {
                 loop.respond(FetchResponse(errorCode: error.rawValue), to: context)
@@ -40,17 +45,15 @@ struct FetchHandler {
         }
         let state = PendingFetch(
             session: session.session, isIncremental: session.isIncremental,
-            keepsSession: session.keeps, request: request,
-            reader: FetchReader(request, version: context.apiVersion))
+            keepsSession: session.keeps, request: request, reader: reader)
         var context = context
         if state.reader.isReplica {
-            state.isForbidden = !loop.allows(
-                .clusterAction, .cluster, ACLResource.clusterName, context)
+            state.isForbidden = !isFollower
             loop.meter.reclassify(&context.times, as: .followerFetch)
         }
+        let view = loop.fetchSessions.viewNumber
         loop.fetchSessions.updateWatch(for: state, now: context.now, &loop.delayed)?.requested(
-            named, maxLagMs: loop.view.settings.replication.maxLagMs, now: context.now.monotonicNs,
-            &loop.delayed)
+            named, view: view, now: context.now.monotonicNs, &loop.delayed)
         if !state.reader.isReplica, let limit = loop.limit(.fetch, context) {
             state.limit = limit
             state.throttleMs = loop.mute(limit, context)
@@ -82,9 +85,9 @@ struct FetchHandler {
             return sendResponse(state, found, context)
         }
         loop.fetchSessions.startPoll(state, ticket)
+        let expiry = deadline(of: state, now: context.now)
         loop.delayed.add(
-            PendingRequest(context: context, kind: .fetch(state)), ticket: ticket,
-            deadline: context.now.deadline(afterMs: Int64(maxWaitMs)))
+            PendingRequest(context: context, kind: .fetch(state)), ticket: ticket, deadline: expiry)
     }
 
     /// Completes the session's delayed fetch when the client sends a new one. The client now wants
@@ -108,7 +111,7 @@ struct FetchHandler {
         if let remote = state.remote {
             return respondOrAwait(remote, found, state, context, ticket, expired: expired)
         }
-        guard expired || found.isEnough else { return }
+        guard expired || found.isEnough || (state.isQuietPoll && !isQuiet(state)) else { return }
         state.cancel(ticket)
         loop.delayed.remove(ticket)
         loop.fetchSessions.endPoll(state, ticket)

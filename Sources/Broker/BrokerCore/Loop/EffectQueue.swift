@@ -6,11 +6,16 @@ struct EffectQueue {
     private var effects: [LoopEffect] = []
     /// The requests to wake, combined into one effect that follows the others.
     private var wakes: [WaitTicket] = []
+    /// The ISR changes to propose, combined into one effect so that they share a request.
+    private var proposals: [IsrProposal] = []
 
     /// Queues an effect behind the earlier ones.
     mutating func append(_ effect: LoopEffect) {
-        guard case .wake(let tickets) = effect else { return effects.append(effect) }
-        if wakes.isEmpty { wakes = tickets } else { wakes += tickets }
+        switch effect {
+        case .wake(let tickets): if wakes.isEmpty { wakes = tickets } else { wakes += tickets }
+        case .isr(let added): proposals += added
+        default: effects.append(effect)
+        }
     }
 
     /// Drops the queued responses to a connection.
@@ -23,6 +28,10 @@ struct EffectQueue {
         if !wakes.isEmpty {
             effects.append(.wake(wakes))
             wakes = []
+        }
+        if !proposals.isEmpty {
+            effects.append(.isr(proposals))
+            proposals = []
         }
         taken.clear()
         swap(&taken, &effects)

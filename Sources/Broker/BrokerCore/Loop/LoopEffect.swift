@@ -28,8 +28,8 @@ public enum LoopEffect {
     indirect case tiering(TieringJob)
     /// Send a request to another node; the outcome is delivered through `peerResponded`.
     indirect case peer(PeerRequest)
-    /// Propose an ISR change to the controller.
-    indirect case isr(IsrProposal)
+    /// Propose ISR changes to the controller.
+    case isr([IsrProposal])
     /// A broker's heartbeat connection was lost.
     case brokerDisconnected(Int32, epoch: Int64)
     /// Complete a delayed request on another loop.

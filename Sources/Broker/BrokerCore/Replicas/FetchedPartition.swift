@@ -14,8 +14,6 @@ struct FetchedPartition {
     var isRequested: Bool { fetchedBy != nil }
     /// The number of consecutive errors.
     var failures = 0
-    /// The number of committed records that the leader had beyond the last response.
-    var lag: Int64 = 0
     /// Until when an empty replica tries to skip the uploaded records (monotonic ns); `nil` before
     /// its first attempt.
     var skipDeadline: Int64?

@@ -6,6 +6,9 @@ struct FetcherID: Hashable, Comparable, Sendable {
     /// The zero-based index among the `num.replica.fetchers` fetchers for the same leader.
     let number: Int32
 
+    /// Whether the id is not a fetcher's, but names a group of partitions that this node leads.
+    var isLed: Bool { leader == .none }
+
     static func < (left: FetcherID, right: FetcherID) -> Bool {
         (left.leader, left.number) < (right.leader, right.number)
     }
@@ -37,15 +40,20 @@ struct FetcherPlan: Sendable {
     fileprivate(set) var partitions: [ReplicaKey: FollowedPartition] = [:]
 }
 
-/// The assignment of followed partitions to fetchers; event loops see it through the view.
+/// The assignment of followed partitions to fetchers, and of led partitions to groups of lag
+/// checks; event loops see it through the view.
 ///
 /// A fetcher with no partitions left keeps an empty plan, so that its loop notices the change.
 struct FetcherPlans: Sendable {
     private(set) var plans: [FetcherID: FetcherPlan] = [:]
     private var places: [ReplicaKey: FetcherID] = [:]
-    private var lastVersion: UInt64 = 0
+    /// The highest version of any plan.
+    private(set) var lastVersion: UInt64 = 0
     /// `num.replica.fetchers`
     private let fetchersPerLeader: Int32
+
+    /// The number of groups of led partitions. A change of leadership makes a loop visit one group.
+    private static let ledGroups: Int32 = 64
 
     init(fetchersPerLeader: Int32 = 1) {
         self.fetchersPerLeader = max(1, fetchersPerLeader)
@@ -54,20 +62,34 @@ struct FetcherPlans: Sendable {
     /// Assigns the partition to one of the fetchers for `leader`, chosen by topic id and partition
     /// number.
     mutating func follow(_ cell: PartitionCell, leader: BrokerID, epoch: LeaderEpoch) {
+        guard leader != .none else { return unfollow(ReplicaKey(cell)) }
+        assign(cell, leader: leader, among: fetchersPerLeader, epoch: epoch)
+    }
+
+    /// Stops fetching a partition that this node now leads, and has its followers' lag checked.
+    mutating func lead(_ cell: PartitionCell, hasFollowers: Bool) {
+        guard hasFollowers else { return unfollow(ReplicaKey(cell)) }
+        assign(cell, leader: .none, among: Self.ledGroups, epoch: .none)
+    }
+
+    private mutating func assign(
+        _ cell: PartitionCell, leader: BrokerID, among count: Int32, epoch: LeaderEpoch
+    ) {
         let key = ReplicaKey(cell)
-        guard leader != .none else { return unfollow(key) }
         let spread = UInt64(truncatingIfNeeded: key.topicID.low) &+ UInt64(UInt32(key.partition))
-        let id = FetcherID(
-            leader: leader, number: Int32(spread % UInt64(fetchersPerLeader)))
-        if places[key] != id { unfollow(key) }
-        places[key] = id
+        let id = FetcherID(leader: leader, number: Int32(spread % UInt64(count)))
+        // Write only on a change, because a write copies the storage that the last view shares.
+        if places[key] != id {
+            unfollow(key)
+            places[key] = id
+        }
         if let known = plans[id]?.partitions[key], known.cell === cell, known.epoch == epoch {
             return
         }
         change(id) { $0[key] = FollowedPartition(cell: cell, epoch: epoch) }
     }
 
-    /// Stops fetching the partition.
+    /// Stops fetching the partition, or checking its followers.
     mutating func unfollow(_ key: ReplicaKey) {
         guard let id = places.removeValue(forKey: key) else { return }
         change(id) { $0[key] = nil }

@@ -75,6 +75,16 @@ struct FetcherSession {
         return request
     }
 
+    /// Builds a request that closes the session, and so completes its waiting fetch.
+    func closingRequest(node: BrokerID, _ settings: ReplicationSettings) -> FetchRequest {
+        var request = FetchRequest()
+        request.replicaState = .init(replicaID: node.rawValue, replicaEpoch: settings.brokerEpoch)
+        request.maxWaitMs = 0
+        request.sessionID = id
+        request.sessionEpoch = -1
+        return request
+    }
+
     /// Applies the session id from the leader's response.
     mutating func accepted(_ sessionID: Int32) {
         if isFull {

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaRecords
 import KafkaWire
 import LogStorage
 import Replication
@@ -129,5 +130,30 @@ struct FollowerTruncation: Sendable {
             directories.recordCleaned(partition, to: replica.log.logEndOffset, in: directory)
             return directory
         }
+    }
+}
+
+extension FollowerTruncation.Target {
+    /// Returns the truncation target if the log has diverged from the leader's.
+    ///
+    /// A leader whose log starts in the middle of a batch does not know the batch's start and
+    /// cannot detect divergence there. For a follower whose log ends at the leader's log start, it
+    /// then returns a batch that starts before that end.
+    static func divergence(
+        _ data: FetchResponse.PartitionData, _ body: RawSpan,
+        from position: PartitionReplica.FetchPosition
+    ) -> Self? {
+        if data.divergingEpoch.epoch >= 0 || data.divergingEpoch.endOffset >= 0 {
+            return .init(
+                kind: .epoch(LeaderEpoch(data.divergingEpoch.epoch)),
+                offset: Offset(data.divergingEpoch.endOffset))
+        }
+        let start = Offset(data.logStartOffset)
+        guard position.logStartOffset < position.offset, position.offset <= start,
+            case .inFrame(let range) = data.records, !range.isEmpty,
+            let first = try? RecordBatchHeader(body, at: range.lowerBound),
+            first.baseOffset < position.offset
+        else { return nil }
+        return .init(kind: .start, offset: start)
     }
 }

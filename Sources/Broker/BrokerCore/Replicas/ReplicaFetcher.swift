@@ -1,7 +1,6 @@
 import BrokerMetrics
 import ClusterController
 import KafkaProtocol
-import KafkaRecords
 import KafkaWire
 import LogStorage
 import Replication
@@ -15,16 +14,18 @@ import Replication
 ///
 /// A request may wait at the leader for a long time. Partitions that become fetchable meanwhile are
 /// sent in a second request, which makes the leader respond to the first. A leader that does not do
-/// so handles the second request after the first.
+/// so handles the second request after the first, and is never offered a `QuietPoll`.
 ///
 /// The leader treats the fetch offset as replicated, so in `flushed` mode the fetcher sends a
 /// request only after all appended records are synced. Used only on its event loop.
 final class ReplicaFetcher: Resumable {
     let id: FetcherID
-    /// The version of the partition assignment (`FetcherPlan`) that this fetcher last applied.
-    private(set) var version: UInt64 = 0
     private var partitions: [ReplicaKey: FetchedPartition] = [:]
+    /// The partitions that lacked committed records after the last response, and how many.
+    private var lags: [ReplicaKey: Int64] = [:]
     private var session = FetcherSession()
+    /// Whether the last response listed no partition.
+    private var isQuiet = false
     /// The partitions that the next request must add, update or remove.
     private var changed = ReplicaKeyList()
     /// The number of in-flight requests.
@@ -38,18 +39,12 @@ final class ReplicaFetcher: Resumable {
     /// (monotonic ns).
     private var backingOff: [ReplicaKey: Int64] = [:]
     private var nextBackoffEnd = Int64.max
-    /// When to resume after a connection failure (monotonic ns).
-    private var backoffUntil: Int64?
-    private var failures = 0
-    /// Why the last fetch failed as a whole; `nil` if it succeeded.
-    private(set) var lastFailure: String?
+    private var backoff = FetcherBackoff()
     private var connectionReports = FetchFailureThrottle()
     private var partitionReports = FetchFailureThrottle()
 
     /// The Fetch versions that the fetcher uses: those with topic ids and the broker epoch.
     private static let versions: ClosedRange<Int16> = 15...FetchRequest.validVersions.upperBound
-    /// The initial backoff after an error, in ms; it doubles with each further error.
-    private static let firstPauseMs: Int64 = 50
 
     /// The longest backoff after a failed rebuild, in ms. Each attempt costs store requests.
     private static let maxRebuildPauseMs: Int64 = 5000
@@ -60,14 +55,15 @@ final class ReplicaFetcher: Resumable {
     init(_ id: FetcherID) { self.id = id }
 
     /// The largest lag of any partition, in committed records.
-    var lag: Int64 { partitions.values.reduce(0) { max($0, $1.lag) } }
+    var lag: Int64 { lags.values.max() ?? 0 }
+    /// Why the last fetch failed as a whole; `nil` if it succeeded.
+    var lastFailure: String? { backoff.lastFailure }
 
     // MARK: Followed partitions
 
     /// Applies a new partition assignment to this replica fetcher: starts fetching the partitions
     /// that are new or have a new leader epoch, and drops those that are no longer assigned.
     func adopt(_ plan: FetcherPlan, on loop: BrokerLoop) {
-        version = plan.version
         let gone = partitions.filter { plan.partitions[$0.key] == nil }
         for key in Self.sorted(gone) { drop(key) }
         var new: [ReplicaKey: FetchedPartition] = [:]
@@ -78,9 +74,25 @@ final class ReplicaFetcher: Resumable {
         }
         for key in Self.sorted(new) {
             partitions[key] = new[key]
+            lags[key] = nil
             begin(key, on: loop)
         }
+        if !new.isEmpty { backoff.leaderElected() }
         step(on: loop)
+    }
+
+    /// Drops all partitions. Ends a quiet poll, which would delay the next fetcher that uses the
+    /// connection.
+    func stop(on loop: BrokerLoop) {
+        partitions = [:]
+        guard isQuiet, outstanding > 0,
+            loop.view.image.supportsLongPolls(broker: id.leader.rawValue),
+            let endpoint = loop.view.endpoint(of: id.leader)
+        else { return }
+        let settings = loop.view.settings
+        send(
+            session.closingRequest(node: settings.nodeID, settings.replication), to: endpoint,
+            on: loop)
     }
 
     /// Tries to send a Fetch request after a metadata change, which may have provided the leader's
@@ -89,6 +101,7 @@ final class ReplicaFetcher: Resumable {
 
     private func drop(_ key: ReplicaKey) {
         partitions[key] = nil
+        lags[key] = nil
         changed.append(key)
     }
 
@@ -139,7 +152,7 @@ final class ReplicaFetcher: Resumable {
     // MARK: Resumption
 
     func resume(on loop: BrokerLoop, now: ClockReading) {
-        if let backoffUntil, backoffUntil <= now.monotonicNs { self.backoffUntil = nil }
+        backoff.expire(now: now)
         let synced = unsynced.removeAll { key in
             guard let partition = partitions[key], partition.phase == .syncing else { return true }
             return partition.cell.locked { replica in
@@ -184,10 +197,12 @@ final class ReplicaFetcher: Resumable {
     /// nothing to fetch. A second request may be in flight only to add partitions to an open
     /// session.
     private func step(on loop: BrokerLoop) {
-        guard unsynced.isEmpty, backoffUntil == nil, !partitions.isEmpty,
-            outstanding == 0 || outstanding == 1 && !session.isFull && hasNews,
-            let endpoint = loop.view.endpoint(of: id.leader)
+        guard unsynced.isEmpty, !backoff.isActive, !partitions.isEmpty,
+            outstanding == 0 || outstanding == 1 && !session.isFull && hasNews
         else { return }
+        guard let endpoint = loop.view.endpoint(of: id.leader) else {
+            return loop.fetchers.awaitAddress(for: self)
+        }
         requests += 1
         var items: [FetcherSession.Item] = []
         var gone: [ReplicaKey] = []
@@ -206,14 +221,23 @@ final class ReplicaFetcher: Resumable {
             for key in gone { changed.append(key) }
             return
         }
-        outstanding += 1
         let settings = loop.view.settings
-        let request = session.request(
+        var request = session.request(
             items, gone: gone, node: settings.nodeID, settings.replication)
+        if isQuiet, items.isEmpty, let waitMs = settings.replication.quietWaitMs,
+            loop.view.image.supportsLongPolls(broker: id.leader.rawValue)
+        {
+            request.offerQuietPoll(waitMs: waitMs)
+        }
+        send(request, to: endpoint, on: loop)
+    }
+
+    private func send(_ request: FetchRequest, to endpoint: PeerEndpoint, on loop: BrokerLoop) {
+        outstanding += 1
         let (number, generation) = (requests, session.generation)
         loop.sendRequest(
             id.leader, at: endpoint, lane: .replica(id.number), request, versions: Self.versions,
-            timeoutMs: settings.replication.socketTimeoutMs
+            timeoutMs: loop.view.settings.replication.socketTimeoutMs
         ) { [weak self, unowned loop] outcome, now in
             self?.handleResponse(number, outcome, of: generation, now: now, on: loop)
         }
@@ -242,6 +266,7 @@ final class ReplicaFetcher: Resumable {
         on loop: BrokerLoop
     ) {
         outstanding -= 1
+        isQuiet = false
         guard loop.fetchers.isCurrent(self) else { return }
         guard generation == session.generation else { return step(on: loop) }
         let body: [UInt8]
@@ -250,7 +275,9 @@ final class ReplicaFetcher: Resumable {
         case .success(let decoded):
             guard case .answered(_, let bytes) = outcome else { return }
             (response, body) = (decoded, bytes)
-        case .failure(let failure): return backOff(failure.description, now, on: loop)
+        case .failure(let failure):
+            let wasRefused = if case .refused = failure { true } else { false }
+            return backOff(failure.description, wasRefused: wasRefused, now, on: loop)
         }
         guard response.errorCode == KafkaError.none.rawValue else {
             // A lost session only costs one full request; any other error causes a backoff.
@@ -262,7 +289,8 @@ final class ReplicaFetcher: Resumable {
             session.reset()
             return step(on: loop)
         }
-        (failures, lastFailure) = (0, nil)
+        backoff.succeeded()
+        isQuiet = response.responses.isEmpty
         if connectionReports.ends() {
             loop.emit(.report(.replication(.fetchResumed(leader: id.leader.rawValue))))
         }
@@ -284,13 +312,15 @@ final class ReplicaFetcher: Resumable {
     }
 
     /// Backs off after a connection failure.
-    private func backOff(_ reason: String, _ now: ClockReading, on loop: BrokerLoop) {
+    private func backOff(
+        _ reason: String, wasRefused: Bool = false, _ now: ClockReading, on loop: BrokerLoop
+    ) {
         session.reset()
         sometimes(.fetcherRests)
-        let instant = now.deadline(afterMs: pauseMs(failures, on: loop))
-        failures += 1
-        lastFailure = reason
-        if connectionReports.shouldReport(failures: failures, now: now) {
+        let instant = backoff.failed(
+            reason, wasRefused: wasRefused, maxMs: loop.view.settings.replication.backoffMs,
+            now: now, using: &loop.random)
+        if connectionReports.shouldReport(failures: backoff.failures, now: now) {
             loop.emit(
                 .report(
                     .replication(
@@ -298,13 +328,12 @@ final class ReplicaFetcher: Resumable {
                             leader: id.leader.rawValue, partitions: partitions.count, reason: reason
                         ))))
         }
-        backoffUntil = instant
         loop.delayed.resume(self, at: instant)
     }
 
-    private func pauseMs(_ failures: Int, upTo limit: Int64 = 0, on loop: BrokerLoop) -> Int64 {
+    private func pauseMs(_ failures: Int, upTo limit: Int64, on loop: BrokerLoop) -> Int64 {
         min(
-            Self.firstPauseMs << Int64(min(failures, 10)),
+            FetcherBackoff.firstPauseMs << Int64(min(failures, 10)),
             max(limit, loop.view.settings.replication.backoffMs))
     }
 
@@ -321,7 +350,7 @@ final class ReplicaFetcher: Resumable {
         case .offsetMovedToTieredStorage: return rebuild(key, .moved, on: loop)
         case let error: return pause(key, because: error.name, now: now, on: loop)
         }
-        if let target = divergence(data, body, from: position) {
+        if let target = FollowerTruncation.Target.divergence(data, body, from: position) {
             return truncate(key, target, on: loop)
         }
         // The high watermark never passes a replica that is in sync.
@@ -334,36 +363,14 @@ final class ReplicaFetcher: Resumable {
             return pause(key, now: now, on: loop)
         }
         partitions[key]?.failures = 0
-        partitions[key]?.lag = max(0, data.highWatermark - reached.offset.rawValue)
+        let lag = data.highWatermark - reached.offset.rawValue
+        if lag > 0 || !lags.isEmpty { lags[key] = lag > 0 ? lag : nil }
         guard reached != position else { return }
         if let pauseMs = throttle(partition, data, at: reached, now: now, on: loop) {
             backOff(key, until: now.deadline(afterMs: pauseMs), on: loop)
         } else {
             locate(key, on: loop)
         }
-    }
-
-    /// Returns the truncation target if the log has diverged from the leader's.
-    ///
-    /// A leader whose log starts in the middle of a batch does not know the batch's start and
-    /// cannot detect divergence there. For a follower whose log ends at the leader's log start, it
-    /// then returns a batch that starts before that end.
-    private func divergence(
-        _ data: FetchResponse.PartitionData, _ body: RawSpan,
-        from position: PartitionReplica.FetchPosition
-    ) -> FollowerTruncation.Target? {
-        if data.divergingEpoch.epoch >= 0 || data.divergingEpoch.endOffset >= 0 {
-            return .init(
-                kind: .epoch(LeaderEpoch(data.divergingEpoch.epoch)),
-                offset: Offset(data.divergingEpoch.endOffset))
-        }
-        let start = Offset(data.logStartOffset)
-        guard position.logStartOffset < position.offset, position.offset <= start,
-            case .inFrame(let range) = data.records, !range.isEmpty,
-            let first = try? RecordBatchHeader(body, at: range.lowerBound),
-            first.baseOffset < position.offset
-        else { return nil }
-        return .init(kind: .start, offset: start)
     }
 
     /// Charges the received bytes to the follower replication throttle (KIP-73) and returns how

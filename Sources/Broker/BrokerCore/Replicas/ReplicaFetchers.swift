@@ -3,9 +3,14 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// The replica fetchers of one event loop.
+/// The replica fetchers and lag checks of one event loop.
 final class ReplicaFetchers {
     private var fetchers: [FetcherID: ReplicaFetcher] = [:]
+    private var lagChecks = LagChecks()
+    /// The version of the plans that was last applied.
+    private var version: UInt64 = 0
+    /// The fetchers that wait for a view with their leader's address.
+    private var withoutAddress: Set<FetcherID> = []
 
     /// The lag, in records, of the replica that is furthest behind its leader.
     var maxLag: Int64 { fetchers.values.map(\.lag).max() ?? 0 }
@@ -21,22 +26,36 @@ final class ReplicaFetchers {
     /// Returns whether `fetcher` has been neither removed nor replaced.
     func isCurrent(_ fetcher: ReplicaFetcher) -> Bool { fetchers[fetcher.id] === fetcher }
 
-    /// Starts, updates and removes fetchers according to the loop's view.
+    /// Calls the fetcher's `viewChanged` at the next view.
+    func awaitAddress(for fetcher: ReplicaFetcher) { withoutAddress.insert(fetcher.id) }
+
+    /// Starts, updates and removes fetchers and lag checks according to the loop's view. Visits
+    /// only those whose plan has changed.
     func reconcile(on loop: BrokerLoop) {
-        for (id, plan) in loop.view.fetchers.plans.sorted(by: { $0.key < $1.key })
-        where owner(of: id, among: loop.limits.loopCount) == loop.index {
-            if let fetcher = fetchers[id] {
-                guard fetcher.version != plan.version else {
-                    fetcher.viewChanged(on: loop)
-                    continue
-                }
-                fetcher.adopt(plan, on: loop)
-            } else if !plan.partitions.isEmpty {
-                let fetcher = ReplicaFetcher(id)
-                fetchers[id] = fetcher
-                fetcher.adopt(plan, on: loop)
+        let waiting = withoutAddress.sorted()
+        withoutAddress = []
+        let plans = loop.view.fetchers
+        if plans.lastVersion != version {
+            let changed = plans.plans.filter { id, plan in
+                plan.version > version && owner(of: id, among: loop.limits.loopCount) == loop.index
             }
-            if plan.partitions.isEmpty { fetchers[id] = nil }
+            version = plans.lastVersion
+            for (id, plan) in changed.sorted(by: { $0.key < $1.key }) {
+                adopt(plan, as: id, on: loop)
+            }
+        }
+        for id in waiting { fetchers[id]?.viewChanged(on: loop) }
+    }
+
+    private func adopt(_ plan: FetcherPlan, as id: FetcherID, on loop: BrokerLoop) {
+        if id.isLed {
+            lagChecks.adopt(plan, as: id, on: loop)
+        } else if plan.partitions.isEmpty {
+            fetchers.removeValue(forKey: id)?.stop(on: loop)
+        } else {
+            let fetcher = fetchers[id] ?? ReplicaFetcher(id)
+            fetchers[id] = fetcher
+            fetcher.adopt(plan, on: loop)
         }
     }
 

@@ -16,6 +16,8 @@ public struct ReplicationSettings: Equatable, Sendable {
     public var responseMaxBytes: Int32 = 10_485_760
     /// `replica.fetch.wait.max.ms`
     public var waitMaxMs: Int32 = 500
+    /// Whether the operator has set `replica.fetch.wait.max.ms`.
+    var isWaitExplicit = false
     /// `replica.fetch.min.bytes`
     public var minBytes: Int32 = 1
     /// `replica.fetch.backoff.ms`: the longest pause after an error.
@@ -33,6 +35,14 @@ public struct ReplicationSettings: Equatable, Sendable {
     public var followerThrottledRate: Int64?
 
     public init() {}
+
+    /// The wait that a follower offers for quiet partitions, in ms; `nil` if it makes no offer. If
+    /// `minBytes` exceeds 1, the wait determines the latency of small writes.
+    var quietWaitMs: Int64? {
+        guard !isWaitExplicit, minBytes == 1 else { return nil }
+        let waitMs = QuietPoll.waitMs(within: socketTimeoutMs)
+        return waitMs > waitMaxMs ? waitMs : nil
+    }
 
     /// Returns `inter.broker.listener.name`, or else the listener named after the inter-broker
     /// security protocol.
@@ -52,6 +62,7 @@ public struct ReplicationSettings: Equatable, Sendable {
         fetchMaxBytes = int32("replica.fetch.max.bytes")
         responseMaxBytes = int32("replica.fetch.response.max.bytes")
         waitMaxMs = int32("replica.fetch.wait.max.ms")
+        isWaitExplicit = controller.settings.staticConfigs["replica.fetch.wait.max.ms"] != nil
         minBytes = int32("replica.fetch.min.bytes")
         backoffMs = configs.number("replica.fetch.backoff.ms")
         socketTimeoutMs = configs.number("replica.socket.timeout.ms")

@@ -247,7 +247,7 @@ final class NodeProcess {
         case .peer(let request): loopPeers[index].submit([request])
         case .brokerDisconnected(let id, let epoch):
             onController { $0.brokerDisconnected(id, epoch: epoch) }
-        case .isr(let proposal): onController { $0.propose([proposal]) }
+        case .isr(let proposals): onController { $0.propose(proposals) }
         case .complete(let ticket, let message): complete(ticket, message)
         case .reloadCoordinator(let cell): onController { $0.reloadCoordinator(cell) }
         case .directoryFailed(let path, let error):
@@ -453,7 +453,6 @@ final class NodeProcess {
                 betweenFlushes { round.applyRetention(now: node.now.wallMs) }
             }
         }
-        every(ms: 1000) { $0.checkFollowers(now: node.now) }
         every(ms: cleaning?.roundMs ?? 2700) { [self] _ in
             guard let cleaning else {
                 return betweenFlushes { [self] in cleaner.round(view, now: node.now.wallMs) }

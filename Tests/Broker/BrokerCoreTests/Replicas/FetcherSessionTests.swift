@@ -61,19 +61,19 @@ import Testing
             topicID: topic, partition: 3, leaderEpoch: LeaderEpoch(5), partitionEpoch: 8, isr: [])
         func answer(
             _ whole: KafkaError = .none, partition: Int32 = 3, _ error: KafkaError = .none
-        ) -> IsrProposalResult {
-            IsrProposalResult(
-                AlterPartitionResponse(
-                    errorCode: whole.rawValue,
-                    topics: [
-                        .init(
-                            topicID: topic,
-                            partitions: [
-                                .init(
-                                    partitionIndex: partition, errorCode: error.rawValue,
-                                    leaderEpoch: 5, isr: [1, 2], partitionEpoch: 9)
-                            ])
-                    ]), for: proposal)
+        ) -> IsrProposalResult? {
+            AlterPartitionResponse(
+                errorCode: whole.rawValue,
+                topics: [
+                    .init(
+                        topicID: topic,
+                        partitions: [
+                            .init(
+                                partitionIndex: partition, errorCode: error.rawValue,
+                                leaderEpoch: 5, isr: [1, 2], partitionEpoch: 9)
+                        ])
+                ]
+            ).results(for: [proposal]).first
         }
         #expect(
             answer()

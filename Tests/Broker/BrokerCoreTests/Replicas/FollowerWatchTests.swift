@@ -17,6 +17,7 @@ import Testing
         cluster.adjust = {
             $0.maxLagMs = 100_000_000
             $0.waitMaxMs = 20_000
+            $0.isWaitExplicit = true
         }
         try cluster.createTopic("words", assignments: (0..<Self.partitions).map { _ in [1, 2, 3] })
         self.cluster = cluster
@@ -47,7 +48,9 @@ import Testing
 
     private func registrations() throws -> [Int] {
         try (0..<Self.partitions).map {
-            try cluster.withReplica(1, "words", $0) { $0.waiters.replicas.count }
+            try cluster.withReplica(1, "words", $0) { replica in
+                replica.waiters.replicas.count(where: { $0 != replica.waiters.lagCheck })
+            }
         }
     }
 
@@ -102,24 +105,6 @@ import Testing
         try cluster.run(until: { try cluster.partition("words", 3).isr.count == 3 })
     }
 
-    @Test func sweepsEveryPartitionWithinTenthOfMaxLag() throws {
-        cluster.adjust = { $0.maxLagMs = 2000 }
-        try cluster.createTopic("more", assignments: [[1, 2, 3]])
-        try rest()
-        let end = cluster.nowMs + 2000
-        while cluster.nowMs < end {
-            try replicate(to: 0)
-            guard cluster.nowMs > end - 1000 else { continue }
-            for partition in 0..<Self.partitions {
-                let heard = try cluster.withReplica(1, "words", partition) {
-                    $0.followers.map { $0.lastCaughtUp ?? 0 }.min() ?? 0
-                }
-                // The bound includes the time between two requests.
-                #expect(cluster.nowMs - heard < 200 + 100)
-            }
-        }
-    }
-
     @Test func releasesWatchesOfDepartedFollowers() throws {
         #expect(try registrations() == Array(repeating: 2, count: Int(Self.partitions)))
         for id: Int32 in [2, 3] { try cluster.kill(id, powerCut: false) }
@@ -127,6 +112,8 @@ import Testing
             until: { try leader().fetchSessions.watchCount == 0 },
             within: 3 * FetchSessions.watchIdleMs)
         #expect(try registrations() == Array(repeating: 0, count: Int(Self.partitions)))
-        #expect(try leader().delayed.isEmpty)
+        // Without partitions to lead, the broker has no lag checks either.
+        for partition in 0..<Self.partitions { try cluster.elect(-1, "words", partition) }
+        try cluster.run(until: { try leader().delayed.isEmpty })
     }
 }

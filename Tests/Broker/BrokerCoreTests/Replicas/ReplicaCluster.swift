@@ -46,6 +46,13 @@ final class ReplicaCluster {
     var adjust: (inout ReplicationSettings) -> Void = { _ in }
     /// Called after each event.
     var afterEach: () throws -> Void = {}
+    /// Called with each request between brokers, and its sender.
+    var onRequest: (PeerRequest, Int32) -> Void = { _, _ in }
+    /// The number of proposals in each `isr` effect so far.
+    private(set) var proposalBatches: [Int] = []
+    private let supportsLongPolls: Bool
+    /// The time at which `run(forMs:)` ends.
+    private var horizonMs = Int64.max
 
     /// A request from one broker's event loop to another's.
     private struct Call {
@@ -57,7 +64,11 @@ final class ReplicaCluster {
         let generation: UInt64
     }
 
-    init(seed: UInt64, brokers count: Int32 = 3, durability: Durability = .flushed) throws {
+    init(
+        seed: UInt64, brokers count: Int32 = 3, durability: Durability = .flushed,
+        supportsLongPolls: Bool = true
+    ) throws {
+        self.supportsLongPolls = supportsLongPolls
         random = SplitMix64(seed: seed)
         self.durability = durability
         controller = Controller(
@@ -143,13 +154,14 @@ final class ReplicaCluster {
         request.topics = [.init(topicID: proposal.topicID, partitions: [.init(proposal)])]
         let decision = controller.alterPartition(request, context: context(3))
         try append(decision.records)
+        let result = try #require(decision.response.results(for: [proposal]).first)
         add(.answer(from: 0, to: id), of: id) { [self] broker in
             guard let cell = broker.table.topics[proposal.topicID]?[proposal.partition] else {
                 return
             }
             let wakes = cell.locked {
                 $0.isrProposalCompleted(
-                    proposal, IsrProposalResult(decision.response, for: proposal),
+                    proposal, result,
                     durability: durability)
             }
             broker.loop.woken(wakes, now: now)
@@ -174,6 +186,12 @@ final class ReplicaCluster {
                     name: $0.key, minSupportedVersion: $0.value.min,
                     maxSupportedVersion: $0.value.max)
             }
+        if supportsLongPolls {
+            request.features.append(
+                .init(
+                    name: SupportedFeatures.longPolls, minSupportedVersion: 0,
+                    maxSupportedVersion: 1))
+        }
         request.rack = "rack\(id)"
         request.logDirs = [KafkaUUID(high: 0xD1, low: UInt64(id))]
         let registration = controller.registerBroker(
@@ -242,6 +260,13 @@ final class ReplicaCluster {
         for _ in 0..<steps where try !step() { return }
     }
 
+    /// Runs until `ms` have passed.
+    func run(forMs ms: Int64) throws {
+        horizonMs = nowMs + ms
+        defer { horizonMs = .max }
+        while nowMs < horizonMs { _ = try step() }
+    }
+
     /// Runs until `condition` holds.
     func run(
         until condition: () throws -> Bool, within ms: Int64 = 60_000,
@@ -264,7 +289,7 @@ final class ReplicaCluster {
             try advance(ms: 1000)
             return true
         }
-        try advance(ms: max(1, next / 1_000_000 + 1 - nowMs))
+        try advance(ms: max(1, min(horizonMs, next / 1_000_000 + 1) - nowMs))
         return true
     }
 
@@ -277,25 +302,10 @@ final class ReplicaCluster {
         }
         guard nowMs >= nextCheck else { return }
         nextCheck = nowMs + 500
-        for id in brokers.keys.sorted() { try checkFollowers(of: id) }
-    }
-
-    private func checkFollowers(of id: Int32) throws {
-        guard let broker = brokers[id] else { return }
-        for cell in broker.table.cells {
-            let progress = cell.locked {
-                $0.checkFollowers(
-                    now: nowMs, maxLagMs: 2000, durability: durability,
-                    isEligible: { broker.image.brokers[$0.rawValue]?.isActive == true })
-            }
-            broker.loop.woken(progress.wakes, now: now)
-            if let proposal = progress.proposal { propose(proposal, from: id) }
+        for id in brokers.keys.sorted() where draw(3) == 0 {
+            try brokers[id]?.directories.checkpoint(.highWatermark, of: ReplicaBroker.directory)
+            try brokers[id]?.directories.checkpoint(.recoveryPoint, of: ReplicaBroker.directory)
         }
-        if draw(3) == 0 {
-            try broker.directories.checkpoint(.highWatermark, of: ReplicaBroker.directory)
-            try broker.directories.checkpoint(.recoveryPoint, of: ReplicaBroker.directory)
-        }
-        try settle(id)
     }
 
     private func propose(_ proposal: IsrProposal, from id: Int32) {
@@ -332,7 +342,9 @@ final class ReplicaCluster {
             for slice in slices { try slice.prefetch() }
             broker.loop.warmed(ticket)
         case .peer(let request): try send(request, from: broker)
-        case .isr(let proposal): propose(proposal, from: broker.id)
+        case .isr(let proposals):
+            proposalBatches.append(proposals.count)
+            for proposal in proposals { propose(proposal, from: broker.id) }
         case .brokerDisconnected: break
         case .directoryFailed(let path, let error): Issue.record("\(path): \(error)")
         case .controller, .complete, .reloadCoordinator, .report, .pauseReading, .resumeReading,
@@ -358,6 +370,7 @@ final class ReplicaCluster {
     // MARK: Requests
 
     private func send(_ request: PeerRequest, from broker: ReplicaBroker) throws {
+        onRequest(request, broker.id)
         let target = Int32(request.to.port)
         let version = request.versions.upperBound
         let frame =

@@ -406,8 +406,8 @@ final class TestNode {
         case .brokerDisconnected(let id, let epoch):
             controller.brokerDisconnected(id, epoch: epoch)
             carryOut(controller.takeEffects())
-        case .isr(let proposal):
-            controller.propose([proposal])
+        case .isr(let proposals):
+            controller.propose(proposals)
             carryOut(controller.takeEffects())
         case .complete(let ticket, let message): complete(ticket, message)
         case .reloadCoordinator(let cell):

@@ -77,7 +77,7 @@ final class PartitionTable {
                 PartitionAssignment(image), as: BrokerID(nodeID), durability: durability)
         }
         if image.leader == nodeID {
-            fetchers.unfollow(ReplicaKey(cell))
+            fetchers.lead(cell, hasFollowers: image.replicas.count > 1)
         } else {
             fetchers.follow(cell, leader: leader, epoch: LeaderEpoch(image.leaderEpoch))
         }

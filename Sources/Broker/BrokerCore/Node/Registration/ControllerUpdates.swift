@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaConnection
 import KafkaProtocol
 import KafkaWire
 import LogStorage
@@ -28,6 +29,8 @@ struct ControllerUpdates {
     var isRecovering = false
     /// When to retry after a failed request, in monotonic ms.
     var nextAttempt = Int64.min
+    /// The number of consecutive failed requests.
+    var failures = 0
 
     /// The maximum number of partitions per request, which keeps the batch of records small.
     static let maxPartitionsPerRequest = 2000
@@ -96,8 +99,21 @@ extension NodeController {
         }
     }
 
-    private func controllerUpdateFailed() {
-        controllerUpdates.nextAttempt = clock().monotonicMs + BrokerLifecycle.retryMs
+    /// Returns when to resend an update after `failures` consecutive failures, in monotonic ms.
+    func nextUpdateAttempt(after failures: Int) -> Int64 {
+        let backoff = Backoff(first: 100, longest: 1000)
+        return clock().monotonicMs + backoff.pause(after: failures, using: &random)
+    }
+
+    /// Records the result of a request. Returns whether it succeeded.
+    private func controllerUpdateCompleted(errorCode: Int16?) -> Bool {
+        guard errorCode != KafkaError.none.rawValue else {
+            controllerUpdates.failures = 0
+            return true
+        }
+        controllerUpdates.failures += 1
+        controllerUpdates.nextAttempt = nextUpdateAttempt(after: controllerUpdates.failures)
+        return false
     }
 
     private func sendDirectoryAssignments() -> Bool {
@@ -117,13 +133,12 @@ extension NodeController {
         }
         sendRequest(request) { [unowned self] result in
             controllerUpdates.isAssigningDirectories = false
-            if (try? result.get())?.errorCode == KafkaError.none.rawValue { return }
+            if controllerUpdateCompleted(errorCode: (try? result.get())?.errorCode) { return }
             // Retry only the assignments that still differ from the image.
             controllerUpdates.placed += placed.filter { item in
                 controller.image.topics[item.topicID]?[item.partition]?
                     .directory(of: options.nodeID.rawValue).map { $0 != item.directory } ?? false
             }
-            controllerUpdateFailed()
         }
         return true
     }
@@ -155,9 +170,8 @@ extension NodeController {
         controllerUpdates.isRecovering = true
         sendRequest(request) { [unowned self] result in
             controllerUpdates.isRecovering = false
-            if (try? result.get())?.errorCode == KafkaError.none.rawValue { return }
+            if controllerUpdateCompleted(errorCode: (try? result.get())?.errorCode) { return }
             controllerUpdates.recovered += recovered
-            controllerUpdateFailed()
         }
         return true
     }

@@ -11,6 +11,8 @@ struct IsrProposals {
     fileprivate var isAsking = false
     /// When to retry after a failed request, in monotonic ms.
     fileprivate var nextAttempt = Int64.min
+    /// The number of consecutive failed requests.
+    fileprivate var failures = 0
 
     fileprivate struct Place: Hashable, Comparable {
         let topicID: KafkaUUID
@@ -76,12 +78,14 @@ extension NodeController {
                 // then are rejected individually.
                 sometimes(.proposalsPutBack)
                 isrProposals.putBack(proposals)
-                isrProposals.nextAttempt = clock().monotonicMs + BrokerLifecycle.retryMs
+                isrProposals.failures += 1
+                isrProposals.nextAttempt = nextUpdateAttempt(after: isrProposals.failures)
                 return
             }
             isrProposals.nextAttempt = .min
-            for proposal in proposals {
-                report(IsrProposalResult(response, for: proposal), of: proposal)
+            isrProposals.failures = 0
+            for (proposal, result) in zip(proposals, response.results(for: proposals)) {
+                report(result, of: proposal)
             }
         }
         return true
@@ -107,23 +111,28 @@ extension AlterPartitionRequest.PartitionData {
     }
 }
 
-extension IsrProposalResult {
-    /// Extracts a proposal's result from the controller's response.
-    init(_ response: AlterPartitionResponse, for proposal: IsrProposal) {
-        let topic = response.topics.first { $0.topicID == proposal.topicID }
-        let found = topic?.partitions.first { $0.partitionIndex == proposal.partition }
-        guard response.errorCode == KafkaError.none.rawValue, let found else {
-            let isWhole = response.errorCode != KafkaError.none.rawValue
-            self = .refused(
-                isWhole ? response.errorCode : KafkaError.unknownServerError.rawValue)
-            return
+extension AlterPartitionResponse {
+    /// Returns the result of each proposal, in the same order.
+    func results(for proposals: [IsrProposal]) -> [IsrProposalResult] {
+        guard errorCode == KafkaError.none.rawValue else {
+            return proposals.map { _ in .refused(errorCode) }
         }
-        guard found.errorCode == KafkaError.none.rawValue else {
-            self = .refused(found.errorCode)
-            return
+        var results: [ReplicaKey: IsrProposalResult] = [:]
+        for topic in topics {
+            for found in topic.partitions {
+                let key = ReplicaKey(topicID: topic.topicID, partition: found.partitionIndex)
+                guard found.errorCode == KafkaError.none.rawValue else {
+                    results[key] = .refused(found.errorCode)
+                    continue
+                }
+                results[key] = .accepted(
+                    leaderEpoch: LeaderEpoch(found.leaderEpoch),
+                    partitionEpoch: found.partitionEpoch, isr: found.isr.map { BrokerID($0) })
+            }
         }
-        self = .accepted(
-            leaderEpoch: LeaderEpoch(found.leaderEpoch), partitionEpoch: found.partitionEpoch,
-            isr: found.isr.map { BrokerID($0) })
+        return proposals.map {
+            results[ReplicaKey(topicID: $0.topicID, partition: $0.partition)]
+                ?? .refused(KafkaError.unknownServerError.rawValue)
+        }
     }
 }
