@@ -158,6 +158,31 @@ import Testing
         #expect(log.producer(ProducerID(7))?.currentTxnFirstOffset == .zero)
     }
 
+    @Test func interruptedDeletionKeepsTheProducers() throws {
+        let first = try TestLog.open(files, TestLog.tiered)
+        try first.appendSegments(1, by: TestProducer(id: 7, isTransactional: true))
+        try first.appendSegments(2)
+        // Recovery deletes the snapshots at offsets 1 and 2, and the next roll writes one at 3.
+        let disk = files.afterKill()
+        let log = try TestLog.open(disk, TestLog.tiered)
+        try log.appendSegments(1)
+        try log.flush()
+        log.uploadedEnd = Offset(3)
+        #expect(try log.applyRetention(now: 1000, highWatermark: Offset(4)).bytes == 0)
+        while let source = try log.snapshotAwaitedByRetention(now: 1000, highWatermark: Offset(4)) {
+            try log.storeSnapshot(try source.read(), from: source)
+        }
+        try log.flush()
+        _ = try log.applyRetention(now: 1000, highWatermark: Offset(4))
+        var starts = Set<Int64>()
+        for left in PowerCuts(of: disk, limit: 200) {
+            let found = try TestLog.open(left, TestLog.tiered)
+            starts.insert(found.localStartOffset.rawValue)
+            #expect(found.producer(ProducerID(7))?.currentTxnFirstOffset == .zero)
+        }
+        #expect(starts == [0, 1, 2, 3])
+    }
+
     /// KAFKA-16711.
     @Test func moveKeepsTheRemoteHead() throws {
         let producer = TestProducer(id: 7, isTransactional: true)

@@ -32,7 +32,8 @@ extension PartitionLog {
         uploadedEnd = end.map { Offset($0) }
         for _ in 0..<2 {
             try flush()
-            if let source = try snapshotAwaitedByRetention(now: now, highWatermark: logEndOffset) {
+            let top = logEndOffset
+            while let source = try snapshotAwaitedByRetention(now: now, highWatermark: top) {
                 try storeSnapshot(try source.read(), from: source)
                 try flush()
             }

@@ -5,7 +5,8 @@ import KafkaWire
 ///
 /// A segment is deleted only once recovery no longer needs it: the log start offset, the leader
 /// epochs and the producer snapshot at its end must be durable. The caller therefore flushes the
-/// log while `needsFlushForTiering`, and applies retention again.
+/// log while `needsFlushForTiering`, and applies retention again. Segments that are deleted together
+/// each need that snapshot, because a crash can interrupt the deletion after any of them.
 extension PartitionLog {
     /// Returns whether a closed segment is past local retention, but is not known to be uploaded.
     package func isRetentionAwaitingUpload(now: Int64, highWatermark: Offset) throws(LogError)
@@ -16,24 +17,24 @@ extension PartitionLog {
         return count > 0 && segments[count].baseOffset > max(uploadedEnd ?? .zero, logStartOffset)
     }
 
-    /// Returns the snapshot that local retention is waiting for, if recovery has deleted it. Pass
-    /// its contents to `storeSnapshot`.
+    /// Returns the first snapshot that local retention needs and recovery has deleted. Pass its
+    /// contents to `storeSnapshot`.
     package func snapshotAwaitedByRetention(now: Int64, highWatermark: Offset) throws(LogError)
         -> SnapshotSource?
     {
         guard config.tiering?.mode == .tiered else { return nil }
         let count = try localPlan(now: now, upTo: min(highWatermark, deletableEnd)).count
-        let start = segments[count].baseOffset
-        guard count > 0, start > logStartOffset, !snapshots.contains(start) else { return nil }
-        return snapshotSource(at: start)
+        let ends = segments.dropFirst().prefix(count).map(\.baseOffset)
+        let missing = ends.first { $0 > logStartOffset && !snapshots.contains($0) }
+        return missing.map(snapshotSource)
     }
 
     /// Returns the segments that local retention can delete now. They exclude the active one.
     func localRetentionPlan(now: Int64, highWatermark: Offset) throws(LogError) -> RetentionPlan {
         var plan = try localPlan(now: now, upTo: min(highWatermark, deletableEnd))
-        while plan.count > 0, !canStartLocally(at: segments[plan.count].baseOffset) {
-            plan.reasons.removeLast()
-        }
+        let next = segments.dropFirst().prefix(plan.count)
+        let safe = next.prefix { canStartLocally(at: $0.baseOffset) }
+        plan.reasons.removeLast(plan.count - safe.count)
         return plan
     }
 

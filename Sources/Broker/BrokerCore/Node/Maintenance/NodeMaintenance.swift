@@ -103,27 +103,35 @@ public struct NodeMaintenance: Sendable {
     ) throws(LogError) {
         guard cell.locked({ $0.log.keepsRemoteHead || $0.log.needsFlushForTiering }) else { return }
         try flushForTiering(cell, &outcome)
+        var rebuilt = Offset.zero
+        while let offset = try rebuildSnapshot(of: cell, above: rebuilt, now) { rebuilt = offset }
+        if rebuilt > .zero { try flushForTiering(cell, &outcome) }
+    }
+
+    /// Rebuilds the next snapshot that local retention needs. Returns its offset, or `nil` if none
+    /// is missing or the log has changed.
+    private func rebuildSnapshot(
+        of cell: PartitionCell, above previous: Offset, _ now: Int64
+    ) throws(LogError) -> Offset? {
         let source = try cell.lookUp { replica throws(LogError) -> SnapshotSource? in
             guard replica.currentEpoch != nil else { return nil }
             return try replica.log.snapshotAwaitedByRetention(
                 now: now, highWatermark: replica.highWatermark)
         }
-        guard let source else { return }
+        guard let source, source.offset > previous else { return nil }
         let snapshot: [UInt8]
         do throws(FileError) {
             snapshot = try source.read()
         } catch {
             // The log was truncated, moved or deleted meanwhile.
-            if error.isNotFound { return }
+            if error.isNotFound { return nil }
             throw .io(error)
         }
-        do {
-            let replica = cell.enter()
-            defer { cell.leave() }
-            guard replica.currentEpoch != nil else { return }
-            try replica.log.storeSnapshot(snapshot, from: source)
-        }
-        try flushForTiering(cell, &outcome)
+        let replica = cell.enter()
+        defer { cell.leave() }
+        guard replica.currentEpoch != nil else { return nil }
+        try replica.log.storeSnapshot(snapshot, from: source)
+        return source.offset
     }
 
     private func flushForTiering(_ cell: PartitionCell, _ outcome: inout Outcome) throws(LogError) {
