@@ -90,6 +90,9 @@ extension NodeController {
 
     private func resume(_ future: PlannedOpen, of cell: PartitionCell) {
         do throws(LogError) {
+            if try PartitionMetadataFile.isLost(in: future.load.path, environment.fileSystem) {
+                return discardCopy(future.load.path, of: cell.topicPartition, in: future.directory)
+            }
             let copy = try PartitionLog.open(
                 directory: future.load.path, topicPartition: cell.topicPartition,
                 topicID: cell.topicID, config: future.config,

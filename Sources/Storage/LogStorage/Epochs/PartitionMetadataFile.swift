@@ -52,4 +52,23 @@ public enum PartitionMetadataFile {
         guard let bytes, !bytes.isEmpty else { return nil }
         return try decode(bytes, path)
     }
+
+    /// Returns whether the log in `directory` has offsets but no topic ID. A power failure before
+    /// its first flush can leave it so, and its topic may since have been deleted and recreated.
+    package static func isLost(
+        in directory: String, _ fileSystem: any FileSystem
+    ) throws(LogError) -> Bool {
+        guard try read(directory, fileSystem) == nil else { return false }
+        do throws(FileError) {
+            for name in try fileSystem.list(directory) {
+                if RestartCommit(name) != nil { return true }
+                guard let file = SegmentFileName(name), file.kind == .log else { continue }
+                let size = try fileSystem.status("\(directory)/\(name)")?.size ?? 0
+                if size > 0 || file.baseOffset > .zero { return true }
+            }
+            return false
+        } catch {
+            throw .io(error)
+        }
+    }
 }

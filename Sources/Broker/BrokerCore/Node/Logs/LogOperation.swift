@@ -63,8 +63,8 @@ struct PlannedDiscard: Sendable {
 
 /// The result of a `LogOperation`.
 enum LogOperationResult {
-    /// An existing log was opened. The partition is `nil` if the log belongs to a deleted topic
-    /// with the same name.
+    /// An existing log was opened. The partition is `nil` if the log may belong to a deleted
+    /// topic with the same name.
     case opened(PlannedOpen, OpenedPartition?)
     case created(PlannedCreation, PartitionLog)
     case discarded(PlannedDiscard)
@@ -147,12 +147,17 @@ public struct DiskJob: Sendable {
         }
     }
 
-    /// Opens a log and makes it durable. Returns `nil` if its topic id does not match the topic
-    /// with its name.
+    /// Opens a log and makes it durable. Returns `nil` if it may belong to an earlier topic with
+    /// the same name.
     private func open(_ plan: PlannedOpen) throws(LogError) -> OpenedPartition? {
         let load = plan.load
         let id = try PartitionMetadataFile.read(load.path, fileSystem)
         guard id == nil || id == plan.topic.id else { return nil }
+        // A flush makes the ID durable, so after one only an operator can have removed it.
+        let mayBeUnflushed = id == nil && !load.cleanShutdown && load.recoveryPoint == .zero
+        if mayBeUnflushed, try PartitionMetadataFile.isLost(in: load.path, fileSystem) {
+            return nil
+        }
         do throws(FileError) {
             try PlacedCopyMarker.remove(from: load.path, fileSystem)
         } catch {

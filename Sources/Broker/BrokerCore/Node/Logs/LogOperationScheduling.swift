@@ -79,7 +79,8 @@ extension NodeController {
         case .opened(let plan, let opened?): adopt(opened, plan)
         case .opened(let plan, nil):
             setAsideStray(
-                plan.load, in: plan.directory, "belongs to a deleted topic with the same name")
+                plan.load, in: plan.directory,
+                "belongs to a deleted topic with the same name, or has records but no topic ID")
         case .created(let plan, let log): adopt(log, plan)
         case .discarded(let plan):
             pendingDeletions.add(
