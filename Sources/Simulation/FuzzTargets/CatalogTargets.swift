@@ -13,7 +13,7 @@ private func fuzzCatalog(_ input: RawSpan) {
     _ = BucketLayout.segmentKey(ofObject: text)
     // The input gets a valid checksum, or no mutation would pass that check.
     let members = (try? JSONValue(parsing: input.toArray()))?.object?.members
-    let bytes = members.map { StoredObject.encode($0.map { ($0.name, $0.value) }) }
+    let bytes = members.map { StoredJSON.encode($0.map { ($0.name, $0.value) }) }
     let layout = BucketLayout(topicID: KafkaUUID(high: 7, low: 9), partition: 3)
     let key = layout.catalogKey(CatalogVersion(generation: 0, epoch: LeaderEpoch(0), sequence: 1))
     let stored = bytes ?? input.toArray()

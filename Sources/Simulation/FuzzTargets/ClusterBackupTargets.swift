@@ -14,7 +14,7 @@ private func fuzzClusterBackup(_ input: RawSpan) {
         require(OwnerConfig("\(token)")?.token == token, "a token changed in a round trip")
     }
     guard let members = (try? JSONValue(parsing: text))?.object?.members else { return }
-    let bytes = StoredObject.encode(members.map { ($0.name, $0.value) })
+    let bytes = StoredJSON.encode(members.map { ($0.name, $0.value) })
     let token = OwnerToken(generation: 0, id: .zero)
     if let owner = try? StoreOwner(decoding: bytes, token: token) {
         let again = try? StoreOwner(decoding: owner.bytes, token: token)

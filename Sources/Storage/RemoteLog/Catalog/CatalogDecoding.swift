@@ -7,7 +7,7 @@ package struct CatalogDecoding {
     /// The maximum number of segments in a catalog, including abandoned ones.
     package static let maxSegments = 4_000_000
 
-    private let root: StoredObject
+    private let root: StoredJSON
     private let layout: BucketLayout
     private let version: CatalogVersion
     /// The keys of the pages that `catalog(pages:)` needs.
@@ -17,7 +17,7 @@ package struct CatalogDecoding {
     ///
     /// - Throws: `corrupt` if it is malformed, `rejected` if its format version is unknown.
     package init(_ bytes: [UInt8], key: String) throws(StoreError) {
-        let root = try StoredObject(decoding: bytes, key: key)
+        let root = try StoredJSON(decoding: bytes, key: key)
         guard let (layout, entry) = BucketLayout.parse(key), case .catalog(let version) = entry,
             try root.uuid("topicId") == layout.topicID,
             try root.integer("partition") as Int32 == layout.partition
@@ -33,7 +33,7 @@ package struct CatalogDecoding {
     /// Parses the page with this key.
     package static func page(_ bytes: [UInt8], key: String) throws(StoreError) -> CatalogPage {
         var segments: [RemoteSegment] = []
-        for entry in try StoredObject(decoding: bytes, key: key).objects("segments") {
+        for entry in try StoredJSON(decoding: bytes, key: key).objects("segments") {
             segments.append(try segment(entry))
         }
         return CatalogPage(key: key, segments: segments)
@@ -65,7 +65,7 @@ package struct CatalogDecoding {
             pages: pageKeys.compactMap { pages[$0] })
     }
 
-    private func pageKey(_ entry: StoredObject) throws(StoreError) -> String? {
+    private func pageKey(_ entry: StoredJSON) throws(StoreError) -> String? {
         guard entry.value["page"] != nil else { return nil }
         let name = try entry.string("page")
         guard case .page? = BucketLayout.entry(named: name[...].utf8) else {
@@ -75,7 +75,7 @@ package struct CatalogDecoding {
     }
 
     private func segments(
-        of list: StoredObject, _ pages: [String: CatalogPage], _ budget: inout Int
+        of list: StoredJSON, _ pages: [String: CatalogPage], _ budget: inout Int
     ) throws(StoreError) -> [RemoteSegment] {
         var segments: [RemoteSegment] = []
         for entry in try list.objects("segments") {
@@ -98,7 +98,7 @@ package struct CatalogDecoding {
         return segments
     }
 
-    private static func epochs(of list: StoredObject) throws(StoreError) -> [EpochStart] {
+    private static func epochs(of list: StoredJSON) throws(StoreError) -> [EpochStart] {
         var epochs: [EpochStart] = []
         for entry in try list.objects("epochs") {
             let epoch = LeaderEpoch(try entry.integer("epoch") as Int32)
@@ -111,7 +111,7 @@ package struct CatalogDecoding {
         return epochs
     }
 
-    private static func segment(_ entry: StoredObject) throws(StoreError) -> RemoteSegment {
+    private static func segment(_ entry: StoredJSON) throws(StoreError) -> RemoteSegment {
         func range(_ name: String) throws(StoreError) -> Range<Int> {
             guard let pair = entry.value[name]?.array, pair.count == 2, let low = pair[0].integer,
                 let high = pair[1].integer, low >= 0, low <= high

@@ -32,7 +32,7 @@ package struct CatalogEncoding {
                 "segments": segments,
             ])
         }
-        bytes = StoredObject.encode([
+        bytes = StoredJSON.encode([
             ("topic", .string(catalog.topic)), ("topicId", .string(catalog.topicID.description)),
             ("partition", .integer(catalog.partition)), ("writtenMs", .integer(catalog.writtenMs)),
             ("backup", .boolean(catalog.isBackup)),
@@ -86,7 +86,7 @@ package struct CatalogEncoding {
                 key: catalog.layout.pageKey(catalog.version, index: newPages.count),
                 segments: Array(rest.prefix(size)))
             let list = JSONValue.array(page.segments.map { Self.json($0) })
-            newPages.append((page.key, StoredObject.encode([("segments", list)])))
+            newPages.append((page.key, StoredJSON.encode([("segments", list)])))
             entries.append(reference(page, skipping: 0))
             rest = rest.dropFirst(size)
         }

@@ -104,7 +104,7 @@ package final class CatalogWriter {
         let catalog = encoding.catalog
         let count = catalog.abandoned.reduce(catalog.segments.count) { $0 + $1.segments.count }
         let isLarge =
-            count > CatalogDecoding.maxSegments || encoding.bytes.count > StoredObject.maxBytes
+            count > CatalogDecoding.maxSegments || encoding.bytes.count > StoredJSON.maxBytes
         guard isLarge || latest?.version.writer != id else { return }
         let pages = Dictionary(catalog.pages.map { ($0.key, $0) }) { $1 }
         _ = try CatalogDecoding(encoding.bytes, key: encoding.key).catalog(pages: pages)

@@ -16,7 +16,7 @@ package struct Claim: Equatable, Sendable {
 
     /// Parses the object with this key.
     package init(decoding bytes: [UInt8], key: String) throws(StoreError) {
-        let object = try StoredObject(decoding: bytes, key: key)
+        let object = try StoredJSON(decoding: bytes, key: key)
         self.init(
             topic: try object.string("topic"), topicID: try object.uuid("topicId"),
             metadataOffset: Offset(try object.integer("metadataOffset") as Int64))
@@ -24,9 +24,9 @@ package struct Claim: Equatable, Sendable {
 
     /// The object's content.
     package var bytes: [UInt8] {
-        StoredObject.encode([
+        StoredJSON.encode([
             ("topic", .string(topic)), ("topicId", .string(topicID.description)),
-            ("metadataOffset", StoredObject.number(metadataOffset.rawValue)),
+            ("metadataOffset", StoredJSON.number(metadataOffset.rawValue)),
         ])
     }
 }

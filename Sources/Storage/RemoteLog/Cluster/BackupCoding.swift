@@ -18,7 +18,7 @@ extension ClusterBackup {
                 throw StoreError(.rejected, "a metadata record cannot be encoded: \(error)")
             }
         }
-        let bytes = StoredObject.encode([
+        let bytes = StoredJSON.encode([
             ("clusterId", .string(clusterID)), ("metadataOffset", .integer(metadataOffset)),
             ("nextProducerId", .integer(nextProducerID)),
             ("brokers", .array(brokers.map { .integer($0) })),
@@ -38,7 +38,7 @@ extension ClusterBackup {
     ///
     /// - Throws: `corrupt` if it is malformed, `rejected` if its format version is unknown.
     package init(decoding bytes: [UInt8], key: String) throws(StoreError) {
-        let root = try StoredObject(decoding: bytes, key: key, limit: Self.maxBytes)
+        let root = try StoredJSON(decoding: bytes, key: key, limit: Self.maxBytes)
         self.init(
             clusterID: try root.string("clusterId"),
             metadataOffset: try root.integer("metadataOffset"))
@@ -68,7 +68,7 @@ extension ClusterBackup.Topic {
         ])
     }
 
-    fileprivate init(_ object: StoredObject) throws(StoreError) {
+    fileprivate init(_ object: StoredJSON) throws(StoreError) {
         self.init(
             name: try object.string("name"), id: try object.uuid("id"), configs: [:], partitions: []
         )
@@ -93,13 +93,13 @@ extension ClusterBackup.Partition {
         ])
     }
 
-    fileprivate init(_ object: StoredObject) throws(StoreError) {
+    fileprivate init(_ object: StoredJSON) throws(StoreError) {
         self.init(
             replicas: try object.nodeIDs("replicas"), leaderEpoch: try object.integer("leaderEpoch")
         )
         guard !replicas.isEmpty else { throw object.invalid("replicas") }
         guard let value = object.value["source"] else { return }
-        source = try ClusterBackup.Source(StoredObject(key: object.key, value: value))
+        source = try ClusterBackup.Source(StoredJSON(key: object.key, value: value))
     }
 }
 
@@ -115,7 +115,7 @@ extension ClusterBackup.Source {
         ])
     }
 
-    fileprivate init(_ object: StoredObject) throws(StoreError) {
+    fileprivate init(_ object: StoredJSON) throws(StoreError) {
         let writer = WriterID(
             generation: try object.integer("generation"),
             epoch: LeaderEpoch(try object.integer("epoch") as Int32),

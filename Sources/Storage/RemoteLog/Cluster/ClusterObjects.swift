@@ -43,7 +43,7 @@ package struct ClusterObjects: Sendable {
     /// The prefix of the owner objects alone.
     package static let ownerPrefix = prefix + "owners/"
     /// The content of an object whose key is all that matters.
-    package static let marker = StoredObject.encode([])
+    package static let marker = StoredJSON.encode([])
 
     /// The tokens of the owner objects, ascending.
     package private(set) var owners: [OwnerToken] = []

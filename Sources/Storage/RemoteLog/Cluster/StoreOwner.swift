@@ -15,7 +15,7 @@ package struct StoreOwner: Equatable, Sendable {
 
     /// Parses the owner object of `token`.
     package init(decoding bytes: [UInt8], token: OwnerToken) throws(StoreError) {
-        let object = try StoredObject(decoding: bytes, key: ClusterObjects.key(of: token))
+        let object = try StoredJSON(decoding: bytes, key: ClusterObjects.key(of: token))
         self.init(
             token: token, clusterID: try object.string("clusterId"),
             brokers: try object.nodeIDs("brokers"))
@@ -23,13 +23,13 @@ package struct StoreOwner: Equatable, Sendable {
 
     /// The object's content.
     package var bytes: [UInt8] {
-        StoredObject.encode([
+        StoredJSON.encode([
             ("clusterId", .string(clusterID)), ("brokers", .array(brokers.map { .integer($0) })),
         ])
     }
 }
 
-extension StoredObject {
+extension StoredJSON {
     /// Returns a member that is an array of distinct node ids.
     func nodeIDs(_ name: String) throws(StoreError) -> [Int32] {
         guard let elements = value[name]?.array else { throw invalid(name) }

@@ -119,10 +119,10 @@ import Testing
     }
 
     @Test func limitsTheSizeOfAnObject() throws {
-        var bytes = StoredObject.encode([])
-        bytes += [UInt8](repeating: 0x20, count: StoredObject.maxBytes - bytes.count)
-        _ = try StoredObject(decoding: bytes, key: "k")
-        #expect(throws: StoreError.self) { try StoredObject(decoding: bytes + [0x20], key: "k") }
+        var bytes = StoredJSON.encode([])
+        bytes += [UInt8](repeating: 0x20, count: StoredJSON.maxBytes - bytes.count)
+        _ = try StoredJSON(decoding: bytes, key: "k")
+        #expect(throws: StoreError.self) { try StoredJSON(decoding: bytes + [0x20], key: "k") }
     }
 
     @Test func limitsTheNumberOfSegments() throws {

@@ -25,7 +25,7 @@ extension CatalogLoader {
         return StoreError(
             .corrupt,
             "\(key) exists, but \(layout.catalogsPrefix) has no catalog; restore the catalog, or "
-                + "give up the segments that Martlet uploaded by moving them out of the store")
+                + "discard the segments that Martlet uploaded by moving them out of the store")
     }
 
     private static func isMartletsManifest(_ key: String) -> Bool {

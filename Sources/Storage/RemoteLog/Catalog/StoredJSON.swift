@@ -6,7 +6,7 @@ import KafkaWire
 ///
 /// The first member is `version`. The last is `crc32c`, the checksum of the compact JSON of the
 /// object without that member.
-package struct StoredObject {
+package struct StoredJSON {
     /// The maximum size of an encoded object, in bytes.
     package static let maxBytes = 16 << 20
 
@@ -74,9 +74,9 @@ package struct StoredObject {
     }
 
     /// Returns the elements of an array member.
-    package func objects(_ name: String) throws(StoreError) -> [StoredObject] {
+    package func objects(_ name: String) throws(StoreError) -> [StoredJSON] {
         guard let elements = value[name]?.array else { throw invalid(name) }
-        return elements.map { StoredObject(key: key, value: $0) }
+        return elements.map { StoredJSON(key: key, value: $0) }
     }
 
     /// Returns the error for a member that is missing or has a wrong value.
