@@ -176,10 +176,9 @@ package final class StoreVerification {
 
     private func checkContent(_ segment: RemoteSegment, then: @escaping StoreClient.Then<Void>) {
         var positions = Set<Int>()
-        let reader = SegmentBatches(segment, from: client) { _, batches, position in
-            for batch in batches { positions.insert(position + batch.range.lowerBound) }
-        }
-        reader.read { [self] result in
+        SegmentBatches(segment, from: client).read { chunk in
+            for batch in chunk.batches { positions.insert(chunk.position + batch.range.lowerBound) }
+        } then: { [self] result in
             passing(result, segment.logKey, then) {
                 checkIndexes(of: segment, positions) { [self] result in
                     passing(result, segment.indexesKey, then) { then(.success(())) }

@@ -65,20 +65,41 @@ import Testing
         #expect(text.contains("0 missing or damaged, 6 orphaned"), "\(text)")
     }
 
+    /// Returns the bytes that `SegmentBatches` passes on from an object, and its error.
+    private func read(
+        _ object: [UInt8], as segment: RemoteSegment, chunkBytes: Int
+    ) throws -> (bytes: [UInt8], error: StoreError?) {
+        let (store, scheduler) = (MemoryStore(), StoreScheduler(monotonicMs: 0, wallMs: 0))
+        store.objects[segment.logKey] = object
+        var seen: [UInt8] = []
+        var outcome: Result<Void, StoreError>?
+        SegmentBatches(segment, from: scheduler.client(), chunkBytes: chunkBytes).read { chunk in
+            #expect(chunk.position == seen.count)
+            seen += chunk.bytes
+        } then: {
+            outcome = $0
+        }
+        store.drain(scheduler)
+        guard case .failure(let error) = try #require(outcome) else { return (seen, nil) }
+        return (seen, error)
+    }
+
     @Test(arguments: [1, 70, 1000])
     func batchesSpanDownloads(chunkBytes: Int) throws {
-        let (store, scheduler) = (MemoryStore(), StoreScheduler(monotonicMs: 0, wallMs: 0))
         let segment = catalog.segments[1]
-        store.objects[segment.logKey] = try cluster.get(segment.logKey)
-        var seen: [UInt8] = []
-        var isDone = false
-        let reader = SegmentBatches(segment, from: scheduler.client(), chunkBytes: chunkBytes) {
-            bytes, _, position in
-            #expect(position == seen.count)
-            seen += bytes
-        }
-        reader.read { isDone = (try? $0.get()) != nil }
-        store.drain(scheduler)
-        #expect(isDone && seen == store.objects[segment.logKey])
+        let object = try cluster.get(segment.logKey)
+        let (bytes, error) = try read(object, as: segment, chunkBytes: chunkBytes)
+        #expect(bytes == object && error == nil)
+    }
+
+    /// The first batch gets the offset of the second, the magic 9, or a length beyond the object.
+    @Test(arguments: [(7, 3, "out of order"), (16, 9, "9"), (10, 1, "incomplete")], [1, 70, 1000])
+    func damagedBatchIsNotPassedOn(damage: (Int, Int, String), chunkBytes: Int) throws {
+        let segment = catalog.segments[1]
+        var object = try cluster.get(segment.logKey)
+        object[damage.0] = UInt8(damage.1)
+        let (bytes, error) = try read(object, as: segment, chunkBytes: chunkBytes)
+        let reason = try #require(error).description.split(separator: "is corrupt").last
+        #expect(bytes.isEmpty && reason?.contains(damage.2) == true)
     }
 }

@@ -21,96 +21,72 @@ final class RemoteCopy {
 
     /// The result of appending the batches of one download.
     private enum Step: Sendable {
-        /// The next batch starts after `bytes`, and needs a download of at least `needed` bytes.
-        case advanced(bytes: Int, needed: Int)
+        case advanced
         /// The log has all records that the segment is used for.
         case segmentEnded
         case failed(StoreError)
         case directoryFailed(FileError)
     }
 
-    /// The size of a download, unless one batch is larger.
+    /// The size of a download.
     private static let stepBytes = 4 << 20
 
     private let target: Target
     private let context: TieringContext
     private let then: StoreClient.Then<Void>
-    private let downloader: SegmentDownloader
     /// The segments that are not copied yet.
     private var segments: ArraySlice<RemoteSegment>
-    /// The position of the next batch in the first of them.
-    private var position = 0
 
     init(_ target: Target, _ context: TieringContext, then: @escaping StoreClient.Then<Void>) {
         let start = target.cell.locked { $0.log.logEndOffset }
         segments = target.catalog.segments.drop { $0.used.upperBound <= start }
             .prefix { $0.used.lowerBound < target.end }
-        downloader = SegmentDownloader(context.scheduler.client())
         (self.target, self.context, self.then) = (target, context, then)
     }
 
-    /// Downloads and appends the next batches, of which the first has at most `needed` bytes.
-    func advance(needed: Int = 0) {
-        guard let segment = segments.first else { return then(.success(())) }
-        guard position < segment.size else { return apply(.segmentEnded) }
-        let range = position..<position + min(max(needed, Self.stepBytes), segment.size - position)
-        let file: any StorageFile
-        do throws(FileError) {
-            file = try MemoryFileSystem().open("/batches", .create)
-        } catch {
-            return then(.failure(StoreError(.localFile, error.description)))
-        }
-        downloader.download(segment, range: range, into: file) { [self, target] result in
-            if case .failure = result { return then(result) }
-            context.scheduler.inBackground(
-                { Self.append(file, range, of: segment, to: target) }, then: apply)
+    /// Copies the remaining segments.
+    func advance() {
+        guard let segment = segments.popFirst() else { return then(.success(())) }
+        let client = context.scheduler.client()
+        copy(SegmentBatches(segment, from: client, chunkBytes: Self.stepBytes), of: segment)
+    }
+
+    private func copy(_ reader: SegmentBatches, of segment: RemoteSegment) {
+        reader.next { [self, target] result in
+            result.continuing(then) { chunk in
+                guard let chunk else { return advance() }
+                let work: @Sendable () -> Step = { Self.append(chunk, of: segment, to: target) }
+                context.scheduler.inBackground(work) { [self] step in
+                    switch step {
+                    case .advanced: copy(reader, of: segment)
+                    case .segmentEnded: advance()
+                    case .failed(let error): then(.failure(error))
+                    case .directoryFailed(let error):
+                        context.effects.outcome.failures.append((target.cell.logDirectory, error))
+                        then(.failure(StoreError(.localFile, error.description)))
+                    }
+                }
+            }
         }
     }
 
-    private func apply(_ step: Step) {
-        switch step {
-        case .advanced(let bytes, let needed):
-            position += bytes
-            advance(needed: needed)
-        case .segmentEnded:
-            (segments, position) = (segments.dropFirst(), 0)
-            advance()
-        case .failed(let error): then(.failure(error))
-        case .directoryFailed(let error):
-            context.effects.outcome.failures.append((target.cell.logDirectory, error))
-            then(.failure(StoreError(.localFile, error.description)))
-        }
-    }
-
-    /// Appends the complete batches in `file`, which holds `range` of the segment. Blocks.
+    /// Appends the batches that the log needs. Blocks.
     private static func append(
-        _ file: any StorageFile, _ range: Range<Int>, of segment: RemoteSegment, to target: Target
+        _ chunk: SegmentBatches.Chunk, of segment: RemoteSegment, to target: Target
     ) -> Step {
-        let bytes: [UInt8]
-        do throws(FileError) { bytes = try file.readBytes(at: 0, count: range.count) } catch {
-            return .failed(StoreError(.localFile, error.description))
-        }
+        let (bytes, end) = (chunk.bytes, min(segment.used.upperBound, target.end))
         // Bytes have no padding.
         let span = unsafe bytes.span.bytes
-        var next = 0
-        while next < bytes.count {
-            if next > 0, bytes.count - next < RecordBatchHeader.byteCount { break }
-            let place = range.lowerBound + next
-            let damaged = "the object \(segment.logKey) is damaged at byte \(place)"
-            guard let header = try? RecordBatchHeader(span, at: next),
-                header.sizeInBytes <= segment.size - place
-            else { return .failed(StoreError(.corrupt, damaged)) }
-            guard header.sizeInBytes <= bytes.count - next else {
-                return .advanced(bytes: next, needed: header.sizeInBytes)
-            }
-            guard header.baseOffset < min(segment.used.upperBound, target.end) else {
-                return .segmentEnded
-            }
-            let batch = span.extracting(next..<next + header.sizeInBytes)
-            if let failure = append(batch, header, to: target, damaged: damaged) { return failure }
-            next += header.sizeInBytes
+        for batch in chunk.batches {
+            guard batch.header.baseOffset < end else { return .segmentEnded }
+            let position = chunk.position + batch.range.lowerBound
+            let failure = append(
+                span.extracting(batch.range), batch.header, to: target,
+                damaged: "the object \(segment.logKey) is damaged at byte \(position)")
+            if let failure { return failure }
+            if batch.header.nextOffset >= end { return .segmentEnded }
         }
-        return .advanced(bytes: next, needed: 0)
+        return .advanced
     }
 
     /// Appends one batch unless the log already has it. Returns `nil` on success.

@@ -111,18 +111,17 @@ final class ReplicaRestore {
     }
 
     private func copy(_ segment: RemoteSegment, then: @escaping StoreClient.Then<Void>) {
-        let reader = SegmentBatches(segment, from: context.client) {
-            [self] bytes, batches, _ throws(StoreError) in
-            let used = batches.filter {
+        let visit = { [self] (chunk: SegmentBatches.Chunk) throws(StoreError) -> Void in
+            let used = chunk.batches.filter {
                 $0.header.baseOffset >= segment.used.lowerBound
                     && $0.header.nextOffset <= segment.used.upperBound
             }
             guard let first = used.first, let last = used.last else { return }
             try Self.local {
-                try append(Array(bytes[first.range.lowerBound..<last.range.upperBound]))
+                try append(Array(chunk.bytes[first.range.lowerBound..<last.range.upperBound]))
             }
         }
-        reader.read(then: then)
+        SegmentBatches(segment, from: context.client).read(visit: visit, then: then)
     }
 
     private func append(_ bytes: [UInt8]) throws {
