@@ -79,7 +79,7 @@ final class BlockCache {
     /// Returns the position of the cached block that contains `offset`, if there is one.
     func position(of offset: Offset, in source: StoredSegment) -> Int? {
         entries[source.id]?.first { entry in
-            entry.block.map { $0.firstOffset <= offset && offset < $0.nextOffset } ?? false
+            entry.block.map { $0.confirmedOffset <= offset && offset < $0.nextOffset } ?? false
         }?.range.lowerBound
     }
 
@@ -208,8 +208,10 @@ final class BlockCache {
                 downloaded(entry, .failure(StoreError(.localFile, error.description)))
             case .success(let file):
                 let downloader = entry.source.store == .own ? downloaders.own : downloaders.source
-                downloader.download(entry.source.segment, range: entry.range, into: file) {
-                    [self] result in downloaded(entry, result.map { file })
+                let segment = entry.source.segment
+                let range = CachedBlock.download(for: entry.range, of: segment)
+                downloader.download(segment, range: range, into: file) { [self] result in
+                    downloaded(entry, result.map { file })
                 }
             }
         }

@@ -3,7 +3,16 @@ import KafkaWire
 import LogStorage
 
 extension CachedBlock {
-    /// Verifies the batches that were downloaded from `range` of a segment to the start of `file`.
+    /// The size of a batch's first field, its base offset.
+    private static let offsetBytes = 8
+
+    /// Returns the bytes to download for a block. They include the next batch's base offset, which
+    /// confirms the offsets of the block's last batch.
+    static func download(for range: Range<Int>, of segment: RemoteSegment) -> Range<Int> {
+        range.lowerBound..<min(segment.size, range.upperBound + offsetBytes)
+    }
+
+    /// Verifies the batches in `range` of a segment, whose download is at the start of `file`.
     /// Blocks.
     ///
     /// The block ends before the first damaged batch, so that the records before it can be read.
@@ -18,8 +27,10 @@ extension CachedBlock {
         var end = Boundary(position: 0, offset: Offset(-1))
         var previous = end
         var (firstOffset, isLast, hasTransactions) = (segment.used.upperBound, false, false)
+        var confirmedOffset = firstOffset
         while end.position < range.count {
             let header: RecordBatchHeader
+            var following: Offset?
             do throws(StoreError) {
                 header = try batches.verifiedHeader(at: end.position)
                 try checkOffsets(of: header, in: segment)
@@ -27,8 +38,14 @@ extension CachedBlock {
                     // Either batch may have the damaged offset, which would make a reader skip.
                     end = previous
                     marks.removeAll { $0.position > end.position }
-                    throw StoreError(.corrupt, "the offsets of two batches are out of order")
+                    throw outOfOrder
                 }
+                let next = end.position + header.sizeInBytes
+                let isFinal = next == range.count || header.lastOffset >= segment.used.upperBound
+                if isFinal || end.position == 0 {
+                    following = try baseOffset(in: file, at: next, range, of: segment)
+                }
+                if isFinal, let following, following < header.nextOffset { throw outOfOrder }
             } catch {
                 guard error.kind == .corrupt else { throw error }
                 guard end.position == 0 else { break }
@@ -40,6 +57,8 @@ extension CachedBlock {
             if isLast { break }
             if marks.isEmpty {
                 firstOffset = header.baseOffset
+                let gapEnd = following.flatMap { $0 > header.nextOffset ? $0 : nil }
+                confirmedOffset = range.lowerBound == 0 ? firstOffset : gapEnd ?? firstOffset
                 marks.append(Boundary(position: 0, offset: firstOffset))
             }
             if store == .source, header.magic == 2 { batches.clearEpoch(at: end.position) }
@@ -51,8 +70,28 @@ extension CachedBlock {
         try batches.writeChanges()
         if let last = marks.last, last.position < end.position { marks.append(end) }
         return CachedBlock(
-            file: file, marks: marks, firstOffset: firstOffset, isLast: isLast,
-            hasTransactions: hasTransactions)
+            file: file, marks: marks, firstOffset: firstOffset, confirmedOffset: confirmedOffset,
+            isLast: isLast, hasTransactions: hasTransactions)
+    }
+
+    private static var outOfOrder: StoreError {
+        StoreError(.corrupt, "the offsets of two batches are out of order")
+    }
+
+    /// Returns the base offset of the batch at `position` of the download of `range`, or the
+    /// segment's end offset if no batch follows.
+    private static func baseOffset(
+        in file: any StorageFile, at position: Int, _ range: Range<Int>, of segment: RemoteSegment
+    ) throws(StoreError) -> Offset {
+        guard range.lowerBound + position + offsetBytes <= segment.size else {
+            return segment.offsets.upperBound
+        }
+        do throws(FileError) {
+            let bytes = try file.readBytes(at: position, count: offsetBytes)
+            return Offset(bytes.reduce(Int64(0)) { $0 << 8 | Int64($1) })
+        } catch {
+            throw StoreError(.localFile, error.description)
+        }
     }
 
     /// Checks a batch's offsets, of which the CRC does not cover the base.
@@ -60,115 +99,10 @@ extension CachedBlock {
         of header: RecordBatchHeader, in segment: RemoteSegment
     ) throws(StoreError) {
         let (first, last, cut) = (header.baseOffset, header.lastOffset, segment.used.upperBound)
-        guard first <= last, segment.offsets.contains(last), last < cut || first >= cut
+        guard first >= segment.offsets.lowerBound, first <= last, segment.offsets.contains(last),
+            last < cut || first >= cut
         else {
             throw StoreError(.corrupt, "a batch has the unexpected offsets \(first) to \(last)")
         }
-    }
-}
-
-/// Reads the batches of a file in order, with few system calls and bounded memory. Blocks.
-struct BatchBuffer {
-    /// The bytes that are read at a time, unless a batch is larger.
-    private static let stepBytes = 120 << 10
-
-    private let file: any StorageFile
-    private let size: Int
-    private var bytes: [UInt8] = []
-    /// The position of `bytes` in the file.
-    private var start = 0
-    private var hasChanges = false
-
-    /// - Parameter size: the number of bytes at the start of the file that hold batches.
-    init(_ file: any StorageFile, size: Int) { (self.file, self.size) = (file, size) }
-
-    /// Returns the header of the batch at `position`.
-    mutating func header(at position: Int) throws(StoreError) -> RecordBatchHeader {
-        let index = try load(position, count: RecordBatchHeader.byteCount)
-        let buffer = bytes
-        do throws(BatchError) {
-            // Bytes have no padding.
-            let header = try RecordBatchHeader(unsafe buffer.span.bytes, at: index)
-            guard header.sizeInBytes <= size - position else {
-                throw .truncated(needed: header.sizeInBytes, remaining: size - position)
-            }
-            return header
-        } catch {
-            throw StoreError(.corrupt, "\(error)")
-        }
-    }
-
-    /// Returns the header of the batch at `position`, whose CRC must be correct.
-    mutating func verifiedHeader(at position: Int) throws(StoreError) -> RecordBatchHeader {
-        let header = try header(at: position)
-        let index = try load(position, count: header.sizeInBytes)
-        let buffer = bytes
-        do throws(BatchError) {
-            // Bytes have no padding.
-            try RecordBatchHeader.verifyCRC(unsafe buffer.span.bytes, at: index, header: header)
-        } catch {
-            throw StoreError(.corrupt, "\(error)")
-        }
-        return header
-    }
-
-    /// Returns the timestamp of each record of a batch or, if the batch cannot be decoded within
-    /// `limit` bytes, the largest one in its header.
-    mutating func timestamps(
-        of header: RecordBatchHeader, at position: Int, limit: Int
-    ) throws(StoreError) -> [TimestampedOffset] {
-        let index = try load(position, count: header.sizeInBytes)
-        let (buffer, epoch) = (bytes, header.partitionLeaderEpoch)
-        // Bytes have no padding.
-        guard
-            let records = try? BatchReader.records(
-                unsafe buffer.span.bytes, at: index, limit: limit)
-        else {
-            let timestamp = header.latestKnownTimestamp
-            return [.init(timestamp: timestamp, offset: header.baseOffset, leaderEpoch: epoch)]
-        }
-        return records.map { .init(timestamp: $0.timestamp, offset: $0.offset, leaderEpoch: epoch) }
-    }
-
-    /// Sets the leader epoch of the batch that was read last to 0.
-    mutating func clearEpoch(at position: Int) {
-        hasChanges = true
-        let index = position - start
-        Self.clearEpoch(in: &bytes, at: index)
-    }
-
-    private static func clearEpoch(in bytes: inout [UInt8], at index: Int) {
-        var span = bytes.mutableSpan
-        // Bytes have no padding.
-        var raw = unsafe span.mutableBytes
-        RecordBatchHeader.setPartitionLeaderEpoch(LeaderEpoch(0), in: &raw, at: index)
-    }
-
-    /// Writes the changed batches back to the file.
-    mutating func writeChanges() throws(StoreError) {
-        guard hasChanges else { return }
-        hasChanges = false
-        let buffer = bytes
-        // Bytes have no padding.
-        do throws(FileError) { try unsafe file.write(buffer.span.bytes, at: start) } catch {
-            throw StoreError(.localFile, error.description)
-        }
-    }
-
-    /// Buffers `count` bytes from `position`, or all that remain. Returns their index in `bytes`.
-    private mutating func load(_ position: Int, count: Int) throws(StoreError) -> Int {
-        let rest = size - position
-        if position + min(count, rest) > start + bytes.count {
-            try writeChanges()
-            let wanted = min(max(count + RecordBatchHeader.byteCount, Self.stepBytes), rest)
-            do throws(FileError) { bytes = try file.readBytes(at: position, count: wanted) } catch {
-                throw StoreError(.localFile, error.description)
-            }
-            start = position
-            guard bytes.count == wanted else {
-                throw StoreError(.localFile, "a file of the cache is shorter than its download")
-            }
-        }
-        return position - start
     }
 }

@@ -18,6 +18,9 @@ package final class CachedBlock: Sendable {
     package let file: any StorageFile
     /// The base offset of the first batch.
     let firstOffset: Offset
+    /// The offset from which a reader may enter the block without reading the previous one. It is
+    /// above `firstOffset` if a gap follows the first batch, whose base offset may then be damaged.
+    let confirmedOffset: Offset
     /// The offset after the last batch; -1 if there is none.
     package let nextOffset: Offset
     /// Whether the segment's later batches are not in use.
@@ -28,9 +31,10 @@ package final class CachedBlock: Sendable {
     private let marks: [Boundary]
 
     init(
-        file: any StorageFile, marks: [Boundary], firstOffset: Offset, isLast: Bool,
-        hasTransactions: Bool
+        file: any StorageFile, marks: [Boundary], firstOffset: Offset, confirmedOffset: Offset,
+        isLast: Bool, hasTransactions: Bool
     ) {
+        self.confirmedOffset = confirmedOffset
         (self.file, self.marks, self.firstOffset) = (file, marks, firstOffset)
         (self.isLast, self.hasTransactions) = (isLast, hasTransactions)
         nextOffset = marks.last?.offset ?? Offset(-1)

@@ -82,7 +82,7 @@ final class ReaderCursor {
                 (offset, place) = (source.segment.used.upperBound, nil)
                 continue
             }
-            let start = min(wanted, max(block.firstOffset, source.segment.used.lowerBound))
+            let start = min(wanted, max(block.confirmedOffset, source.segment.used.lowerBound))
             let offsets = start..<block.nextOffset
             let search = request.listsAborted && block.hasTransactions ? try search(offsets) : nil
             servedEnd = block.nextOffset
@@ -137,7 +137,9 @@ final class ReaderCursor {
     ) throws(ReadStall) -> Int {
         guard offset > source.segment.offsets.lowerBound else { return 0 }
         let index = try indexes.index(.offset, of: source, for: id)
-        return Int(index.value(atOrBelow: offset.rawValue) ?? 0)
+        // An entry has its batch's last offset. Starting below `offset` skips the first batch, whose
+        // base offset no predecessor confirms.
+        return Int(index.value(atOrBelow: offset.rawValue - 1) ?? 0)
     }
 
     /// Returns the entry that contains `position`, or queues one of about `size` bytes from there.

@@ -192,6 +192,34 @@ import Testing
         #expect(partition.failure(at: Offset(end))?.kind == .corrupt)
     }
 
+    /// Each batch in turn gets a wrong base offset, so some are the first or last of a block. A read
+    /// may fail, but otherwise starts with the batch of its offset.
+    @Test(arguments: [-1, 1, 3])
+    func aDamagedBaseOffsetIsNoticedAtTheEdgesOfBlocks(shift: Int) throws {
+        for damaged in 1..<11 {
+            let partition = try CachedPartition(readAhead: 0)
+            try partition.fill(16)
+            let segment = partition.segments[0]
+            let (intact, size) = (partition.store.objects[segment.logKey] ?? [], segment.size / 16)
+            partition.store.objects[segment.logKey]?[damaged * size + 7] = UInt8(damaged + shift)
+            var failures = 0
+            // The first reads seek, and leave blocks in the cache for those in order.
+            for index in [damaged + 1, damaged, damaged - 1] + Array(0..<16) {
+                let offset = Offset(Int64(index))
+                guard let block = try? partition.read(offset).block else {
+                    failures += 1
+                    continue
+                }
+                let read = try block.read(
+                    from: offset, maxBytes: 1, upTo: Offset(16), atLeastOneBatch: true,
+                    cachedOnly: false)
+                let expected = Array(intact[index * size..<(index + 1) * size])
+                #expect(try read.slice?.bytes() == expected, "offset \(index), batch \(damaged)")
+            }
+            #expect(failures > 0)
+        }
+    }
+
     /// KAFKA-15511
     @Test func aWrongIndexEntryNeverHidesRecords() throws {
         let partition = try CachedPartition()
