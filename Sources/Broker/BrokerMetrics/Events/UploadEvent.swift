@@ -6,6 +6,8 @@ public enum UploadEvent: Sendable {
     case deletionFailed(count: Int, reason: String)
     /// The leader's log does not contain these uploaded offsets.
     case abandoned(TopicPartition, Range<Offset>)
+    /// Complete segments that neither a catalog nor the leader's log has were not deleted.
+    case uncataloged(TopicPartition, count: Int, firstKey: String)
     /// The leader's log start offset was raised past offsets that are in neither tier.
     case startRaised(TopicPartition, Range<Offset>)
     case removed(TopicPartition)
@@ -32,6 +34,13 @@ public enum UploadEvent: Sendable {
                     + "DeleteRecords passes them, or for 7 days if the topic is compacted; "
                     + "docs/operations/restore.md describes how to recover them",
                 [("partition", "\(partition)"), ("offsets", Self.text(offsets))])
+        case .uncataloged(let partition, let count, let key):
+            EventMessage(
+                "remote-segments-uncataloged", .storage, .warn,
+                "\(count) segments of \(partition), starting with \(key).log, are in no catalog, "
+                    + "and this leader's log lacks their records; they stay in the remote store "
+                    + "until they expire; docs/operations/restore.md describes how to recover them",
+                [("partition", "\(partition)"), ("count", "\(count)"), ("key", key)])
         case .startRaised(let partition, let offsets):
             EventMessage(
                 "remote-start-raised", .storage, .error,

@@ -56,6 +56,7 @@ extension TierChecker {
         for partition in partitions {
             let claims = keys.filter { partition.owns($0) && Self.isClaim($0) }
             if let latest = claims.max() { keys.remove(latest) }
+            keys.subtract(lostSegmentKeys(of: partition, among: keys))
         }
         keys = keys.filter { !$0.hasPrefix(BucketLayout.clusterPrefix) }
         guard let key = keys.min() else { return nil }
@@ -63,6 +64,28 @@ extension TierChecker {
         return "\(owner?.key.description ?? "no partition")"
             + "\(owner?.isDeleted == true ? " (deleted)" : ""): \(keys.count) objects are "
             + "orphaned, such as \(key)"
+    }
+
+    /// Returns the objects of the complete segments whose last record an unclean election has
+    /// removed from the log. They stay until the log start offset passes them.
+    private func lostSegmentKeys(of partition: StoredPartition, among keys: Set<String>) -> [String] {
+        guard !partition.uncleanEpochs.isEmpty,
+            let leader = partition.replicas.first(where: { $0.leaderEpoch != nil }),
+            leader.tiering != nil
+        else { return [] }
+        return keys.sorted().flatMap { key -> [String] in
+            guard partition.owns(key), key.hasSuffix(".rsm-manifest"),
+                let name = BucketLayout.segmentKey(ofObject: key),
+                let bytes = store.memory.objects[key],
+                let manifest = try? SegmentManifest(parsing: bytes, segmentKey: name),
+                keys.isSuperset(of: manifest.segment.objectKeys),
+                manifest.segment.offsets.lowerBound.rawValue >= leader.start
+            else { return [] }
+            let end = manifest.segment.offsets.upperBound
+            let epoch = leader.epochs.last { $0.startOffset < end }?.epoch
+            let isInLog = end.rawValue <= leader.end && epoch == manifest.epochs.last?.epoch
+            return isInLog ? [] : manifest.segment.objectKeys
+        }
     }
 
     private static func isClaim(_ key: String) -> Bool {

@@ -258,6 +258,31 @@ import Testing
         #expect(try test.catalog.abandoned.map(\.segments) == [catalog.segments])
     }
 
+    @Test func emptyLeaderKeepsSegmentsWhoseNewestCatalogIsLost() throws {
+        let test = try UploadingNode()
+        try test.produce(3)
+        test.run(seconds: 6)
+        let older = test.stores.objects.filter { $0.key.contains("/catalog-") }
+        try test.produce(2)
+        test.run(seconds: 6)
+        let catalog = try test.catalog
+        test.stores.objects[catalog.layout.catalogKey(catalog.version)] = nil
+        test.stores.objects.merge(older) { $1 }
+        try test.node.fileSystem.removeTree("/data/t-0")
+        try test.kill()
+        let keys = Set(catalog.segments.flatMap(\.objectKeys))
+        // The new log first ends below the segments, and then has other records at their offsets.
+        for count in [0, 6] {
+            try test.produce(count)
+            test.run(seconds: 30)
+            #expect(keys.isSubset(of: test.stores.objects.keys))
+        }
+        #expect(test.hasReported("2 segments of t-0, starting with \(catalog.segments[2].logKey)"))
+        try test.deleteRecords(before: 4)
+        test.run(seconds: 80)
+        try test.stores.expectNoOrphans(test.topicID)
+    }
+
     @Test func olderCatalogIsAGapUntilTheOperatorAcceptsTheLoss() throws {
         let test = try UploadingNode()
         try test.produce(3)

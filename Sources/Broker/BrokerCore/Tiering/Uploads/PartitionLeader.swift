@@ -32,6 +32,8 @@ final class PartitionLeader {
     private var isInspected = false
     /// Whether the store has objects that a sweep will delete.
     private var hasOrphans = false
+    /// The orphaned segments that the last sweep kept, because the log lacks their records.
+    private var keptSegments: [String] = []
     /// Whether `writer` has found or confirmed a catalog. Uploads wait for that, so that segments
     /// without a catalog always mean that it was lost.
     private var hasCatalog = false
@@ -101,16 +103,19 @@ final class PartitionLeader {
 
     private func plan() -> PartitionUploads.Plan? {
         guard let base else { return nil }
-        let (config, now) = (survey.config, services.context.scheduler.wallMs)
-        var draft = CatalogDraft(base, for: survey.lineage, nowMs: now)
-        if config.tiering == nil { draft.removeAll() }
-        let isBackup = survey.isBackup
-        let retentionMs = config.delete && config.retentionMs >= 0 ? config.retentionMs : .max
-        draft.dropAbandoned { segment, sinceMs in
-            now.saturatingDifference(segment.maxTimestamp) > retentionMs
-                || isBackup && now.saturatingDifference(sinceMs) > Self.abandonedBackupMs
-        }
+        var draft = CatalogDraft(
+            base, for: survey.lineage, nowMs: services.context.scheduler.wallMs)
+        if survey.config.tiering == nil { draft.removeAll() }
+        draft.dropAbandoned(while: isExpired)
         return uploads?.plan(draft, survey)
+    }
+
+    /// Returns whether a segment that left the log at `sinceMs` is no longer kept.
+    private func isExpired(_ segment: RemoteSegment, sinceMs: Int64) -> Bool {
+        let (config, now) = (survey.config, services.context.scheduler.wallMs)
+        let retentionMs = config.delete && config.retentionMs >= 0 ? config.retentionMs : .max
+        return now.saturatingDifference(segment.maxTimestamp) > retentionMs
+            || survey.isBackup && now.saturatingDifference(sinceMs) > Self.abandonedBackupMs
     }
 
     private func step(for plan: PartitionUploads.Plan?) -> Step? {
@@ -292,13 +297,26 @@ final class PartitionLeader {
 
     private func sweep(then: @escaping StoreClient.Then<Void>) {
         writer?.sweep { [self] result in
-            then(
-                result.map { keys in
-                    let own = uploads?.objectKeys ?? []
-                    services.deletions.delete(keys.filter { !own.contains($0) })
-                    hasOrphans = false
-                    sweeps.swept(now: services.nowMs)
-                })
+            result.continuing(then) { keys in
+                let own = uploads?.objectKeys ?? []
+                let orphans = keys.filter { !own.contains($0) }
+                let candidates = survey.config.tiering == nil ? [] : orphans
+                UncatalogedSegments(survey.lineage, isBackup: survey.isBackup, isExpired: isExpired)
+                    .find(among: candidates, in: services.store) { [self] result in
+                        then(result.map { finishSweep(orphans, keeping: $0) })
+                    }
+            }
         }
+    }
+
+    private func finishSweep(_ orphans: [String], keeping segments: [String]) {
+        let kept = Set(segments)
+        if let first = segments.first, !kept.isSubset(of: keptSegments) {
+            services.report(.uncataloged(cell.topicPartition, count: kept.count, firstKey: first))
+        }
+        (keptSegments, hasOrphans) = (segments, false)
+        services.deletions.delete(
+            orphans.filter { !kept.contains(BucketLayout.segmentKey(ofObject: $0) ?? $0) })
+        sweeps.swept(now: services.nowMs)
     }
 }
