@@ -124,7 +124,7 @@ import Testing
         #expect(try test.uploaded == 4..<6 && test.starts == [4, 6])
     }
 
-    @Test func interruptedRemovalResumesOnceItsConfigIsSetAgain() throws {
+    @Test func interruptedRemovalResumesWithoutItsConfig() throws {
         let test = try UploadingNode()
         try test.produce(5)
         test.run(seconds: 3)
@@ -132,12 +132,18 @@ import Testing
         try test.alter(["remote.storage.enable": "false", "remote.log.delete.on.disable": "true"])
         try test.alter(["remote.log.delete.on.disable": "false"])
         try test.kill()
+        test.run(seconds: 3)
+        #expect(test.stores.keys(endingIn: ".log").count == 4)
         test.stores.fails = { _ in nil }
         test.run(seconds: 10)
-        #expect(test.stores.keys(endingIn: ".log").count == 4)
-        try test.alter(["remote.log.delete.on.disable": "true"])
-        test.run(seconds: 10)
         #expect(test.stores.keys(endingIn: ".log").isEmpty)
+    }
+
+    @Test func topicThatWasNeverTieredSendsNoRequest() throws {
+        let test = try UploadingNode(["remote.storage.enable": "false"])
+        try test.produce(3)
+        test.run(seconds: 10)
+        #expect(test.requests.isEmpty)
     }
 
     @Test func turningTieringOffAndOnAtOnceKeepsLocalRetentionWorking() throws {

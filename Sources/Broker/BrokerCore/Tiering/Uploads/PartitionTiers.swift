@@ -17,13 +17,16 @@ final class PartitionTiers {
     /// The partitions that are tiered, or were during this process, in order of discovery.
     private var partitions: [TieredPartition] = []
     private var byCell: [ObjectIdentifier: TieredPartition] = [:]
-    /// The topics that may have objects in the store, and the configs that they were derived from.
-    private var topics: (names: [String], configs: ConfigsImage)?
+    /// The topics that may have objects in the store, those that may have had some, and the configs
+    /// that they were derived from.
+    private var topics: (names: [String], disabled: [String], configs: ConfigsImage)?
+    private let disabledTopics: DisabledTopics
     private var isSearchPending = false
 
     init(_ context: TieringContext, ownership: StoreOwnership) {
         self.context = context
         services = UploadServices(context, ownership: ownership)
+        disabledTopics = DisabledTopics(context)
     }
 
     deinit {
@@ -62,7 +65,11 @@ final class PartitionTiers {
             byCell[ObjectIdentifier(partition.cell)] = nil
         }
         if partitions.count > byCell.count { partitions.removeAll(where: \.isStopped) }
-        for name in topicNames(in: view) {
+        let (names, disabled) = topicNames(in: view)
+        let stored = disabledTopics.withCatalogs(among: disabled) { [weak self] in
+            self?.viewChanged()
+        }
+        for name in names + stored {
             for case let cell? in view.topic(named: name)?.partitions ?? [] { partition(of: cell) }
         }
         var delay: Int64 = 0
@@ -82,21 +89,26 @@ final class PartitionTiers {
         return partition
     }
 
-    private func topicNames(in view: BrokerView) -> [String] {
+    private func topicNames(in view: BrokerView) -> (names: [String], disabled: [String]) {
         let configs = view.image.configs
-        if let topics, topics.configs == configs { return topics.names }
-        let configured = configs.resources.filter { resource in
+        if let topics, topics.configs == configs { return (topics.names, topics.disabled) }
+        var (names, disabled) = (TopicName.backedUp, [String]())
+        for resource in configs.resources where resource.type == .topic {
             let own = configs[resource]
-            return resource.type == .topic
-                && (own.value("remote.storage.enable") == .boolean(true) || own.deletesOnDisable)
+            if own.value("remote.storage.enable") == .boolean(true) || own.deletesOnDisable {
+                names.append(resource.name)
+            } else if own.disablesTiering {
+                disabled.append(resource.name)
+            }
         }
-        let names = TopicName.backedUp + configured.map(\.name)
-        topics = (names, configs)
-        return names
+        topics = (names, disabled, configs)
+        return (names, disabled)
     }
 }
 
 extension ConfigSet {
     /// Whether a topic with these configs sets `remote.log.delete.on.disable=true`.
     var deletesOnDisable: Bool { value("remote.log.delete.on.disable") == .boolean(true) }
+    /// Whether a topic with these configs sets `remote.storage.enable=false`.
+    var disablesTiering: Bool { value("remote.storage.enable") == .boolean(false) }
 }

@@ -139,7 +139,8 @@ final class TieredPartition {
     private func lead(_ survey: LeaderSurvey) -> [Int64] {
         // The controller lets a topic turn tiering off only with `remote.log.delete.on.disable`.
         let configs = context.view.image.configs[.topic(cell.topicPartition.topic)]
-        guard survey.config.tiering != nil || wasTiered || configs.deletesOnDisable else {
+        let isDisabled = wasTiered || configs.deletesOnDisable || configs.disablesTiering
+        guard survey.config.tiering != nil || isDisabled else {
             resign()
             return []
         }
