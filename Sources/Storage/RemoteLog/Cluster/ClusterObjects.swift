@@ -19,7 +19,7 @@ package struct ClusterObjects: Sendable {
         /// Whether it is the metadata with which a restored cluster starts.
         package var isPlan: Bool { offset == 0 }
         package var key: String {
-            prefix + "metadata/\(owner)/" + "\(offset)".zeroPadded(to: 20) + ".\(writtenMs)"
+            backupPrefix + "\(owner)/" + "\(offset)".zeroPadded(to: 20) + ".\(writtenMs)"
         }
     }
 
@@ -42,6 +42,8 @@ package struct ClusterObjects: Sendable {
     package static let prefix = BucketLayout.clusterPrefix
     /// The prefix of the owner objects alone.
     package static let ownerPrefix = prefix + "owners/"
+    /// The prefix of the metadata backups.
+    static let backupPrefix = prefix + "metadata/"
     /// The content of an object whose key is all that matters.
     package static let marker = StoredJSON.encode([])
 

@@ -15,7 +15,7 @@ package final class StoreVerification {
         }
 
         package let kind: Kind
-        /// The object's key; for a damaged catalog, the prefix of its partition.
+        /// The object's key; for a damaged catalog or an object with an unknown key, its prefix.
         package let key: String
         package let detail: String
     }
@@ -34,20 +34,33 @@ package final class StoreVerification {
     private static let parallelSegments = 8
 
     private let client: StoreClient
-    private let topic: String?
+    private let topics: Set<KafkaUUID>?
     private let isDeep: Bool
     private var report = Report()
     private var suspects: [Finding] = []
+    /// The partitions that had a complete segment of Martlet but no catalog.
+    private var uncataloged: Set<BucketLayout> = []
 
     /// - Parameters:
-    ///   - topic: The only topic to check; `nil` for all.
+    ///   - topics: The only topics to check; `nil` for all.
     ///   - isDeep: Whether to download and check every segment.
-    package init(_ client: StoreClient, topic: String? = nil, isDeep: Bool = false) {
-        (self.client, self.topic, self.isDeep) = (client, topic, isDeep)
+    package init(_ client: StoreClient, topics: Set<KafkaUUID>? = nil, isDeep: Bool = false) {
+        (self.client, self.topics, self.isDeep) = (client, topics, isDeep)
     }
 
-    /// Checks the objects of the topics in `survey`.
+    /// Checks the objects that describe the cluster, and those of the topics in `survey`.
     package func run(_ survey: StoreSurvey, then: @escaping StoreClient.Then<Report>) {
+        guard let owner = survey.objects.owners.last else { return checkTopics(survey, then: then) }
+        client.loadOwner(owner) { [self] result in
+            if case .failure(let error) = result {
+                guard error.isDamage else { return then(.failure(error)) }
+                report.findings.append(Finding(error, key: ClusterObjects.key(of: owner)))
+            }
+            checkTopics(survey, then: then)
+        }
+    }
+
+    private func checkTopics(_ survey: StoreSurvey, then: @escaping StoreClient.Then<Report>) {
         inParallel(selected(survey), limit: Self.parallelTopics) { [self] topic, done in
             check(topic, then: done)
         } then: { [self] result in
@@ -59,7 +72,7 @@ package final class StoreVerification {
     }
 
     private func selected(_ survey: StoreSurvey) -> [StoreSurvey.Topic] {
-        survey.sortedTopics.filter { topic == nil || $0.name == topic }
+        survey.sortedTopics.filter { topics?.contains($0.id) ?? true }
     }
 
     private func finish(_ survey: StoreSurvey) -> Report {
@@ -72,12 +85,42 @@ package final class StoreVerification {
                 report.findings.append(Finding(damage, key: prefix))
             }
         }
-        if let damage = survey.backupDamage, let entry = survey.entry {
-            report.findings.append(Finding(damage, key: entry.key))
+        report.findings += Self.clusterFindings(survey)
+        for layout in uncataloged {
+            guard let topic = survey.topics[layout.topicID], topic.isLive else { continue }
+            let partition = topic.partitions[layout.partition]
+            guard partition?.catalog == nil, partition?.damage == nil else { continue }
+            let detail = "the partition has segments but no catalog"
+            report.findings.append(
+                Finding(kind: .missing, key: layout.catalogsPrefix, detail: detail))
         }
         report.findings += suspects.filter { referenced.contains($0.key) != ($0.kind == .orphaned) }
         report.findings.sort { $0.key < $1.key }
         return report
+    }
+
+    /// Returns the findings about the owner and the metadata backup, which a restore needs.
+    private static func clusterFindings(_ survey: StoreSurvey) -> [Finding] {
+        let objects = survey.objects
+        var findings: [Finding] = []
+        if let owner = objects.backups.last(where: { !$0.isPlan })?.owner,
+            owner.generation > objects.owners.last?.generation ?? -1
+        {
+            let detail = "the owner object of the cluster that wrote the newest metadata backup"
+            findings.append(
+                Finding(kind: .missing, key: ClusterObjects.key(of: owner), detail: detail))
+        } else if objects.owners.isEmpty {
+            let detail = "no Martlet cluster owns the store, so it cannot be restored"
+            findings.append(
+                Finding(kind: .missing, key: ClusterObjects.ownerPrefix, detail: detail))
+        } else if let entry = survey.entry {
+            if let damage = survey.backupDamage { findings.append(Finding(damage, key: entry.key)) }
+        } else {
+            let detail = "without a metadata backup, a restore loses configs, ACLs and quotas"
+            findings.append(
+                Finding(kind: .missing, key: ClusterObjects.backupPrefix, detail: detail))
+        }
+        return findings
     }
 
     private func check(_ topic: StoreSurvey.Topic, then: @escaping StoreClient.Then<Void>) {
@@ -114,6 +157,9 @@ package final class StoreVerification {
             if topic.state != .deleted, partition?.catalog == nil, StoreSurvey.isKafkas(key) {
                 report.unadoptedObjects += 1
                 continue
+            }
+            if topic.isLive, let index, partition?.catalog == nil, key.hasSuffix(".rsm-manifest") {
+                uncataloged.insert(BucketLayout(topicID: topic.id, partition: index))
             }
             let reason =
                 switch topic.state {

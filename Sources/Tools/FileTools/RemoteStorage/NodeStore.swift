@@ -51,8 +51,12 @@ struct NodeStore {
     func survey() throws(Failure) -> StoreSurvey {
         let survey = try run { StoreSurvey.load(from: $0, then: $1) }
         guard !survey.objects.owners.isEmpty || !survey.topics.isEmpty else {
+            let prefixes = try run { $0.listFolders("", then: $1) }
+            let shown = prefixes.prefix(10).joined(separator: ", ")
+            let others = " It contains \(shown)\(prefixes.count > 10 ? " and more" : "")."
             throw Failure(
-                "The remote store \(location) is empty.",
+                "The remote store \(location) has neither a cluster's objects nor segments at "
+                    + "its top level.\(prefixes.isEmpty ? "" : others)",
                 remedy: "Check its location, including the prefix.")
         }
         return survey

@@ -18,7 +18,7 @@ enum RemoteStorageTool: Tool {
     private static let topic = OptionSpec.value(
         "--topic", label: "topic", help: "Only this topic.")
     private static let restore: [OptionSpec] = [
-        .flag("--dry-run", help: "Print the plan, and change neither the store nor any file."),
+        .flag("--dry-run", help: "Print the plan and check its objects, but change nothing."),
         .value(
             "--brokers", label: "id,...",
             help: "The brokers of the restored cluster. The default is those of the lost "
@@ -53,7 +53,7 @@ enum RemoteStorageTool: Tool {
         Verb(
             name: "verify",
             summary: "Compare the objects with the catalogs. Exits with 1 if an object is missing "
-                + "or damaged, and with 2 if there are only orphans.",
+                + "or damaged, and with 2 if there are only orphans or unchecked objects.",
             options: node + [
                 topic, .flag("--deep", help: "Also download every segment and check its CRCs."),
             ]),

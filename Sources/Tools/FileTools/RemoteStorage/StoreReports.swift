@@ -4,7 +4,7 @@ import ToolSupport
 
 /// `martlet remote-storage describe` and `verify`.
 enum StoreReports {
-    /// The exit code of `verify` if the only findings are orphans.
+    /// The exit code of `verify` if it finds only orphans, or objects that it cannot check.
     static let orphansCode: Int32 = 2
 
     /// Prints the owner, the backup and each partition's newest catalog.
@@ -36,12 +36,11 @@ enum StoreReports {
     ) throws -> Int32 {
         let topic = options.value("--topic")
         let survey = try survey(store, topic: topic)
+        let ids = topic.map { name in Set(survey.topics.filter { $0.value.name == name }.keys) }
         let report = try store.run {
-            StoreVerification($0, topic: topic, isDeep: options.has("--deep")).run(survey, then: $1)
+            StoreVerification($0, topics: ids, isDeep: options.has("--deep")).run(survey, then: $1)
         }
-        for finding in report.findings {
-            console.print("\(finding.kind.rawValue): \(finding.key): \(finding.detail)")
-        }
+        for finding in report.findings { console.print(line(finding)) }
         let orphans = report.findings.count { $0.kind == .orphaned }
         let damaged = report.findings.count - orphans
         console.print(
@@ -58,7 +57,27 @@ enum StoreReports {
                 "In a running cluster, uploads in progress and objects within "
                     + "martlet.remote.delete.delay.ms of their expiry count as orphans.")
         }
-        return damaged > 0 ? 1 : orphans > 0 ? orphansCode : 0
+        return damaged > 0 ? 1 : orphans + report.unadoptedObjects > 0 ? orphansCode : 0
+    }
+
+    /// Prints the missing and damaged objects of a plan's topics, and throws if there are any.
+    static func checkObjects(of plan: ClusterBackup, _ store: NodeStore, _ console: Console) throws {
+        let (survey, ids) = (try store.survey(), Set(plan.topics.map(\.id)))
+        let report = try store.run { StoreVerification($0, topics: ids).run(survey, then: $1) }
+        // The plan reports a missing metadata backup itself.
+        let damaged = report.findings.filter {
+            $0.kind != .orphaned && !$0.key.hasPrefix(ClusterObjects.prefix)
+        }
+        guard !damaged.isEmpty else { return }
+        for finding in damaged { console.print(line(finding)) }
+        throw Failure(
+            "The dry run found \(Formatting.count(damaged.count, "missing or damaged object")). A "
+                + "restore would fail, or leave records that cannot be read.",
+            remedy: "Repair the store, or omit the affected topics with --exclude-topic.")
+    }
+
+    private static func line(_ finding: StoreVerification.Finding) -> String {
+        "\(finding.kind.rawValue): \(finding.key): \(finding.detail)"
     }
 
     /// Returns the time since `timestamp` (ms since 1970); `-` for no timestamp.
@@ -97,6 +116,7 @@ enum StoreReports {
         guard topic.isLive else { return topic.state == .deleted ? "deleted" : "not in metadata" }
         if partition?.damage != nil { return "damaged" }
         guard let catalog = partition?.catalog else { return "no catalog" }
-        return catalog.isBackup ? "backup" : "tiered"
+        let kind = catalog.isBackup ? "backup" : "tiered"
+        return catalog.abandoned.isEmpty ? kind : "\(kind), with abandoned segments"
     }
 }

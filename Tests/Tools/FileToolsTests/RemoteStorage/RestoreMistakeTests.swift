@@ -94,6 +94,34 @@ import Testing
         #expect(try cluster.image(of: 2).configs[.topic("old")]["retention.ms"] == nil)
     }
 
+    @Test(arguments: [".indexes", ".log"]) func dryRunFindsALostObject(suffix: String) throws {
+        let (cluster, catalog) = try cluster()
+        try FileManager.default.removeItem(
+            atPath: cluster.path(of: catalog.segments[0].key + suffix))
+        expectFailure("1 missing or damaged object") { try cluster.restore(1, "--dry-run") }
+        #expect(try cluster.restore(1, "--dry-run", "--exclude-topic", "t").contains("dry run"))
+    }
+
+    @Test func singleNodeWithBootstrapServersNeedsAQuorumOption() throws {
+        let (cluster, _) = try cluster()
+        cluster.quorum = "controller.quorum.bootstrap.servers=host-1:9093"
+        let before = try cluster.keys
+        expectFailure("--standalone") { try cluster.restore() }
+        #expect(try cluster.keys == before)
+        #expect(try cluster.restore(1, "--standalone").contains("Restored node 1"))
+    }
+
+    @Test func abandonedSegmentsAreReported() throws {
+        let (cluster, old) = try cluster()
+        let catalog = Catalog(
+            topic: "t", topicID: old.topicID, partition: 0, version: old.version, writtenMs: 1000,
+            logStartOffset: .zero, epochs: [], segments: [],
+            abandoned: [CatalogBranch(sinceMs: 1000, epochs: old.epochs, segments: old.segments)])
+        try cluster.put(old.layout.catalogKey(old.version), CatalogEncoding(catalog).bytes)
+        #expect(cluster.run("describe").text.contains("tiered, with abandoned segments"))
+        #expect(try cluster.restore().contains("- the abandoned offsets 0 to 1 of t-0"))
+    }
+
     @Test func partitionWhoseCatalogIsLostIsNotRestoredAsEmpty() throws {
         let (cluster, catalog) = try cluster()
         try FileManager.default.removeItem(

@@ -56,6 +56,40 @@ import Testing
         #expect(try cluster.restore(1, "--exclude-topic", "t").contains("it was excluded"))
     }
 
+    @Test(arguments: ["cluster/owners/", "cluster/metadata/", "cluster/", "partitions/"])
+    func objectsThatARestoreNeedsAreMissed(prefix: String) throws {
+        try FileManager.default.removeItem(atPath: cluster.path(of: "martlet/" + prefix))
+        let (code, text) = cluster.run("verify")
+        #expect(code == 1 && text.contains("missing: martlet/" + prefix), "\(text)")
+    }
+
+    @Test func damagedOwnerIsNamed() throws {
+        let key = ClusterObjects.key(of: LostCluster.token)
+        try cluster.put(key, Array("{}".utf8))
+        let (code, text) = cluster.run("verify")
+        #expect(code == 1 && text.hasPrefix("corrupt: \(key)"), "\(text)")
+    }
+
+    @Test func segmentsOfKafkaDoNotPassUnchecked() throws {
+        cluster.isKafka = true
+        let kafkas = try cluster.upload("k", try cluster.addTopic("k"), [try batches(0)])
+        try FileManager.default.removeItem(atPath: cluster.path(of: kafkas.layout.catalogsPrefix))
+        let (code, text) = cluster.run("verify")
+        #expect(code == 2 && text.contains("Not checked: 3 objects"), "\(text)")
+        try FileManager.default.removeItem(atPath: cluster.path(of: "martlet"))
+        let unadopted = cluster.run("verify")
+        #expect(unadopted.code == 1 && unadopted.text.contains("no Martlet cluster owns"))
+    }
+
+    @Test func locationAboveTheStoreNamesItsPrefixes() throws {
+        let (store, moved) = (cluster.directory.path + "/store", cluster.directory.path + "/moved")
+        try FileManager.default.moveItem(atPath: store, toPath: moved)
+        try FileManager.default.createDirectory(atPath: store, withIntermediateDirectories: false)
+        try FileManager.default.moveItem(atPath: moved, toPath: store + "/production")
+        let (code, text) = cluster.run("verify")
+        #expect(code == 1 && text.contains("It contains production/."), "\(text)")
+    }
+
     @Test func orphansHaveTheirOwnExitCode() throws {
         let stray = catalog.layout.segmentKey(topic: "t", baseOffset: .zero, id: cluster.newID())
         try cluster.put(stray + ".log", [1])

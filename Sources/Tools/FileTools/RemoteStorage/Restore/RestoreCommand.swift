@@ -61,7 +61,9 @@ struct RestoreCommand {
             let objects = try store.run { $0.listCluster(then: $1) }
             var stored = try options.has("--new-plan") ? nil : StoredPlan.newest(in: objects, store)
             if try stored?.hasStarted(objects, store) == true { stored = nil }
-            try (stored ?? draft(after: nil, expiredRecords ?? .delete).stored).print(console)
+            let planned = try stored ?? draft(after: nil, expiredRecords ?? .delete).stored
+            planned.print(console)
+            try StoreReports.checkObjects(of: planned.plan, store, console)
             return console.print("This was a dry run: nothing was changed.")
         }
         let voters = try initialVoters()
@@ -89,7 +91,8 @@ struct RestoreCommand {
         try printSummary(report, stored)
     }
 
-    /// A single node needs no quorum option, as it needs no `storage format`.
+    /// A single node needs no quorum option. With `controller.quorum.bootstrap.servers`, its
+    /// configuration does not show that it is the only controller.
     private func initialVoters() throws -> InitialVoters {
         let flags = ["--standalone", "--initial-controllers", "--no-initial-controllers"]
         guard isAlone, node.staticVoters.isEmpty, !flags.contains(where: options.has) else {

@@ -156,7 +156,24 @@ struct RestorePlanner {
                 replicas: assignment.replicas(for: old.replicas),
                 leaderEpoch: epoch + Self.epochGap, source: catalog.map(Self.source))
         }
-        return notes(&topic, isInBackup: stored?.state ?? .inBackup == .inBackup, hasRecords)
+        let isInBackup = stored?.state ?? .inBackup == .inBackup
+        return notes(&topic, isInBackup: isInBackup, hasRecords) + Self.abandoned(in: stored)
+    }
+
+    /// Returns a note for each branch of abandoned segments.
+    private static func abandoned(in topic: StoreSurvey.Topic?) -> [String] {
+        let partitions = topic?.partitions.sorted { $0.key < $1.key } ?? []
+        return partitions.compactMap(\.value.catalog).flatMap { catalog in
+            catalog.abandoned.compactMap { branch -> String? in
+                guard let first = branch.segments.first, let last = branch.segments.last else {
+                    return nil
+                }
+                return "the abandoned offsets \(first.used.lowerBound) to "
+                    + "\(last.used.upperBound + -1) of \(catalog.topic)-\(catalog.partition), "
+                    + "starting in \(first.logKey): an unclean election or a lost disk replaced "
+                    + "them, and docs/operations/restore.md describes how to recover them"
+            }
+        }
     }
 
     private func notes(
