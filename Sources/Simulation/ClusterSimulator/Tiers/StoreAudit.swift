@@ -68,7 +68,8 @@ extension TierChecker {
 
     /// Returns the objects of the complete segments whose last record an unclean election has
     /// removed from the log. They stay until the log start offset passes them.
-    private func lostSegmentKeys(of partition: StoredPartition, among keys: Set<String>) -> [String] {
+    private func lostSegmentKeys(of partition: StoredPartition, among keys: Set<String>) -> [String]
+    {
         guard !partition.uncleanEpochs.isEmpty,
             let leader = partition.replicas.first(where: { $0.leaderEpoch != nil }),
             leader.tiering != nil

@@ -61,7 +61,8 @@ enum StoreReports {
     }
 
     /// Prints the missing and damaged objects of a plan's topics, and throws if there are any.
-    static func checkObjects(of plan: ClusterBackup, _ store: NodeStore, _ console: Console) throws {
+    static func checkObjects(of plan: ClusterBackup, _ store: NodeStore, _ console: Console) throws
+    {
         let (survey, ids) = (try store.survey(), Set(plan.topics.map(\.id)))
         let report = try store.run { StoreVerification($0, topics: ids).run(survey, then: $1) }
         // The plan reports a missing metadata backup itself.

@@ -99,6 +99,30 @@ import Testing
         #expect(try topic.values(0..<9) == (0..<9).map { "7:\($0)" })
     }
 
+    /// The deposed leader's own catalog is empty, so it seems that the store has discarded the
+    /// records that local retention deletes after a read has loaded the successor's catalog.
+    @Test func deposedLeaderKeepsItsLogStartOffset() throws {
+        let old = try topic.stores(2)
+        old.holds = { $0.writes(".log") }
+        try produce(0..<7)
+        try topic.cluster.run { !old.held.isEmpty }
+        // A sweep would reveal the successor.
+        let segments = BucketLayout(topicID: topicID, partition: 0).segmentsPrefix(topic: "t")
+        old.fails = { request in
+            guard case .list(let prefix) = request, prefix == segments else { return nil }
+            return TestStores.down
+        }
+        topic.cluster.isolated = [2]
+        try topic.awaitSync(of: [3])
+        try awaitLocalStart(6, on: 3)
+        let cell = try #require(topic.cell(2))
+        topic.cluster[2].onTiering { $0.downloads.loadCatalog(of: cell, deadlineMs: .max) {} }
+        try awaitLocalStart(6, on: 2)
+        try topic.run(ms: 3000)
+        #expect(cell.locked { $0.leaderEpoch != nil && $0.log.logStartOffset == .zero })
+        #expect(!topic.hasReported("raised the log start offset", on: 2))
+    }
+
     /// KAFKA-15241, followed by the unclean election of the first leader.
     @Test func uncleanLeadersServeTheirOwnRecords() throws {
         try produce(0..<3)
