@@ -5,8 +5,8 @@ import KafkaWire
 ///
 /// A segment is deleted only once recovery no longer needs it: the log start offset, the leader
 /// epochs and the producer snapshot at its end must be durable. The caller therefore flushes the
-/// log while `needsFlushForTiering`, and applies retention again. Segments that are deleted together
-/// each need that snapshot, because a crash can interrupt the deletion after any of them.
+/// log while `needsFlushForTiering`, and applies retention again. Segments that are deleted
+/// together each need that snapshot, because a crash can interrupt the deletion after any of them.
 extension PartitionLog {
     /// Returns whether a closed segment is past local retention, but is not known to be uploaded.
     package func isRetentionAwaitingUpload(now: Int64, highWatermark: Offset) throws(LogError)

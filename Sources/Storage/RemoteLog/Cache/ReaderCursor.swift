@@ -137,8 +137,8 @@ final class ReaderCursor {
     ) throws(ReadStall) -> Int {
         guard offset > source.segment.offsets.lowerBound else { return 0 }
         let index = try indexes.index(.offset, of: source, for: id)
-        // An entry has its batch's last offset. Starting below `offset` skips the first batch, whose
-        // base offset no predecessor confirms.
+        // An entry has its batch's last offset. Starting below `offset` skips the first batch,
+        // whose base offset no predecessor confirms.
         return Int(index.value(atOrBelow: offset.rawValue - 1) ?? 0)
     }
 

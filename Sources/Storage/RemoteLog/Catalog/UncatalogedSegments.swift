@@ -3,8 +3,8 @@ import KafkaWire
 /// Finds the orphans that may be the only copy of their records (ADR 44).
 ///
 /// A complete segment that no catalog names is normally left by a leader that stopped before its
-/// next catalog, and the next leader uploads its records again. If that leader's log lacks them, the
-/// store may instead have lost the catalog, so the segment stays until it expires.
+/// next catalog, and the next leader uploads its records again. If that leader's log lacks them,
+/// the store may instead have lost the catalog, so the segment stays until it expires.
 package struct UncatalogedSegments {
     private static let parallelManifests = 8
 
@@ -20,7 +20,7 @@ package struct UncatalogedSegments {
         (self.lineage, self.isBackup, self.isExpired) = (lineage, isBackup, isExpired)
     }
 
-    /// Returns the sorted keys, without suffixes, of the segments among `orphans` that must be kept.
+    /// Returns the sorted keys, without suffixes, of the segments to keep among `orphans`.
     package func find(
         among orphans: [String], in store: StoreClient, then: @escaping StoreClient.Then<[String]>
     ) {

@@ -192,8 +192,8 @@ import Testing
         #expect(partition.failure(at: Offset(end))?.kind == .corrupt)
     }
 
-    /// Each batch in turn gets a wrong base offset, so some are the first or last of a block. A read
-    /// may fail, but otherwise starts with the batch of its offset.
+    /// Each batch in turn gets a wrong base offset, so some are the first or last of a block. A
+    /// read may fail, but otherwise starts with the batch of its offset.
     @Test(arguments: [-1, 1, 3])
     func aDamagedBaseOffsetIsNoticedAtTheEdgesOfBlocks(shift: Int) throws {
         for damaged in 1..<11 {
