@@ -100,14 +100,14 @@ class Topic:
         count = -(-volume // (size * len(self.starts)))
         for number in range(count):
             offsets = [start + number % positions * step for start in self.starts]
-            leader.socket.sendall(self.fetch_request(offsets, size))
+            leader.socket.sendall(self.fetch_request(offsets))
             leader.receive_frame()
             self.expect_fetched(leader.buffer, offsets, size, compares_records)
         return count * size * len(self.starts)
 
-    def fetch_request(self, offsets: list[int], size: int) -> bytes:
-        """Returns a request of version 4. Its limit is a whole number of batches, so Kafka sends no partial one."""
-        name = self.name.encode()
+    def fetch_request(self, offsets: list[int]) -> bytes:
+        """Returns a request of version 4, with the default limits of the Java consumer."""
+        name, size = self.name.encode(), max(PARTITION_FETCH_BYTES, len(self.batch))
         body = struct.pack(">iiiibih", -1, 500, 1, 50 << 20, 0, 1, len(name)) + name + struct.pack(">i", len(offsets))
         body += b"".join(struct.pack(">iqi", partition, offset, size) for partition, offset in enumerate(offsets))
         return bytes(wire.request(1, 4, 1, body))
@@ -117,14 +117,16 @@ class Topic:
         for _ in offsets:
             partition, error, _, _, _, length = struct.unpack_from(">ihqqii", response, position)
             position += 30
-            assert (error, length) == (0, size), f"{self.name}-{partition}: error {error}, {length} of {size} bytes"
+            # Kafka fills the limit with a partial batch, which consumers discard.
+            is_complete = size <= length < size + len(self.batch)
+            assert error == 0 and is_complete, f"{self.name}-{partition}: error {error}, {length} of {size} bytes"
             offset = int.from_bytes(response[position:position + 8])
             assert offset == offsets[partition], f"{self.name}-{partition}: offset {offset}, not {offsets[partition]}"
             if compares_records:
                 records = self.batch[UNCHANGED_FROM:]
                 starts = range(position + UNCHANGED_FROM, position + size, len(self.batch))
                 assert all(response.startswith(records, start) for start in starts), f"{self.name}: wrong records"
-            position += size
+            position += length
 
     def fill_minimal(self, server: Connection) -> None:
         """Writes as many batches as the topic has to the minimal server, which needs one file for each partition."""

@@ -37,9 +37,11 @@ from confluent_kafka.cimpl import NewTopic  # noqa: E402
 from floors import least_server  # noqa: E402
 from martlet_server import free_port  # noqa: E402
 from topics import acknowledged  # noqa: E402
-from workload import FETCHED_BYTES, Workload, touch_free_memory  # noqa: E402
+from workload import Workload, touch_free_memory  # noqa: E402
 
 PARTITIONS = 6
+# The size of the fetched topic: far more than the processor's caches, or the newest batches that a node remembers.
+FETCHED_GIGABYTES = 0.6
 MARTLET, FLOOR, KAFKA = SERVERS = ("martlet", "floor", "kafka")
 ROWS = {
     "produce-tls": "produce over TLS",
@@ -199,7 +201,7 @@ class Comparison:
     def fetch_rows(self, servers: dict[str, Brokers]) -> Iterator[tuple[str, Costs]]:
         topics = {brokers: brokers.create("fetched", self.workload) for brokers in servers.values()}
         for brokers, topic in topics.items():
-            brokers.produce(topic, False, max(self.volume(FETCHED_BYTES / 1e9), 2 * PARTITIONS << 20))
+            brokers.produce(topic, False, max(self.volume(FETCHED_GIGABYTES), 2 * PARTITIONS << 20))
 
         def fetching(brokers: Brokers, tls: bool, gigabytes: float = 0.6) -> Case:
             connection, volume = brokers.connection(0, tls), self.volume(gigabytes)

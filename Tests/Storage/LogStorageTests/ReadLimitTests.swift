@@ -33,6 +33,43 @@ import Testing
         }
     }
 
+    private func read(_ log: PartitionLog, from offset: Int, maxBytes: Int) throws -> LogRead {
+        try log.read(
+            from: Offset(Int64(offset)), maxBytes: maxBytes, upTo: log.logEndOffset,
+            atLeastOneBatch: true, cachedOnly: true)
+    }
+
+    /// Each read accesses the file twice: for the header after its end, and to check the cache.
+    @Test(arguments: [1, 3], [UpcomingBatches.capacity, UpcomingBatches.capacity + 1])
+    func sequentialReadersSkipTheSearch(batches: Int, readers: Int) throws {
+        let (files, log, size) = try makeLog(valueBytes: 5000)
+        let starts = (0..<readers).map { 8 * $0 }
+        for start in starts { _ = try read(log, from: start, maxBytes: batches * size + 100) }
+        files.fail(.init(after: 2 * readers, operation: "read", suffix: ".log", isPermanent: true))
+        let positions = try? starts.map {
+            try read(log, from: $0 + batches, maxBytes: batches * size + 100).slice?.position
+        }
+        let expected: [Int?] = starts.map { ($0 + batches) * size }
+        #expect(positions == (readers <= UpcomingBatches.capacity ? expected : nil))
+    }
+
+    @Test func truncationForgetsTheNextBatch() throws {
+        let (_, log, size) = try makeLog(valueBytes: 5000)
+        #expect(try read(log, from: 0, maxBytes: 3 * size).nextOffset == Offset(3))
+        try log.truncate(to: Offset(2))
+        let small = try testBatch([TestRecord(nil, "x")])
+        for _ in 0..<2 * RecentBatches.most { try log.append(small) }
+        #expect(try read(log, from: 3, maxBytes: 1).slice?.position == 2 * size + small.count)
+    }
+
+    @Test func prefetchesFromTheFirstBatchToTheFollowingHeader() throws {
+        let (files, log, size) = try makeLog(valueBytes: 5000)
+        _ = try read(log, from: 0, maxBytes: 3 * size)
+        files.dropCaches()
+        let cold = try #require(try read(log, from: 3, maxBytes: 3 * size).cold)
+        #expect((cold.position, cold.count) == (3 * size, 3 * size + LogSegment.walkBytes))
+    }
+
     @Test func skipsIntermediateBatchHeaders() throws {
         let (files, log, size) = try makeLog(valueBytes: 16_000)
         files.fail(.init(after: 5, operation: "read", suffix: ".log", isPermanent: true))

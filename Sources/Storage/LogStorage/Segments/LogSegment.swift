@@ -32,6 +32,7 @@ final class LogSegment {
     /// it saves.
     static let maxUnwrittenBytes = 16_384
     private(set) var recent = RecentBatches()
+    var upcoming = UpcomingBatches()
     private var indexes: Indexes?
     /// The aborted transaction index. It is loaded separately from the other indexes, because
     /// `read_committed` fetches need only this index from later segments.
@@ -131,9 +132,11 @@ final class LogSegment {
     /// Releases all descriptors and the caches that only a segment in use needs.
     func closeFiles() {
         log = nil
-        recent = RecentBatches()
+        forgetBatches()
         closeIndexFiles()
     }
+
+    private func forgetBatches() { (recent, upcoming) = (RecentBatches(), UpcomingBatches()) }
 
     private func closeIndexFiles() { forEachIndexFile { $0.closeFile() } }
 
@@ -149,7 +152,9 @@ final class LogSegment {
 
     /// Records a cache miss for the log data at `position`, and returns the error to throw.
     func notCached(_ file: any StorageFile, _ position: Int) -> FileError {
-        let count = min(size - position, min(max(access.readAhead ?? 0, 65_536), 4 << 20))
+        // A read also needs the header of the batch after its last one.
+        let wanted = min(max(access.readAhead ?? 0, 65_536), 4 << 20) + Self.walkBytes
+        let count = min(size - position, wanted)
         return access.miss(FileSlice(file: file, position: position, count: count), of: path(.log))
     }
 
@@ -416,7 +421,7 @@ final class LogSegment {
 
     /// Removes the batch that contains `offset` and all later batches.
     func truncate(to offset: Offset, now: Int64) throws(FileError) {
-        recent = RecentBatches()
+        forgetBatches()
         let found = try batch(holding: offset)
         let indexes = try loadedIndexes()
         try indexes.offset.truncate(to: offset)
@@ -444,7 +449,7 @@ final class LogSegment {
     /// Durably truncates the `.log` file to its valid bytes, after a recovery scan has filled the
     /// indexes.
     func cut(to validBytes: Int) throws(FileError) {
-        recent = RecentBatches()
+        forgetBatches()
         let file = try file()
         if try file.size != validBytes {
             try file.truncate(to: validBytes)

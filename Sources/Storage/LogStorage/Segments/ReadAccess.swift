@@ -12,6 +12,8 @@ final class ReadAccess {
     private var missed: FileSlice?
 
     var mayWait: Bool { readAhead == nil }
+    /// Whether the current non-blocking lookup has stopped at data that is not in memory.
+    var hasMissed: Bool { missed != nil }
 
     /// Runs a lookup, stopping it if it would block on the disk.
     func withoutWaiting<T>(

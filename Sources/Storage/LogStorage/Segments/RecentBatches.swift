@@ -40,3 +40,30 @@ struct RecentBatches {
         return nil
     }
 }
+
+/// The batches before which recent reads of a segment stopped. Readers that are catching up
+/// continue there without searching the index or reading the log.
+struct UpcomingBatches {
+    /// The maximum number of readers whose next batch is kept.
+    static let capacity = 8
+    private var batches: [BatchExtent] = []
+    /// The index of the entry that the next additional reader replaces.
+    private var victim = 0
+
+    /// Records that a read that started with `first` stopped before `next`.
+    mutating func replace(_ first: BatchExtent, with next: BatchExtent) {
+        if let index = batches.firstIndex(where: { $0.position == first.position }) {
+            batches[index] = next
+        } else if batches.count < Self.capacity {
+            batches.append(next)
+        } else {
+            batches[victim] = next
+            victim = (victim + 1) % Self.capacity
+        }
+    }
+
+    /// Returns the batch that contains `offset`.
+    func batch(holding offset: Offset) -> BatchExtent? {
+        batches.first { $0.baseOffset <= offset && offset <= $0.lastOffset }
+    }
+}

@@ -11,7 +11,7 @@ extension LogSegment {
     }
 
     /// Bytes read at once while walking over headers.
-    private static let walkBytes = 4096
+    static let walkBytes = 4096
 
     /// Calls `visit` with the header of each batch from `position` that ends at or before `limit`,
     /// until it returns false. Returns the position of that batch, or the end of the last complete
@@ -153,7 +153,11 @@ extension LogSegment {
     ///
     /// A reader that may block always reads the file, and so detects whether it is readable.
     func extent(holding offset: Offset) throws(FileError) -> BatchExtent? {
-        if !access.mayWait, let known = recent.batch(holding: offset) { return known }
+        if !access.mayWait,
+            let known = recent.batch(holding: offset) ?? upcoming.batch(holding: offset)
+        {
+            return known
+        }
         return try batch(holding: offset).map { BatchExtent($0.header, at: $0.position) }
     }
 
@@ -180,27 +184,75 @@ extension LogSegment {
     }
 
     /// Returns the position and the offset after the last batch that ends at or before `limit`.
-    /// `first` must end at or before `limit`.
+    /// `first` must end at or before `limit`. The batch after that position is remembered, because
+    /// the reader's next read starts there.
     func lastEnd(
         from first: BatchExtent, limit: Int
     ) throws(FileError) -> (position: Int, nextOffset: Offset) {
-        var next = first.nextOffset
-        func end(from start: Int) throws(FileError) -> Int {
-            try walk(from: start, to: limit) { header, _ in
-                next = header.nextOffset
+        let end = try boundary(after: first, limit)
+        if let following = end.following { upcoming.replace(first, with: following) }
+        return (end.position, end.nextOffset ?? first.nextOffset)
+    }
+
+    /// The end of a scan for the last batch within a limit.
+    private struct Boundary {
+        var position: Int
+        /// The offset after the last batch within the limit; `nil` if the scan passed no batch.
+        var nextOffset: Offset?
+        /// The batch at `position`, which exceeds the limit.
+        var following: BatchExtent?
+    }
+
+    private func boundary(after first: BatchExtent, _ limit: Int) throws(FileError) -> Boundary {
+        let index = try loadedIndexes().offset
+        let last = try index.entry(atOrBefore: limit)
+        // The last entry's batch may extend beyond the limit, but the previous entry's does not.
+        for entry in stride(from: last, through: max(last - 1, 0), by: -1) {
+            if let found = try boundary(fromEntry: entry, of: index, first, limit) { return found }
+        }
+        return try boundary(from: first.end, first, limit)
+    }
+
+    /// Scans from an index entry. Returns `nil` if the entry is corrupt or does not reveal the last
+    /// batch within the limit.
+    private func boundary(
+        fromEntry entry: Int, of index: OffsetIndex, _ first: BatchExtent, _ limit: Int
+    ) throws(FileError) -> Boundary? {
+        let start = try index.position(entry)
+        guard start > first.end, start <= limit else { return nil }
+        var found = try boundary(from: start, first, limit)
+        if found.nextOffset != nil { return found }
+        // Large batches have an entry each, so the previous entry often belongs to the last batch
+        // within the limit, whose header then need not be read.
+        guard entry > 0, let following = found.following,
+            try index.offset(entry) == following.lastOffset,
+            try index.offset(entry - 1) + 1 == following.baseOffset
+        else { return nil }
+        found.nextOffset = following.baseOffset
+        return found
+    }
+
+    private func boundary(
+        from start: Int, _ first: BatchExtent, _ limit: Int
+    ) throws(FileError) -> Boundary {
+        var nextOffset: Offset?
+        var following: BatchExtent?
+        do throws(FileError) {
+            let position = try walk(from: start, to: size) { header, position in
+                guard position + header.sizeInBytes <= limit else {
+                    following = BatchExtent(header, at: position)
+                    return false
+                }
+                nextOffset = header.nextOffset
                 return true
             }
+            return Boundary(position: position, nextOffset: nextOffset, following: following)
+        } catch {
+            guard access.hasMissed else { throw error }
+            // Prefetch from the first batch, which is needed too, to keep disk reads sequential.
+            let count = min(size, limit + Self.walkBytes) - first.position
+            let slice = FileSlice(file: try file(), position: first.position, count: count)
+            throw access.miss(slice, of: path(.log))
         }
-        let index = try loadedIndexes().offset
-        // Start one index entry earlier: the last entry's batch may extend beyond the limit, but
-        // the previous entry's batch does not.
-        let entry = try index.entry(atOrBefore: limit) - 1
-        if entry >= 0, case let near = try index.position(entry), near > first.position {
-            let position = try end(from: near)
-            // No progress means that the index entry is corrupt; then scan from the first batch.
-            if position > near { return (position, next) }
-        }
-        let position = try end(from: first.end)
-        return (position, next)
     }
 }
