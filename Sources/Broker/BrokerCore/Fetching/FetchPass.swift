@@ -55,7 +55,11 @@ extension FetchHandler {
             cell.leave()
             if fetch.error != .none { countFailedFetch(fetch.error, interest, context) }
         }
-        state.hasReported = true
+        if !results.awaitsMetadata {
+            state.hasReported = true
+        } else if let ticket, !results.isEnough {
+            loop.fetchSessions.awaitView(ticket)
+        }
         return results
     }
 

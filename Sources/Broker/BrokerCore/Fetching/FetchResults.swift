@@ -28,6 +28,9 @@ struct PartitionFetch {
     /// Whether the result must be sent without waiting: an error, a divergence or a preferred read
     /// replica.
     var isUrgent: Bool { error != .none || divergingEpoch != nil || preferredReadReplica != nil }
+
+    /// Whether the error is one that a new leader returns until it has applied its election.
+    var mayPrecedeLeadership: Bool { error == .notLeaderOrFollower || error == .unknownLeaderEpoch }
 }
 
 /// The records read from one partition. A class, because most partitions have no records and their
@@ -76,10 +79,11 @@ struct FetchResults {
     private let isThrottled: Bool
     private let cachedOnly: Bool
     private let isIncremental: Bool
-    /// Whether the fetcher backs off by itself after an error. Followers do, and they may learn of
-    /// a new partition before this node has it.
-    private let pauses: Bool
+    private let isFollower: Bool
     private var mustRespond = false
+    /// Whether a follower has requested a partition that this node may be about to lead. The fetch
+    /// then waits for new metadata, which is faster and cheaper than the follower's retries.
+    private(set) var awaitsMetadata = false
     /// The number of the session's partitions not found to be unknown. For a consumer, an unknown
     /// partition ends the wait only if all are unknown, so that it does not cause a busy fetch
     /// loop.
@@ -95,7 +99,7 @@ struct FetchResults {
         isThrottled = state.throttleMs > 0
         cachedOnly = state.warmings < PartitionCell.maxPrefetches
         isIncremental = state.isIncremental
-        pauses = state.reader.isReplica
+        isFollower = state.reader.isReplica
         known = state.session.count - reading
         if !isIncremental { entries.reserveCapacity(reading) }
     }
@@ -128,7 +132,10 @@ struct FetchResults {
             entries.append(Entry(place: place, partition: interest.partition, fetch: fetch))
         }
         let isUnknown = fetch.error == .unknownTopicID || fetch.error == .unknownTopicOrPartition
-        if !isUnknown || pauses {
+        if isFollower, isUnknown || fetch.mayPrecedeLeadership {
+            known += 1
+            awaitsMetadata = true
+        } else if !isUnknown {
             known += 1
             if fetch.isUrgent, !fetch.isRemoteError { mustRespond = true }
         }

@@ -18,6 +18,8 @@ struct FetchSessions {
     private var watches: [Int32: SessionWatch] = [:]
     /// The number of views published so far.
     private(set) var viewNumber = 0
+    /// The delayed fetches of followers whose metadata may be newer than this node's.
+    private var awaitingView: Set<WaitTicket> = []
 
     /// A fetch session stops tracking changes in its partitions if it receives no request for a
     /// whole interval of this many ms.
@@ -90,8 +92,12 @@ struct FetchSessions {
         if fetch.keepsSession { polls[fetch.session.id] = ticket }
     }
 
+    /// Wakes the delayed fetch under `ticket` at the next view.
+    mutating func awaitView(_ ticket: WaitTicket) { awaitingView.insert(ticket) }
+
     /// Records that the fetch under `ticket` has stopped waiting.
     mutating func endPoll(_ fetch: PendingFetch, _ ticket: WaitTicket) {
+        if !awaitingView.isEmpty { awaitingView.remove(ticket) }
         guard fetch.keepsSession, polls[fetch.session.id] == ticket else { return }
         polls[fetch.session.id] = nil
     }
@@ -135,9 +141,13 @@ struct FetchSessions {
         return watch
     }
 
-    /// Makes the next request of every consumer's session read all its partitions, because the cluster
-    /// metadata has changed.
-    mutating func viewChanged() { viewNumber += 1 }
+    /// Makes the next request of each consumer's session read all its partitions, because the
+    /// cluster metadata has changed. Returns the delayed fetches to wake.
+    mutating func viewChanged() -> [WaitTicket] {
+        viewNumber += 1
+        defer { awaitingView = [] }
+        return awaitingView.sorted { $0.request < $1.request }
+    }
 
     private mutating func endWatch(of session: Int32, _ delayed: inout DelayedRequests) {
         watches.removeValue(forKey: session)?.end(&delayed)

@@ -161,7 +161,7 @@ public final class BrokerLoop {
     public func published(_ view: BrokerView) {
         self.view = view
         quotas.viewChanged()
-        fetchSessions.viewChanged()
+        emit(.wake(fetchSessions.viewChanged()))
         fetchers.reconcile(on: self)
     }
 

@@ -24,8 +24,8 @@ final class ReplicaFetcher: Resumable {
     /// The partitions that lacked committed records after the last response, and how many.
     private var lags: [ReplicaKey: Int64] = [:]
     private var session = FetcherSession()
-    /// Whether the last response listed no partition.
-    private var isQuiet = false
+    /// Whether the last request offered a quiet poll.
+    private var hasOfferedQuietPoll = false
     /// The partitions that the next request must add, update or remove.
     private var changed = ReplicaKeyList()
     /// The number of in-flight requests.
@@ -85,9 +85,7 @@ final class ReplicaFetcher: Resumable {
     /// connection.
     func stop(on loop: BrokerLoop) {
         partitions = [:]
-        guard isQuiet, outstanding > 0,
-            loop.view.image.supportsLongPolls(broker: id.leader.rawValue),
-            let endpoint = loop.view.endpoint(of: id.leader)
+        guard hasOfferedQuietPoll, outstanding > 0, let endpoint = loop.view.endpoint(of: id.leader)
         else { return }
         let settings = loop.view.settings
         send(
@@ -224,7 +222,7 @@ final class ReplicaFetcher: Resumable {
         let settings = loop.view.settings
         var request = session.request(
             items, gone: gone, node: settings.nodeID, settings.replication)
-        if isQuiet, items.isEmpty, let waitMs = settings.replication.quietWaitMs,
+        if items.isEmpty, let waitMs = settings.replication.quietWaitMs,
             loop.view.image.supportsLongPolls(broker: id.leader.rawValue)
         {
             request.offerQuietPoll(waitMs: waitMs)
@@ -234,6 +232,7 @@ final class ReplicaFetcher: Resumable {
 
     private func send(_ request: FetchRequest, to endpoint: PeerEndpoint, on loop: BrokerLoop) {
         outstanding += 1
+        hasOfferedQuietPoll = request.offersQuietPoll
         let (number, generation) = (requests, session.generation)
         loop.sendRequest(
             id.leader, at: endpoint, lane: .replica(id.number), request, versions: Self.versions,
@@ -266,7 +265,6 @@ final class ReplicaFetcher: Resumable {
         on loop: BrokerLoop
     ) {
         outstanding -= 1
-        isQuiet = false
         guard loop.fetchers.isCurrent(self) else { return }
         guard generation == session.generation else { return step(on: loop) }
         let body: [UInt8]
@@ -290,7 +288,6 @@ final class ReplicaFetcher: Resumable {
             return step(on: loop)
         }
         backoff.succeeded()
-        isQuiet = response.responses.isEmpty
         if connectionReports.ends() {
             loop.emit(.report(.replication(.fetchResumed(leader: id.leader.rawValue))))
         }

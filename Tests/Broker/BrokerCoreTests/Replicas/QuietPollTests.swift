@@ -2,6 +2,7 @@ import ClusterController
 import KafkaConfig
 import KafkaProtocol
 import KafkaWire
+import LogStorage
 import Replication
 import Testing
 
@@ -169,6 +170,44 @@ private final class QuietTopic {
         try topic.cluster.createTopic("more", assignments: [[1, 2, 3]])
         try topic.cluster.run(forMs: 50)
         #expect(try topic.write(to: ReplicationHistory(topic.cluster, "more")) < 200)
+    }
+
+    /// The followers apply the election, or the creation of a topic, before the leader does.
+    @Test(arguments: ["words", "more"])
+    func fetchWaitsForTheLeadersMetadata(name: String) throws {
+        let topic = try QuietTopic()
+        topic.cluster.isCut = { $0 == .metadata(1) }
+        let fetches = topic.fetches.count
+        if name == "words" {
+            try topic.cluster.elect(1, name)
+        } else {
+            try topic.cluster.createTopic(name, assignments: [[1, 2, 3]])
+        }
+        try topic.cluster.run(forMs: 300)
+        topic.cluster.isCut = { _ in false }
+        try topic.cluster.run(forMs: 30)
+        #expect(topic.fetches.count - fetches == 1)
+        let ends = try topic.cluster.withReplica(1, name) { replica in
+            replica.readableFollowers(at: replica.log.logEndOffset).count
+        }
+        #expect(ends == 2)
+        #expect(try topic.write(to: ReplicationHistory(topic.cluster, name)) < 100)
+    }
+
+    @Test func followersLearnOfRetentionImmediately() throws {
+        let topic = try QuietTopic()
+        try topic.runIntoPoll(ms: 1000)
+        let broker = try #require(topic.cluster.brokers[1])
+        let environment = NodeEnvironment(
+            fileSystem: broker.fileSystem, makeLock: { TestLock() },
+            report: { Issue.record("\($0)") })
+        let outcome = NodeMaintenance(view: broker.loop.view, environment: environment)
+            .applyRetention(now: topic.cluster.now.wallMs + 30 * 86_400_000)
+        broker.loop.woken(outcome.wakes, now: topic.cluster.now)
+        // The leader's response is collected at its next event, and any request is one.
+        try topic.cluster.send(ApiVersionsRequest(), version: 0, to: 1) { _ in }
+        try topic.cluster.run(forMs: 200)
+        #expect(try topic.cluster.withReplica(2, "words") { $0.log.logStartOffset } == Offset(1))
     }
 
     @Test func followersLearnOfDeletedRecordsImmediately() throws {

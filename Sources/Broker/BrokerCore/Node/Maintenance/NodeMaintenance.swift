@@ -90,8 +90,10 @@ public struct NodeMaintenance: Sendable {
         defer { cell.leave() }
         guard replica.currentEpoch != nil else { return false }
         replica.log.expireProducers(now: now)
+        let start = replica.log.logStartOffset
         let result = try replica.log.applyRetention(now: now, highWatermark: replica.highWatermark)
         replica.logStartOffsetMoved()
+        if replica.log.logStartOffset > start { outcome.wakes += replica.takeFollowerFetches() }
         let delay = replica.log.config.fileDeleteDelayMs
         outcome.deletions += result.files.map { ($0, delay) }
         return replica.log.needsFlushForTiering
