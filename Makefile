@@ -67,7 +67,7 @@ MAKEFLAGS += --no-print-directory
 .PHONY: build start cluster test test-swift test-debug test-clients $(SUITES:%=test-%) verify format lint \
     generate check-generated check-docs check-released bench scale link-order chaos coverage docs screenshots \
     simulate simulate-seeds planted marks power-cuts fuzz fuzz-smoke soak install package package-test clean \
-    libraries all-libraries clients servers programs build-tests test-planted test-suites build-in-background \
+    libraries all-libraries clients servers programs build-products build-tests test-planted test-suites build-in-background \
     checks-in-background build-debug-tests debug lint-swift lint-scripts
 
 ## build: the release binary at .build/release/martlet
@@ -88,7 +88,7 @@ cluster: build
 test:
 	@scripts/install-clients --plan $(LIBRARIES) liblmdb-dev
 	$(MAKE) all-libraries
-	$(MAKE) -j $(if $(VERIFYING),--assume-old=build) programs clients
+	$(MAKE) -j $(if $(VERIFYING),--assume-old=build-products) build-products clients
 	$(MAKE) -j --assume-old=programs test-clients build-in-background
 	$(MAKE) $(BUILT) test-swift
 	@test -n "$(VERIFYING)" || echo "Not run, because they need another server or a browser:" \
@@ -100,6 +100,10 @@ build-in-background:
 
 checks-in-background:
 	chrt --idle 0 $(MAKE) $(BUILT) check-generated check-docs check-released simulate-seeds
+
+# In one build, other products occupy the cores that wait for the broker's large modules.
+build-products: all-libraries
+	$(RELEASE_BUILD)
 
 build-tests: all-libraries
 	$(RELEASE_BUILD) --build-tests
@@ -148,9 +152,8 @@ programs: build
 
 ## verify: everything that must hold before a change lands
 verify: export STRICT = 1
-verify: lint-swift
-	$(MAKE) all-libraries
-	$(MAKE) -j build lint-scripts servers
+verify: all-libraries
+	$(MAKE) -j build-products lint servers
 	$(MAKE) test VERIFYING=1
 	$(MAKE) -j $(BUILT) test-suites checks-in-background
 	@echo "Not run: make soak, chaos, bench, test-debug and package-test."
@@ -269,6 +272,8 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	for seed in 1 2 3 4 5 6; do SEED=$$seed ROUNDS=$(or $(ROUNDS),50) $(VENV)/bin/python -m pytest -s \
 	    tests-clients/test_compaction_kill.py || exit 1; done
 	KILLS=60 $(VENV)/bin/python -m pytest tests-clients/test_add_ons.py
+	FRAMES=20000 EXAMPLES=10 $(VENV)/bin/python -m pytest tests-clients/test_{frames,rest}.py
+	$(VENV)/bin/python -m pytest -m slow tests-clients/test_console.py
 	$(MAKE) simulate-seeds TIMES=5
 	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...20000
 	.build/release/simulate --shares --jobs $(JOBS) --seeds 1...20000

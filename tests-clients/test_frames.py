@@ -20,7 +20,7 @@ import wire
 from frames import NAMES, PEER_NAMES, PEER_NUMBERS, Shape, malformed, wild
 from martlet_server import free_port
 
-FRAMES = int(os.environ.get("FRAMES", "20000"))
+FRAMES = int(os.environ.get("FRAMES", "5000"))
 MOST_GROWTH = 64 << 20
 # Requests that, when they happen to be valid, are meant to change or stop the node.
 LEFT_OUT = {4, 5, 6, 7, 57, 58, 64}

@@ -589,8 +589,9 @@ def test_no_server_error_is_found(gateway, new_topic, tmp_path):
     schemathesis = os.path.join(os.path.dirname(sys.executable), "schemathesis")
     done = subprocess.run(
         [schemathesis, "run", f"http://127.0.0.1:{gateway.port}/openapi.json", "--checks",
-         "not_a_server_error", "--phases", "examples,fuzzing", "--max-examples", "5", "--seed", "1",
-         "--workers", "4", "--request-timeout", "20", "--exclude-path-regex", "/events$", "--max-failures", "20"],
+         "not_a_server_error", "--phases", "examples,fuzzing", "--seed", "1",
+         "--max-examples", os.environ.get("EXAMPLES", "2"), "--workers", "4", "--request-timeout", "20",
+         "--exclude-path-regex", "/events$", "--max-failures", "20"],
         cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=300, check=False)
     assert done.returncode == 0, done.stdout[-6000:] + gateway.tail()[-3000:]
 
