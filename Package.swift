@@ -43,6 +43,8 @@ let swiftTargets: [Target] = [
     shell(
         "Network/SimpleHTTP",
         ["KafkaTLS", "KafkaText", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
+    shell("Network/TLSChannels", ["NIOCore", "NIOPosix", "NIOSSL", "TLSRecords"]),
+    core("Network/TLSRecords", []),
     core("Storage/LogStorage", ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
     core(
@@ -90,7 +92,7 @@ let swiftTargets: [Target] = [
             "KafkaConfig", "KafkaCredentials", "KafkaProtocol", "KafkaSecurity", "KafkaTLS",
             "KafkaText", "KafkaWire", "LogStorage", "Logging", "MetadataQuorum",
             "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "PosixFiles",
-            "RemoteLog", "Replication", "SimpleHTTP", "StoreBackends",
+            "RemoteLog", "Replication", "SimpleHTTP", "StoreBackends", "TLSChannels",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
     shell(
@@ -243,7 +245,8 @@ let swiftTargets: [Target] = [
             "ClusterController", "ConnectCore", "ConsoleCore", "Coordinators", "KafkaConfig",
             "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire",
             "LogStorage", "MetadataQuorum", "MySQLSchema", "MySQLWire", "ObjectStoreCore",
-            "RESTCore", "RemoteLog", "Replication", "SchemaLanguages", "StreamsCore", "TierStatus",
+            "RESTCore", "RemoteLog", "Replication", "SchemaLanguages", "StreamsCore", "TLSRecords",
+            "TierStatus",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(
@@ -353,6 +356,11 @@ let testTargets: [Target] = [
     tests("Network/ObjectStore", ["NIOHTTP1", "ObjectStore", "SimpleHTTP", "TestSupport"]),
     tests("Network/RegistryClient", ["KafkaText", "RegistryClient"]),
     tests("Network/SimpleHTTP", ["NIOCore", "NIOHTTP1", "NIOPosix", "SimpleHTTP", "TestSupport"]),
+    tests(
+        "Network/TLSChannels",
+        ["NIOCore", "NIOEmbedded", "NIOSSL", "NIOTLS", "TLSChannels", "TLSRecords", "TestSupport"],
+        data: ["Golden"]),
+    tests("Network/TLSRecords", ["TLSRecords"]),
     tests(
         "Storage/LogStorage",
         ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "PosixFiles"]),

@@ -4,10 +4,11 @@ import KafkaTLS
 import KafkaWire
 import LogStorage
 import NIOCore
+import TLSChannels
 
 /// Handles the I/O of one client connection: splits incoming bytes into frames, and writes
 /// responses as bytes and file regions. It contains no broker logic.
-final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
+final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler, PlaintextReceiver {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = IOData
     typealias OutboundOut = IOData
@@ -17,7 +18,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     private let serves: APIListeners
     private let loop: LoopShell
     /// The socket for direct reads and writes that bypass NIO's pipeline; `nil` under TLS.
-    private let socket: PlainSocket?
+    private let socket: DirectSocket?
     private var buffer: FrameBuffer
     private let frameLimit: Int
     private var context: ChannelHandlerContext?
@@ -55,7 +56,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     ///   authenticated.
     init(
         id: ConnectionID, listener: String, serves: APIListeners, loop: LoopShell,
-        socket: PlainSocket?, frameLimit: Int, firstFrameLimit: Int? = nil
+        socket: DirectSocket?, frameLimit: Int, firstFrameLimit: Int? = nil
     ) {
         self.id = id
         self.listener = listener
@@ -103,32 +104,62 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
 
     // MARK: Inbound
 
+    /// Receives the bytes of a plaintext connection, or those that NIOSSL has decrypted.
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard !isClosing else { return }
         let bytes = unwrapInboundIn(data)
+        readBegan()
+        bytes.withUnsafeReadableBytes {
+            // The read buffer is not used after this call, so it is safe to mutate in place.
+            receive(UnsafeMutableRawBufferPointer(mutating: $0), isFollowed: false)
+        }
+        // A read that filled its buffer probably left more data in the socket, so read more of the
+        // incomplete frame directly from the socket.
+        if let socket, bytes.writableBytes == 0, pauses.isEmpty, !isClosing {
+            do { try buffer.complete(by: socket.read) { take(&$0, $1) } } catch { reject(error) }
+        }
+        readEnded()
+    }
+
+    func readBegan() {
+        guard !isClosing else { return }
         loop.recordActivity(from: self)
         usedSinceSweep = true
         if hasAuthenticated { buffer.limit = frameLimit }
         isReading = true
-        do {
-            try bytes.withUnsafeReadableBytes { raw throws(FrameBuffer.Fault) in
-                // The read buffer is not used after this call, so it is safe to mutate in place.
-                try buffer.add(UnsafeMutableRawBufferPointer(mutating: raw)) { take(&$0, $1) }
-            }
-            // A read that filled its buffer probably left more data in the socket, so read more of
-            // the incomplete frame directly from the socket.
-            if let socket, bytes.writableBytes == 0, pauses.isEmpty, !isClosing {
-                try buffer.complete(by: socket.read) { take(&$0, $1) }
-            }
-        } catch {
-            // Respond to the requests that preceded the malformed frame.
-            loop.drain()
-            loop.log.connectionClosed(id, "malformed frame: \(error)")
-            close()
+    }
+
+    func receive(_ bytes: UnsafeMutableRawBufferPointer, isFollowed: Bool) {
+        guard !isClosing else { return }
+        do { try buffer.add(bytes, isFollowed: isFollowed) { take(&$0, $1) } } catch {
+            reject(error)
         }
+    }
+
+    func receive(
+        upTo count: Int, isFollowed: Bool, by decrypt: (UnsafeMutableRawBufferPointer) -> Int
+    ) -> Bool {
+        guard !isClosing, buffer.hasSpace(forRecordOf: count) else { return false }
+        do {
+            try buffer.add(recordOf: count, isFollowed: isFollowed, by: decrypt) { take(&$0, $1) }
+        } catch {
+            reject(error)
+        }
+        return true
+    }
+
+    var missingBytes: Int { pauses.isEmpty && !isClosing ? buffer.fittingBytes : 0 }
+
+    func readEnded() {
         isReading = false
         reportMemory()
-        if buffer.capacity > 0 { awaitSweep() }
+        if buffer.capacity > 0, !isClosing { awaitSweep() }
+    }
+
+    private func reject(_ fault: FrameBuffer.Fault) {
+        // Respond to the requests that preceded the malformed frame.
+        loop.drain()
+        loop.log.connectionClosed(id, "malformed frame: \(fault)")
+        close()
     }
 
     /// Passes a request frame to the broker's event loop. Returns `false` if the connection is
@@ -280,7 +311,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
 
     /// Writes the coalesced responses (`joined`) directly to the socket, bypassing the NIO channel,
     /// which must have no writes queued. Returns whether the socket accepted all of the bytes.
-    private func sendJoined(to socket: PlainSocket, isFollowed: Bool = false) -> Bool {
+    private func sendJoined(to socket: DirectSocket, isFollowed: Bool = false) -> Bool {
         joined.readWithUnsafeReadableBytes {
             $0.isEmpty ? 0 : socket.write($0, isFollowed: isFollowed)
         }

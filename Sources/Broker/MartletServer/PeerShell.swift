@@ -5,6 +5,7 @@ import KafkaSecurity
 import KafkaTLS
 import NIOCore
 import NIOPosix
+import TLSChannels
 
 /// Performs the socket I/O for a set of connections to other nodes: those of one event loop, or
 /// those of the controller. It runs on one event loop and contains no protocol logic.
@@ -25,8 +26,10 @@ final class PeerShell: @unchecked Sendable {
     /// request.
     var answered: (UInt64, PeerOutcome) -> Void = { _, _ in }
 
-    /// The maximum number of bytes per socket read.
-    private static let readBytes = 131_072
+    /// A connection's read buffer starts at 2 KiB and doubles whenever a read fills it, so a quiet
+    /// connection needs little memory.
+    private static let reading = AdaptiveRecvByteBufferAllocator(
+        minimum: 2048, initial: 2048, maximum: 131_072)
 
     init(
         eventLoop: any EventLoop, clock: Clock, settings: PeerSettings,
@@ -92,6 +95,15 @@ final class PeerShell: @unchecked Sendable {
         drain()
     }
 
+    fileprivate func missingBytes(on id: PeerConnectionID) -> Int { core.missingBytes(on: id) }
+
+    fileprivate func receive(
+        on id: PeerConnectionID, ifMissing count: Int,
+        by write: (UnsafeMutableRawBufferPointer) -> Int
+    ) -> Bool {
+        core.receive(on: id, ifMissing: count, by: write)
+    }
+
     // MARK: Effects
 
     private func drain() {
@@ -133,27 +145,39 @@ final class PeerShell: @unchecked Sendable {
 
     private func connect(_ id: PeerConnectionID, _ endpoint: PeerEndpoint) {
         connecting.insert(id)
-        ClientBootstrap(group: eventLoop)
+        let bootstrap = ClientBootstrap(group: eventLoop)
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .channelOption(
-                .recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: Self.readBytes)
-            )
+            .channelOption(.maxMessagesPerRead, value: 1)
+            .channelOption(.recvAllocator, value: Self.reading)
             .channelInitializer { [self] channel in
-                channel.eventLoop.makeCompletedFuture {
-                    if let tls = try certificates.clientHandler(for: endpoint) {
-                        try channel.pipeline.syncOperations.addHandler(tls)
-                    }
-                    try channel.pipeline.syncOperations.addHandler(PeerHandler(id, self))
-                }
+                channel.eventLoop.makeCompletedFuture { try adopt(channel, id, endpoint) }
             }
-            .connect(host: endpoint.host, port: Int(endpoint.port))
-            .assumeIsolated().whenComplete { [self] result in
-                switch result {
-                case .success(let channel): connected(id, channel)
-                case .failure(let error):
-                    closed(id, error.reason, wasRefused: Self.isRejection(error))
-                }
+        let port = Int(endpoint.port)
+        // Resolving a host starts a thread, even if it is an IP address.
+        let address = try? SocketAddress(ipAddress: endpoint.host, port: port)
+        let attempt =
+            address.map { bootstrap.connect(to: $0) }
+            ?? bootstrap.connect(host: endpoint.host, port: port)
+        attempt.assumeIsolated().whenComplete { [self] result in
+            switch result {
+            case .success(let channel): connected(id, channel)
+            case .failure(let error):
+                closed(id, error.reason, wasRefused: Self.isRejection(error))
             }
+        }
+    }
+
+    private func adopt(_ channel: any Channel, _ id: PeerConnectionID, _ endpoint: PeerEndpoint)
+        throws
+    {
+        let tls = try certificates.clientHandler(for: endpoint)
+        let socket = try DirectSocket(channel)
+        let handler = PeerHandler(id, self, socket: tls == nil ? socket : nil)
+        let pipeline = channel.pipeline.syncOperations
+        if let tls {
+            try pipeline.addHandlers([RecordHandover(from: tls, socket: socket) { handler }, tls])
+        }
+        try pipeline.addHandler(handler)
     }
 
     /// Returns whether connecting failed with `ECONNREFUSED` on every address of the host.
@@ -182,15 +206,23 @@ final class PeerShell: @unchecked Sendable {
 }
 
 /// One connection to another node.
-private final class PeerHandler: ChannelInboundHandler {
+private final class PeerHandler: ChannelInboundHandler, PlaintextReceiver {
     typealias InboundIn = ByteBuffer
 
     private let id: PeerConnectionID
     private let shell: PeerShell
+    /// The socket for reads that bypass NIO's pipeline; `nil` under TLS.
+    private let socket: DirectSocket?
     private var reason = "the other node closed the connection"
     private var wasActive = false
 
-    init(_ id: PeerConnectionID, _ shell: PeerShell) {
+    /// The minimum number of bytes for which a separate read into the response saves work, and the
+    /// maximum for such a read, so that other connections do not wait long.
+    private static let minDirectBytes = 16_384
+    private static let maxDirectBytes = 1 << 20
+
+    init(_ id: PeerConnectionID, _ shell: PeerShell, socket: DirectSocket?) {
+        self.socket = socket
         self.id = id
         self.shell = shell
     }
@@ -198,7 +230,29 @@ private final class PeerHandler: ChannelInboundHandler {
     func channelActive(context: ChannelHandlerContext) { wasActive = true }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        unwrapInboundIn(data).withUnsafeReadableBytes { shell.received($0.bytes, on: id) }
+        let bytes = unwrapInboundIn(data)
+        bytes.withUnsafeReadableBytes { shell.received($0.bytes, on: id) }
+        // A read that filled its buffer probably left more of the response in the socket.
+        guard let socket, bytes.writableBytes == 0 else { return }
+        let hasRead = shell.receive(on: id, ifMissing: Self.minDirectBytes) {
+            socket.read(into: .init(rebasing: $0.prefix(Self.maxDirectBytes)))
+        }
+        if hasRead { shell.received(UnsafeRawBufferPointer(start: nil, count: 0).bytes, on: id) }
+    }
+
+    func readBegan() {}
+    func readEnded() {}
+    var missingBytes: Int { shell.missingBytes(on: id) }
+
+    func receive(_ bytes: UnsafeMutableRawBufferPointer, isFollowed: Bool) {
+        shell.received(UnsafeRawBufferPointer(bytes).bytes, on: id)
+    }
+
+    /// Such a record never completes the response, because it has fewer than `count` bytes of data.
+    func receive(
+        upTo count: Int, isFollowed: Bool, by decrypt: (UnsafeMutableRawBufferPointer) -> Int
+    ) -> Bool {
+        shell.receive(on: id, ifMissing: count, by: decrypt)
     }
 
     func channelInactive(context: ChannelHandlerContext) {

@@ -28,6 +28,7 @@ public struct FuzzTarget: Sendable {
             + quorumTargets + quorumMemberTargets + peerTargets + coordinatorTargets + textTargets
             + securityTargets + clientTargets + metricsTargets + connectTargets
             + certificateTargets + restTargets + schemaTargets + amqpTargets + streamsTargets
+            + tlsTargets
     #endif
 
     /// Returns the target with this name, if any.

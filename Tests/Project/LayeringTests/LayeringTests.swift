@@ -20,6 +20,11 @@ import Testing
         "Histogram",
     ]
 
+    /// The targets that may call NIOSSL's BoringSSL (ADRs 34 and 50).
+    private static let boringSSLUsers: Set<String> = [
+        "Sources/Network/KafkaTLS", "Sources/Network/TLSChannels", "Tests/Network/TLSChannelsTests",
+    ]
+
     private let targets: [DeclaredTarget]
 
     init() throws { targets = try DeclaredTarget.all() }
@@ -53,7 +58,7 @@ import Testing
             let own = files[target.path, default: []]
             var imported = Set(own.flatMap(\.imports)).subtracting(Self.system)
             // NIOSSL's BoringSSL is not a product, so it cannot be declared (ADR 34).
-            if target.path == "Sources/Network/KafkaTLS" { imported.remove("CNIOBoringSSL") }
+            if Self.boringSSLUsers.contains(target.path) { imported.remove("CNIOBoringSSL") }
             #expect(imported == target.dependencies, "\(target.path)")
         }
     }

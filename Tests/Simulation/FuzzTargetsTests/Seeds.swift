@@ -27,6 +27,7 @@ enum Seeds {
         all["quorum-member"] = memberSeeds
         all["client-metrics"] = metricsSeeds
         all["peer-connection"] = peerSeeds
+        all["tls-records"] = tlsRecords
         all["amqp-frames"] = amqpFrames
         all["amqp-message"] = amqpMessages
         for name in ["certificate", "key-store", "segment-manifest", "remote-segment"] {

@@ -100,6 +100,28 @@ public struct PeerConnections {
         with(id.slot) { $0.received(bytes, on: id, now: now) }
     }
 
+    /// Returns the number of bytes that the body of a connection's incoming response lacks.
+    public func missingBytes(on id: PeerConnectionID) -> Int {
+        cores[id.slot]?.core.missingBytes(on: id) ?? 0
+    }
+
+    /// Lets the shell receive bytes directly into the body of a response, which saves a copy. If
+    /// they complete it, the next call of `received` handles it, even one without bytes.
+    ///
+    /// - Parameters:
+    ///   - count: the number of bytes that the body must lack for `write` to be called.
+    ///   - write: receives bytes at the start of the missing part, and returns their count.
+    /// - Returns: whether `write` was called.
+    public mutating func receive(
+        on id: PeerConnectionID, ifMissing count: Int,
+        by write: (UnsafeMutableRawBufferPointer) -> Int
+    ) -> Bool {
+        let written = unsafe cores[id.slot]?.core.receive(on: id, ifMissing: count, by: write)
+        guard let written else { return false }
+        if cores[id.slot]?.key.lane == .quorumFetch { quorumTraffic.bytesIn += written }
+        return true
+    }
+
     /// Runs the timers that are due at `now`.
     public mutating func timersDue(now: ClockReading) {
         for slot in cores.keys.sorted() {

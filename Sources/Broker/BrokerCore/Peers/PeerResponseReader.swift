@@ -1,6 +1,6 @@
 import KafkaWire
 
-/// Splits a connection's byte stream into responses, copying each body once into its own array.
+/// Splits a connection's byte stream into responses. Each body is received into its own array.
 struct PeerResponseReader {
     /// A framing error, described for the log.
     struct Fault: Error { let reason: String }
@@ -8,6 +8,7 @@ struct PeerResponseReader {
     /// The length and correlation id of the incoming response.
     private var prefix: UInt64 = 0
     private var prefixCount = 0
+    /// Empty, or as large as the whole body. Its last `missing` bytes are not initialized.
     private var body: [UInt8] = []
     /// The number of response bytes not yet received.
     private var missing = 0
@@ -50,14 +51,36 @@ struct PeerResponseReader {
                 }
             }
             let count = min(missing, bytes.byteCount - position)
-            unsafe bytes.extracting(position..<position + count).withUnsafeBytes {
-                unsafe body.append(contentsOf: $0)
+            // The pointers are used only for the copy.
+            unsafe bytes.extracting(position..<position + count).withUnsafeBytes { source in
+                guard count > 0 else { return }
+                unsafe fill { space in
+                    unsafe space.copyMemory(from: source)
+                    return count
+                }
             }
             position += count
-            missing -= count
             guard missing == 0 else { return }
             guard response(try finish()) else { return }
         }
+    }
+
+    /// The number of bytes that `fill` can accept; 0 until the response's header has arrived.
+    var missingBodyBytes: Int { isWithinResponse && !expectsTags ? missing : 0 }
+
+    /// Calls `write` with the missing part of the body, of which there must be some. `write` returns
+    /// how many bytes it has received at its start. The next call of `add` passes on a complete body.
+    mutating func fill(by write: (UnsafeMutableRawBufferPointer) -> Int) {
+        let count = missing
+        if body.isEmpty {
+            // No byte is read before it is written. Until then it uses only address space.
+            body = unsafe [UInt8](unsafeUninitializedCapacity: count) { $1 = count }
+        }
+        let written = unsafe body.withUnsafeMutableBytes {
+            unsafe write(UnsafeMutableRawBufferPointer(rebasing: $0.suffix(count)))
+        }
+        precondition((0...count).contains(written), "more bytes were received than requested")
+        missing -= written
     }
 
     /// - Precondition: `position` is within `bytes`.
@@ -79,8 +102,6 @@ struct PeerResponseReader {
         missing = Int(length) - 4
         headerVersion = version
         expectsTags = version > 0
-        // Until bytes arrive, reserved capacity uses only address space, not memory.
-        body.reserveCapacity(missing)
     }
 
     /// Returns the complete body, stripping the header's tagged fields if there are any.

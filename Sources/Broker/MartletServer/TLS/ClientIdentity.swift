@@ -19,6 +19,8 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
     private let rules: PrincipalRules
     private let log: EventLog
     private var isRejected = false
+    /// Whether the handshake has completed, and the client may send requests.
+    private(set) var isAccepted = false
 
     init(_ listener: String, _ rules: PrincipalRules, _ log: EventLog) {
         self.listener = listener
@@ -42,7 +44,8 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
             } catch {
                 reject("cannot parse the client's certificate", context)
             }
-            if !isRejected { context.fireUserInboundEventTriggered(HandshakeOutcome.succeeded) }
+            isAccepted = !isRejected
+            if isAccepted { context.fireUserInboundEventTriggered(HandshakeOutcome.succeeded) }
         }
         context.fireUserInboundEventTriggered(event)
     }

@@ -4,6 +4,7 @@ import KafkaTLS
 import NIOCore
 import NIOSSL
 import Synchronization
+import TLSChannels
 
 /// A snapshot of one listener's key store and trust store.
 struct LoadedStores: Sendable {
@@ -25,6 +26,8 @@ struct LoadedStores: Sendable {
         contents = try options.contents()
         server = isServed ? try options.serverContext(contents) : nil
         client = try options.clientContext(contents)
+        server?.enableRecordHandover()
+        client.enableRecordHandover()
     }
 }
 
@@ -80,12 +83,12 @@ final class ListenerCertificates: Sendable {
     }
 
     /// Returns the TLS handler for an incoming connection, or `nil` if this node does not serve the
-    /// listener. It must be first in the pipeline.
+    /// listener.
     func serverHandler() -> NIOSSLServerHandler? {
         current.server.map { NIOSSLServerHandler(context: $0) }
     }
 
-    /// Returns the TLS handler for a connection to another node. It must be first in the pipeline.
+    /// Returns the TLS handler for a connection to another node.
     func clientHandler(for host: String) throws -> NIOSSLClientHandler {
         try NIOSSLClientHandler(
             context: current.client, host: host)
