@@ -12,7 +12,7 @@ public final class LoopMeter {
     private var handled = 0
     private var arrival: Int64 = 0
     private var now: Int64 = 0
-    private var minuteStart: Int64 = 0
+    private var minuteStart: Int64?
     private static let minute: Int64 = 60_000_000_000
     /// The maximum number of responses whose latency awaits the end of a socket write. At this
     /// number, the latencies are recorded with the last clock reading instead.
@@ -126,11 +126,15 @@ public final class LoopMeter {
 
     // MARK: Reading
 
-    /// Rotates the one-minute percentile window if that is due.
+    /// Rotates the one-minute percentile window if that is due, and twice if it has been due for a
+    /// minute. The first call starts the first minute.
     public func turn(now: Int64) {
-        guard now - minuteStart >= Self.minute else { return }
-        minuteStart = now
-        for index in counted.requests.indices { counted.requests[index].turn() }
+        let start = minuteStart ?? now
+        let minutes = max(0, now - start) / Self.minute
+        minuteStart = start + minutes * Self.minute
+        for _ in 0..<min(minutes, 2) {
+            for index in counted.requests.indices { counted.requests[index].turn() }
+        }
     }
 
     /// The measurements so far.

@@ -11,12 +11,26 @@ final class OpenConnections: @unchecked Sendable {
     private var counts = ConnectionCounts()
     private var waiting: [@Sendable () -> Void] = []
     private var readLimits: @Sendable (String) -> ConnectionLimits = { _ in ConnectionLimits() }
+    private var observer: @Sendable () -> Void = {}
     private let clock = Clock()
     private let budget = ConnectionBudget.shared
 
     /// Sets the function that returns a listener's current connection limits.
     func follow(_ limits: @escaping @Sendable (String) -> ConnectionLimits) {
         lock.withLock { readLimits = limits }
+    }
+
+    /// Sets the function that the accepting thread calls before it passes on a connection.
+    func observe(_ observer: @escaping @Sendable () -> Void) {
+        lock.withLock { self.observer = observer }
+    }
+
+    /// Reports a new connection to the observer, whether or not it will be admitted.
+    func announce() { lock.withLock { observer }() }
+
+    /// Returns whether a listener is one that only other nodes connect to.
+    func isProtected(_ listener: String) -> Bool {
+        lock.withLock { readLimits(listener).isProtected }
     }
 
     /// Counts a newly accepted connection until it closes. Returns whether it is admitted, or
@@ -40,8 +54,8 @@ final class OpenConnections: @unchecked Sendable {
 
     /// Counts a new connection's file descriptor against the process limit. Returns `false` if the
     /// connection must be rejected, because the remaining descriptors are reserved.
-    func hasDescriptor(for channel: any Channel, on listener: String) -> Bool {
-        budget.admit(channel, isProtected: lock.withLock { readLimits(listener).isProtected })
+    func hasDescriptor(for channel: any Channel, isProtected: Bool) -> Bool {
+        budget.admit(channel, isProtected: isProtected)
     }
 
     /// Returns whether a listener may accept another connection. If one must close first, `again`
@@ -64,7 +78,9 @@ final class OpenConnections: @unchecked Sendable {
 /// the listener for a second.
 ///
 /// The next connection is accepted only after the previous one's event loop has processed it, so
-/// that a loop serves its existing clients between any two new connections.
+/// that a loop serves its existing clients between any two new connections. A listener for other
+/// nodes passes on several at a time: all brokers connect to a new controller at once, and would
+/// otherwise each wait for two threads to be scheduled.
 final class AcceptGate: ChannelDuplexHandler {
     typealias InboundIn = any Channel
     typealias InboundOut = any Channel
@@ -73,7 +89,11 @@ final class AcceptGate: ChannelDuplexHandler {
     private let listener: String
     private let connections: OpenConnections
     private let log: EventLog
-    private var isHandingOver = false
+    /// The number of connections that their event loops have not processed yet, and the number at
+    /// which accepting pauses.
+    private var handovers = 0
+    private var maxHandovers = 1
+    private static let maxNodeHandovers = 128
     private var wantsRead = false
 
     init(_ listener: String, _ connections: OpenConnections, _ log: EventLog) {
@@ -83,7 +103,7 @@ final class AcceptGate: ChannelDuplexHandler {
     }
 
     func read(context: ChannelHandlerContext) {
-        guard !isHandingOver else {
+        guard handovers < maxHandovers else {
             wantsRead = true
             return
         }
@@ -103,19 +123,21 @@ final class AcceptGate: ChannelDuplexHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         let channel = unwrapInboundIn(data)
-        guard connections.hasDescriptor(for: channel, on: listener) else {
+        connections.announce()
+        let isProtected = connections.isProtected(listener)
+        guard connections.hasDescriptor(for: channel, isProtected: isProtected) else {
             log.reject(
                 channel,
                 "the process is running out of file descriptors; raise the limit (LimitNOFILE=, "
                     + "ulimit -Hn)")
             // Pause accepting until the rejected connection's event loop has closed it, because
             // only then is its file descriptor free again.
-            isHandingOver = true
+            maxHandovers = 1
             return resumeAfterTurn(of: channel, context)
         }
         switch connections.accepted(channel, on: listener) {
         case .admitted:
-            isHandingOver = true
+            maxHandovers = isProtected ? Self.maxNodeHandovers : 1
             context.fireChannelRead(data)
             resumeAfterTurn(of: channel, context)
         case .tooMany: log.reject(channel, "max.connections.per.ip")
@@ -128,6 +150,7 @@ final class AcceptGate: ChannelDuplexHandler {
     }
 
     private func resumeAfterTurn(of channel: any Channel, _ context: ChannelHandlerContext) {
+        handovers += 1
         let gate = NIOLoopBound((self, context.channel), eventLoop: context.eventLoop)
         channel.eventLoop.execute {
             gate.eventLoop.execute { gate.value.0.handedOver(gate.value.1) }
@@ -135,7 +158,7 @@ final class AcceptGate: ChannelDuplexHandler {
     }
 
     private func handedOver(_ listener: any Channel) {
-        isHandingOver = false
+        handovers -= 1
         guard wantsRead else { return }
         wantsRead = false
         listener.read()

@@ -80,6 +80,7 @@ final class Acceptor: @unchecked Sendable {
     /// Attaches the acceptor to the node's event loops. Connections may be accepted from then on.
     func open(_ node: NodeShell) {
         for loop in node.loops { loops[ObjectIdentifier(loop.eventLoop)] = loop }
+        connections.observe { [unowned node] in node.connectionAccepted() }
         connections.follow { [unowned node, brokerListeners] name in
             ConnectionLimits(
                 node.view.controller, listener: name, brokerListeners: brokerListeners)
@@ -97,7 +98,8 @@ final class Acceptor: @unchecked Sendable {
             }
             // Accept one connection at a time, so that `max.connections` is enforced exactly.
             .serverChannelOption(.maxMessagesPerRead, value: 1)
-            .serverChannelOption(.backlog, value: 1024)
+            // The system lowers the backlog to its own limit (`net.core.somaxconn`).
+            .serverChannelOption(.backlog, value: 65_535)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .serverChannelOption(.autoRead, value: false)
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)

@@ -3,12 +3,13 @@ import Dispatch
 import Foundation
 import KafkaProtocol
 import KafkaWire
+import NIOCore
 import Replication
 
 /// Runs the node's controller and its timers serially on one thread.
 final class ControllerThread: @unchecked Sendable {
-    // Sendable: `queue` and `stopping` are guarded by `condition`; `controller` is used only on
-    // this thread.
+    // Sendable: `queue` and `stopping` are guarded by `condition`; the other mutable state is used
+    // only on this thread.
     private let condition = TimedCondition()
     private var queue: [@Sendable (NodeController) -> Void] = []
     private var stopping = false
@@ -16,13 +17,19 @@ final class ControllerThread: @unchecked Sendable {
     private let clock = Clock()
     /// The caller that is waiting for controlled shutdown, and when it started (monotonic ms).
     private var departure: (done: DispatchSemaphore, begun: Int64)?
+    private var reports = RecentSamples<ControllerReport>(windowSeconds: 30)
+    private let removalIntervalMs: Int64
+    /// When files that wait for deletion are next removed (monotonic ms); `nil` if there are none.
+    private var nextRemoval: Int64?
     private let carryOut: @Sendable (NodeController.Effects) -> Void
 
+    /// - Parameter removalInterval: the minimum time between two removals of files.
     init(
-        _ controller: sending NodeController,
+        _ controller: sending NodeController, removalInterval: TimeAmount,
         carryOut: @escaping @Sendable (NodeController.Effects) -> Void
     ) {
         self.controller = controller
+        removalIntervalMs = max(1, removalInterval.nanoseconds / 1_000_000)
         self.carryOut = carryOut
         Thread.detachNewThread { [self] in
             Thread.current.name = "controller"
@@ -32,10 +39,20 @@ final class ControllerThread: @unchecked Sendable {
 
     /// Runs `work` after all previously submitted work.
     func submit(_ work: @escaping @Sendable (NodeController) -> Void) {
-        condition.lock()
-        queue.append(work)
+        condition.withLock { queue.append(work) }
+        // Signal after unlocking, so that the woken thread does not block on the lock.
         condition.signal()
-        condition.unlock()
+    }
+
+    /// Passes the controller's metrics to the node's metrics aggregator.
+    func report(to fold: MetricsAggregator) {
+        submit { [self] controller in
+            let latest = controller.report()
+            let start = reports.windowStart(current: latest, now: clock.monotonicNs)
+            var first = start.value
+            first.createdMs = start.at / 1_000_000
+            fold.take([first, latest])
+        }
     }
 
     /// Performs controlled shutdown: hands over the node's leaderships, and blocks until that
@@ -74,7 +91,12 @@ final class ControllerThread: @unchecked Sendable {
 
     private func run() {
         while let round = nextRound(until: nextDeadline) {
-            defer { checkDeparture() }
+            let now = clock.monotonicNs
+            if now >= reports.nextDue { reports.add(controller.report(), now: now) }
+            defer {
+                removeDueFiles()
+                checkDeparture()
+            }
             for work in round {
                 work(controller)
                 carryOut(controller.takeEffects())
@@ -87,10 +109,30 @@ final class ControllerThread: @unchecked Sendable {
         }
     }
 
+    /// The longest wait for a file's deletion time, in ms, because the wall clock may jump.
+    private static let maxRemovalWaitMs: Int64 = 60_000
+
+    /// Starts the removal of the files that are due, and schedules the next one.
+    private func removeDueFiles() {
+        guard controller.nextFileRemoval != nil else {
+            nextRemoval = nil
+            return
+        }
+        let now = clock.monotonicMs
+        if let nextRemoval, nextRemoval <= now {
+            controller.removeDueFiles()
+            carryOut(controller.takeEffects())
+        }
+        nextRemoval = controller.nextFileRemoval.map { due in
+            let waitMs = min(max(0, due.saturatingSum(-clock.wallMs)), Self.maxRemovalWaitMs)
+            return ((now + waitMs) / removalIntervalMs + 1) * removalIntervalMs
+        }
+    }
+
     private var nextDeadline: Int64? {
         // Poll during controlled shutdown, so that `leave` returns soon after it ends.
         let look = departure == nil ? Int64.max : clock.monotonicMs + 100
-        let next = min(controller.nextDeadline ?? .max, look)
+        let next = min(controller.nextDeadline ?? .max, nextRemoval ?? .max, look)
         return next == .max ? nil : next
     }
 
@@ -104,7 +146,6 @@ final class ControllerThread: @unchecked Sendable {
             if let deadline, deadline <= clock.monotonicMs { return [] }
             condition.wait(until: deadline?.saturatingProduct(1_000_000))
         }
-        defer { queue.removeAll(keepingCapacity: true) }
-        return queue
+        return exchange(&queue, with: [])
     }
 }

@@ -22,6 +22,7 @@ final class DescriptorRecovery: FileSystem {
 
     private let base: any FileSystem
     private let report: @Sendable (NodeEvent) -> Void
+    private let becameScarce: @Sendable () -> Void
     private let state = NIOLockedValueBox(State())
 
     private struct State {
@@ -29,9 +30,16 @@ final class DescriptorRecovery: FileSystem {
         var isRunning = false
     }
 
-    /// Wraps the file system `base`. `report` is called when a thread starts to wait for a free
-    /// file descriptor.
-    init(_ base: any FileSystem, report: @escaping @Sendable (NodeEvent) -> Void) {
+    /// Wraps the file system `base`.
+    ///
+    /// - Parameters:
+    ///   - report: called when a thread starts to wait for a free file descriptor.
+    ///   - becameScarce: called when a file is opened with one of the last free descriptors.
+    init(
+        _ base: any FileSystem, report: @escaping @Sendable (NodeEvent) -> Void,
+        becameScarce: @escaping @Sendable () -> Void = {}
+    ) {
+        self.becameScarce = becameScarce
         self.base = base
         self.report = report
     }
@@ -49,8 +57,11 @@ final class DescriptorRecovery: FileSystem {
     func nodeStopping() { state.withLockedValue { $0.isRunning = false } }
 
     /// Closes idle log files when descriptors are scarce, so that sockets can be opened too.
-    func closeIdleFilesIfScarce() {
-        if OpenFileLimit.isNearlyReached { state.withLockedValue { $0.closeIdleFiles }?() }
+    /// Returns whether they were scarce.
+    func closeIdleFilesIfScarce() -> Bool {
+        guard OpenFileLimit.isNearlyReached else { return false }
+        state.withLockedValue { $0.closeIdleFiles }?()
+        return true
     }
 
     private func retrying<T>(_ call: () throws(FileError) -> T) throws(FileError) -> T {
@@ -85,7 +96,11 @@ final class DescriptorRecovery: FileSystem {
     var maxOpenFilesPerOperation: Int { OpenFileLimit.current / 64 }
 
     func open(_ path: String, _ mode: OpenMode) throws(FileError) -> any StorageFile {
-        try retrying { () throws(FileError) in try base.open(path, mode) }
+        let file = try retrying { () throws(FileError) in try base.open(path, mode) }
+        if let descriptor = file.descriptor, OpenFileLimit.isNearLimit(descriptor) {
+            becameScarce()
+        }
+        return file
     }
 
     func list(_ directory: String) throws(FileError) -> [String] {

@@ -5,6 +5,7 @@ import KafkaWire
 import LogStorage
 import NIOCore
 import Replication
+import Synchronization
 
 /// Performs the I/O of one event loop. It passes socket and timer events to the broker's request
 /// logic (`BrokerLoop`), executes the effects that this returns, and has no broker logic itself.
@@ -12,7 +13,7 @@ import Replication
 /// Everything here runs on the event loop's thread.
 final class LoopShell: @unchecked Sendable {
     // Sendable: the methods that other threads may call hop to the event loop before they access
-    // mutable state.
+    // mutable state that is not synchronized.
     let eventLoop: any EventLoop
     let log: EventLog
     private let core: BrokerLoop
@@ -37,6 +38,15 @@ final class LoopShell: @unchecked Sendable {
     private static let maxBatchingNs: Int64 = 500_000
     private var isWatchingSlices = false
     private let peers: PeerShell
+    private let maintenance: MaintenanceThread
+    /// The core's `appendMark` when maintenance was last requested.
+    private var appendMark = 0
+    /// The newest view that the core has not seen.
+    private let offeredView = Mutex<BrokerView?>(nil)
+    private let hasOfferedView = Atomic(false)
+    private let isConnected = Atomic(false)
+    /// The thread's recent CPU time, in ns.
+    private var cpuTimes = RecentSamples<Int64>(windowSeconds: 15)
     /// The scheduler time slice that an event loop's thread requests, in ns. It is short, so that a
     /// waking loop preempts a thread with a longer slice (ADR 22).
     private static let sliceNs: UInt64 = 100_000
@@ -51,13 +61,26 @@ final class LoopShell: @unchecked Sendable {
         self.node = node
         self.clock = clock
         self.log = log
+        self.maintenance = node.maintenance
         self.peers = PeerShell(
             eventLoop: eventLoop, clock: clock, settings: peers, certificates: certificates)
         self.peers.answered = { [unowned self] id, outcome in
-            core.peerResponded(id, outcome, now: clock.now)
+            self.node.peerResponded(outcome)
+            core.peerResponded(id, outcome, now: beginEvent())
             drain()
         }
         eventLoop.requestScheduling(sliceNs: Self.sliceNs, log: log)
+    }
+
+    /// Prepares the core for an event, and returns the current time. The caller must `drain`.
+    private func beginEvent() -> ClockReading {
+        let now = clock.now
+        if now.monotonicNs >= cpuTimes.nextDue {
+            cpuTimes.add(Clock.threadTime, now: now.monotonicNs)
+            core.ageMetrics(now: now.monotonicNs)
+        }
+        if hasOfferedView.load(ordering: .relaxed) { adoptView() }
+        return now
     }
 
     // MARK: Connection events
@@ -66,9 +89,10 @@ final class LoopShell: @unchecked Sendable {
         _ handler: ConnectionHandler, listener: String, serves: APIListeners, clientAddress: String
     ) {
         handlers[handler.id] = handler
+        isConnected.store(true, ordering: .relaxed)
+        let now = beginEvent()
         core.connected(
-            handler.id, listener: listener, serves: serves, clientAddress: clientAddress,
-            now: clock.now)
+            handler.id, listener: listener, serves: serves, clientAddress: clientAddress, now: now)
         // Execute the effects now, because admitting the new connection may close other
         // connections.
         drain()
@@ -85,14 +109,16 @@ final class LoopShell: @unchecked Sendable {
 
     func closed(_ handler: ConnectionHandler) {
         node.logins.forget(handler.id)
-        guard handlers.removeValue(forKey: handler.id) != nil else { return }
+        let wasOpen = handlers.removeValue(forKey: handler.id) != nil
+        isConnected.store(!handlers.isEmpty, ordering: .relaxed)
+        guard wasOpen else { return }
         core.disconnected(handler.id)
         drain()
     }
 
     /// Records that bytes have arrived on a connection.
     func recordActivity(from handler: ConnectionHandler) {
-        arrival = clock.now
+        arrival = beginEvent()
         isArrivalFresh = true
         core.heard(from: handler.id, now: arrival)
     }
@@ -137,8 +163,31 @@ final class LoopShell: @unchecked Sendable {
     /// thread.
     func submit(_ event: @escaping @Sendable (BrokerLoop, ClockReading) -> Void) {
         execute { [self] in
-            event(core, clock.now)
+            event(core, beginEvent())
             drain()
+        }
+    }
+
+    /// The effects of one call to the node's controller that concern one event loop.
+    struct Delivery: Sendable {
+        /// The controller's requests to other nodes, whose connections this loop serves.
+        var requests: [PeerRequest] = []
+        var wakes: [WaitTicket] = []
+        var completions: [(ticket: WaitTicket, message: any KafkaMessage)] = []
+    }
+
+    /// Applies the latest view and then the controller's effects, with one wakeup of the loop. May
+    /// be called from any thread.
+    func deliver(_ delivery: Delivery) {
+        execute { [self] in
+            for request in delivery.requests { node.controllerPeers?.submit(request) }
+            let now = beginEvent()
+            if !delivery.wakes.isEmpty { core.woken(delivery.wakes, now: now) }
+            drain()
+            for (ticket, message) in delivery.completions {
+                core.completed(ticket, message: message, now: clock.now)
+                drain()
+            }
         }
     }
 
@@ -149,6 +198,34 @@ final class LoopShell: @unchecked Sendable {
             core.logins = logins.listeners
             peers.use(logins)
         }
+    }
+
+    // MARK: Views
+
+    /// Whether the loop serves a connection. May be read on any thread.
+    var hasConnections: Bool { isConnected.load(ordering: .relaxed) }
+
+    /// Makes the loop adopt `view` before its next event, without waking it. The view replaces one
+    /// that is still waiting. May be called from any thread.
+    func offer(_ view: BrokerView) {
+        // Release the replaced view outside of the lock.
+        _ = offeredView.withLock { offered in
+            hasOfferedView.store(true, ordering: .relaxed)
+            return exchange(&offered, with: view)
+        }
+    }
+
+    /// Wakes the loop if a view is waiting. May be called from any thread.
+    func wakeForView() {
+        if hasOfferedView.load(ordering: .relaxed) { submit { _, _ in } }
+    }
+
+    private func adoptView() {
+        let view = offeredView.withLock { offered in
+            hasOfferedView.store(false, ordering: .relaxed)
+            return offered.take()
+        }
+        if let view { core.published(view) }
     }
 
     // MARK: Memory
@@ -182,13 +259,12 @@ final class LoopShell: @unchecked Sendable {
         }
     }
 
-    /// Registers a connection that has buffers, so that the next `sweep` releases them if it is
+    /// Registers a connection that has buffers, so that they are released within seconds if it is
     /// idle.
-    func sweepLater(_ connection: ConnectionID) { unswept.append(connection) }
-
-    /// Releases the buffers of idle connections. May be called from any thread.
-    func sweep() {
-        execute { [self] in
+    func sweepLater(_ connection: ConnectionID) {
+        unswept.append(connection)
+        guard unswept.count == 1 else { return }
+        eventLoop.scheduleTask(in: .seconds(1)) { [self] in
             let due = unswept
             unswept = []
             for id in due { handlers[id]?.sweep() }
@@ -198,7 +274,16 @@ final class LoopShell: @unchecked Sendable {
     /// Passes this event loop's metrics to the node's metrics aggregator. May be called from any
     /// thread.
     func report(to fold: MetricsAggregator) {
-        execute { [self] in fold.take(core.report(now: clock.monotonicNs)) }
+        execute { [self] in
+            let (now, busy) = (clock.monotonicNs, Clock.threadTime)
+            var report = core.report(now: now)
+            let start = cpuTimes.windowStart(current: busy, now: now)
+            if now > start.at {
+                let busyRatio = Double(busy - start.value) / Double(now - start.at)
+                report.idleRatio = min(1, max(0, 1 - busyRatio))
+            }
+            fold.take(report)
+        }
     }
 
     private func execute(_ work: @escaping @Sendable () -> Void) {
@@ -213,6 +298,9 @@ final class LoopShell: @unchecked Sendable {
         guard !isDraining else { return }
         flush()
         scheduleTimer()
+        guard core.appendMark != appendMark else { return }
+        appendMark = core.appendMark
+        maintenance.request(.afterLogChange)
     }
 
     private func flush() {
@@ -303,7 +391,7 @@ final class LoopShell: @unchecked Sendable {
         timer = eventLoop.scheduleTask(in: .nanoseconds(delay)) { [self] in
             timer = nil
             timerInstant = .max
-            core.timersDue(now: clock.now)
+            core.timersDue(now: beginEvent())
             drain()
         }
     }

@@ -12,11 +12,16 @@ final class MemoryGate: @unchecked Sendable {
     private var owners: [ConnectionID: LoopShell] = [:]
     private let clock = Clock()
     private let short = Atomic(false)
+    private let maintenance: MaintenanceThread
 
     /// Whether connections have used up the node's memory budget. The value may be slightly stale.
     var isShort: Bool { short.load(ordering: .relaxed) }
 
-    init(limit: Int) { budget = MemoryBudget(limit: limit) }
+    /// - Parameter maintenance: calls `check` while the budget is exhausted.
+    init(limit: Int, maintenance: MaintenanceThread) {
+        budget = MemoryBudget(limit: limit)
+        self.maintenance = maintenance
+    }
 
     /// Records the bytes that a connection of `loop` currently holds.
     func holds(_ connection: ConnectionID, _ bytes: Int, on loop: LoopShell) {
@@ -27,6 +32,7 @@ final class MemoryGate: @unchecked Sendable {
             return addressed(orders)
         }
         deliver(orders)
+        if isShort { maintenance.request(.stalls) }
     }
 
     /// Closes stalled connections that hold memory while the budget is exhausted. Must be called

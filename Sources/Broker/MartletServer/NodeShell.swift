@@ -1,4 +1,5 @@
 import BrokerCore
+import BrokerMetrics
 import ClusterController
 import KafkaConfig
 import KafkaProtocol
@@ -10,26 +11,31 @@ import NIOPosix
 import Replication
 
 /// Connects a node's core to its threads: the event loops, one flush thread per log directory, the
-/// controller's thread and the I/O pool. It routes effects between them and contains no broker
-/// logic.
+/// controller's thread, the maintenance thread and the I/O pool. It routes effects between them and
+/// contains no broker logic.
 final class NodeShell: @unchecked Sendable {
-    // Sendable: all properties are set before the first connection; `latestView` and `isDetached`
-    // are guarded by `lock`.
+    // Sendable: all properties are set before the first connection; `latestView`, `isStarted` and
+    // `isDetached` are guarded by `lock`.
     private let log: EventLog
     private let security: NodeSecurity
     private let environment: NodeEnvironment
-    private let files: DescriptorRecovery
+    let files: DescriptorRecovery
     private let pool: IOThreads
     private let clock = Clock()
     private let lock = NIOLock()
     private var latestView: BrokerView
+    private var isStarted = false
     private var isDetached = false
     private(set) var loops: [LoopShell] = []
     private var flushers: [String: FlushThread] = [:]
     private var controllerThread: ControllerThread?
     /// `nil` on a node without a remote store.
     private var tiering: TieringThread?
-    private var controllerPeers: PeerShell?
+    /// The controller's connections to other nodes, which the first event loop serves.
+    private(set) var controllerPeers: PeerShell?
+    let maintenance: MaintenanceThread
+    /// `nil` on a node without TLS.
+    let certificateChecks: CertificateChecks?
     private var limits = LoopLimits()
     let memory: MemoryGate
     var logins: CredentialVerifiers { security.checks }
@@ -45,11 +51,14 @@ final class NodeShell: @unchecked Sendable {
     init(
         view: BrokerView, environment: NodeEnvironment, files: DescriptorRecovery,
         pool: IOThreads, log: EventLog, security: NodeSecurity,
-        memoryMax: Int, nodeServes: @escaping @Sendable () throws -> Void,
+        maintenance: MaintenanceThread, memoryMax: Int,
+        nodeServes: @escaping @Sendable () throws -> Void,
         nodeFailed: @escaping @Sendable (String) -> Void
     ) {
         self.nodeServes = nodeServes
-        self.memory = MemoryGate(limit: memoryMax)
+        self.maintenance = maintenance
+        self.certificateChecks = CertificateChecks(security.certificates, log)
+        self.memory = MemoryGate(limit: memoryMax, maintenance: maintenance)
         self.nodeFailed = nodeFailed
         self.latestView = view
         self.environment = environment
@@ -94,13 +103,17 @@ final class NodeShell: @unchecked Sendable {
         controllerPeers = PeerShell(
             eventLoop: eventLoops[0], clock: clock, settings: peers, certificates: certificates)
         controllerPeers?.answered = { [self] id, outcome in
+            peerResponded(outcome)
             onController { $0.peerResponded(id, outcome) }
         }
     }
 
     /// Starts the flush threads, the controller's thread and, if there are stores, the tiering
     /// thread.
-    func start(controller: sending NodeController, directories: [String], stores: NodeStores?) {
+    func start(
+        _ controller: sending NodeController, _ directories: [String], _ stores: NodeStores?,
+        _ intervals: MaintenanceIntervals
+    ) {
         // Capture the log directories weakly to avoid a reference cycle: they own the logs, which
         // own the file system that stores this closure.
         files.nodeStarted { [weak logs = controller.directories] in logs?.closeIdleFiles() }
@@ -113,39 +126,13 @@ final class NodeShell: @unchecked Sendable {
         tiering = stores.map { stores in
             TieringThread(view: view, stores: stores, pool: pool) { [self] in carryOut($0) }
         }
-        controllerThread = ControllerThread(controller) { [self] in carryOut($0) }
+        controllerThread = ControllerThread(
+            controller, removalInterval: intervals.deletions,
+            carryOut: { [self] in carryOut($0) })
+        lock.withLock { isStarted = true }
         tiering?.start(environment)
         // Execute the effects left from startup: loading coordinators and accepting clients.
         onController { _ in }
-    }
-
-    /// Runs once a second to release idle memory and files, and to collect metrics.
-    func sweep() {
-        memory.check()
-        files.closeIdleFilesIfScarce()
-        for loop in loops { loop.sweep() }
-        report()
-        if fold.isWatched { sampleGroupLag() }
-    }
-
-    /// Makes all threads report their metrics.
-    private func report() {
-        for loop in loops { loop.report(to: fold) }
-        onController { [fold] in fold.take($0.report()) }
-        whileLoopsRun { controllerPeers?.report(to: fold) }
-    }
-
-    /// Samples the end offsets of the partitions that groups consume, on this and other brokers,
-    /// for the consumer lag metrics.
-    private func sampleGroupLag() {
-        pool.submit { [self] state in
-            guard case .active = state else { return }
-            for question in fold.sampleGroupLag(view) {
-                loops[0].submit { [fold] core, now in
-                    core.ask(question, now: now) { fold.take($0, now: $1) }
-                }
-            }
-        }
     }
 
     /// Hands over this node's leaderships while it is still serving.
@@ -176,6 +163,66 @@ final class NodeShell: @unchecked Sendable {
         controllerThread?.stop()
         done.lock(whenValue: true)
         done.unlock()
+    }
+
+    // MARK: Connections
+
+    /// Prepares for a connection that the calling thread has accepted.
+    func connectionAccepted() {
+        maintenance.request(.descriptors)
+        if certificateChecks?.connectionAccepted() == true { maintenance.request(.certificates) }
+    }
+
+    /// Requests a check of the key stores if a request to another node has failed, because a new
+    /// connection is likely to follow.
+    func peerResponded(_ outcome: PeerOutcome) {
+        if case .failed = outcome { maintenance.request(.certificates) }
+    }
+
+    // MARK: Metrics
+
+    /// Returns the current metrics of the node's threads, partitions and groups. Blocks briefly
+    /// while the threads report.
+    func metrics(_ scheme: NamingScheme, listeners: [String]) -> [MetricFamily] {
+        refresh(metricsSources)
+        defer { maintenance.request(.groupLag) }
+        return fold.metrics(view, scheme, listeners: listeners)
+    }
+
+    /// Returns whether the node is the active controller or in contact with it. Blocks briefly
+    /// while the controller's thread reports.
+    func hasController() -> Bool {
+        refresh([.controller])
+        return fold.hasController
+    }
+
+    private var metricsSources: [MetricsAggregator.Source] {
+        [.controller, .quorumConnections] + loops.indices.map { .loop(Int32($0)) }
+    }
+
+    private func refresh(_ sources: [MetricsAggregator.Source]) {
+        guard lock.withLock({ isStarted }) else { return }
+        fold.refresh(sources, request: requestReport)
+    }
+
+    private func requestReport(from source: MetricsAggregator.Source) {
+        switch source {
+        case .loop(let index): loops[Int(index)].report(to: fold)
+        case .controller: controllerThread?.report(to: fold)
+        case .quorumConnections: whileLoopsRun { controllerPeers?.report(to: fold) }
+        }
+    }
+
+    /// Samples the end offsets of the partitions that groups consume, on this and other brokers,
+    /// for the consumer lag metrics. Returns whether there are any.
+    func sampleGroupLag() -> Bool {
+        let (questions, hasAny) = fold.sampleGroupLag(view)
+        for question in questions {
+            loops[0].submit { [fold] core, now in
+                core.ask(question, now: now) { fold.take($0, now: $1) }
+            }
+        }
+        return hasAny
     }
 
     // MARK: Event loop effects
@@ -209,7 +256,13 @@ final class NodeShell: @unchecked Sendable {
             wake(result.wakes, except: nil)
             for (directory, error) in result.failures { directoryFailed(directory, error) }
             complete(job.ticket, result.message)
+            requestMoves()
         }
+    }
+
+    /// Requests the task that advances replica moves between log directories, if it has work.
+    private func requestMoves() {
+        if view.directories.moves.hasWork { maintenance.request(.moves) }
     }
 
     /// Reads ranges of log files into the page cache on an I/O thread, so that an event loop does
@@ -255,6 +308,9 @@ final class NodeShell: @unchecked Sendable {
         wake(outcome.wakes, except: nil)
         for (directory, error) in outcome.failures { directoryFailed(directory, error) }
         for cell in outcome.flushes { flush(cell, .required) }
+        if !outcome.wakes.isEmpty || !outcome.flushes.isEmpty || !outcome.deletions.isEmpty {
+            maintenance.request(.afterLogChange)
+        }
         let isIdle =
             outcome.deletions.isEmpty && outcome.directories.isEmpty && outcome.moved.isEmpty
             && outcome.proposals.isEmpty
@@ -278,25 +334,46 @@ final class NodeShell: @unchecked Sendable {
         // Apply dynamic TLS and SASL configs before the new metadata is published to the event
         // loops, so that the configs that it describes are already in effect.
         let isSecured = followSecurity(effects)
-        if let view = effects.view {
-            lock.withLock { latestView = view }
-            pool.resize(to: Int(view.controller.brokerConfigs.number("num.io.threads")))
-            // Before the loops, so that none of their jobs reaches it ahead of this view.
-            tiering?.publish(view)
-            for loop in loops { loop.submit { core, _ in core.published(view) } }
-        }
+        if let view = effects.view { publish(view) }
         if effects.serves, isSecured { startAcceptingClients() }
-        wake(effects.wakes, except: nil)
-        // Complete requests only after the new metadata has been published, because their responses
-        // reflect it.
-        for (ticket, message) in effects.completions { complete(ticket, message) }
+        deliver(effects)
         for load in effects.loads { submit(load) }
         for job in effects.jobs { submit(job) }
-        if let controllerPeers, !effects.peers.isEmpty {
-            whileLoopsRun { controllerPeers.send(effects.peers) }
-        }
         if let reason = effects.failure { nodeFailed(reason) }
         for task in effects.tasks { submit(task) }
+    }
+
+    /// Makes a view visible to all threads, without waking the event loops.
+    private func publish(_ view: BrokerView) {
+        // Release the previous view outside of the lock.
+        _ = lock.withLock { exchange(&latestView, with: view) }
+        pool.resize(to: Int(view.controller.brokerConfigs.number("num.io.threads")))
+        // Before the loops, so that none of their jobs reaches it ahead of this view.
+        tiering?.publish(view)
+        for loop in loops { loop.offer(view) }
+        maintenance.request(.afterView)
+        requestMoves()
+    }
+
+    /// Wakes each event loop that the controller's effects concern, once. A loop with neither
+    /// connections nor replication has no use for a new view before its next event.
+    private func deliver(_ effects: NodeController.Effects) {
+        var deliveries: [Int32: LoopShell.Delivery] = [:]
+        if !effects.peers.isEmpty { deliveries[0] = .init(requests: effects.peers) }
+        for ticket in effects.wakes {
+            deliveries[ticket.loop, default: .init()].wakes.append(ticket)
+        }
+        for completion in effects.completions {
+            deliveries[completion.ticket.loop, default: .init()].completions.append(completion)
+        }
+        guard !deliveries.isEmpty || effects.view != nil else { return }
+        for (index, loop) in loops.enumerated() {
+            if let delivery = deliveries[Int32(index)] {
+                loop.deliver(delivery)
+            } else if let view = effects.view, view.hasReplication || loop.hasConnections {
+                loop.wakeForView()
+            }
+        }
     }
 
     /// Applies the dynamic TLS and SASL configs. Returns `false` if that stops the node.
@@ -318,12 +395,16 @@ final class NodeShell: @unchecked Sendable {
     private func submit(_ job: DiskJob) {
         pool.submit { [self] _ in
             let result = job.run()
-            onController { $0.finished(result) }
+            onController { [self] controller in
+                controller.finished(result)
+                requestMoves()
+            }
         }
     }
 
     private func startAcceptingClients() {
-        report()
+        // A scrape falls back on these reports if a thread is busy.
+        for source in metricsSources { requestReport(from: source) }
         do {
             try nodeServes()
         } catch {

@@ -76,7 +76,7 @@ public final class Server: Sendable {
         } catch {
             try? group.syncShutdownGracefully()
             try? acceptGroup.syncShutdownGracefully()
-            try? pool.stop()
+            pool.stop()
             throw error
         }
     }
@@ -105,7 +105,10 @@ public final class Server: Sendable {
             channels.append(channel)
             options.setControllerPort(Self.port(of: channel), of: binding.name)
         }
-        let files = DescriptorRecovery(PosixFileSystem()) { log.report($0) }
+        let tasks = MaintenanceThread()
+        let files = DescriptorRecovery(
+            PosixFileSystem(), report: { log.report($0) },
+            becameScarce: { tasks.request(.descriptors) })
         var environment = makeSurroundings(files, log)
         let denials = AccessDenials(log)
         environment.audit = try observer(denials, configuration.auditLog, pool, log)
@@ -118,7 +121,7 @@ public final class Server: Sendable {
         let view = controller.currentView
         let shell = NodeShell(
             view: view, environment: environment, files: files, pool: pool, log: log,
-            security: security, memoryMax: configuration.connections.memoryMax,
+            security: security, maintenance: tasks, memoryMax: configuration.connections.memoryMax,
             nodeServes: { try clients.open() },
             nodeFailed: {
                 clients.nodeFailed($0)
@@ -130,7 +133,7 @@ public final class Server: Sendable {
         let monitoring = Monitoring(
             configuration, shell, clients, security.certificates, denials, pool, group.next(), log,
             logger)
-        shell.start(controller: controller, directories: options.logDirectories, stores: stores)
+        shell.start(controller, options.logDirectories, stores, configuration.intervals)
         for channel in channels { acceptor.accept(on: channel) }
         do {
             if !options.isBroker { try clients.open() }
@@ -139,8 +142,7 @@ public final class Server: Sendable {
             throw error
         }
         let maintenance = Maintenance(
-            shell: shell, environment: environment, pool: pool, eventLoop: group.next(),
-            intervals: configuration.intervals, certificates: security.certificates, log: log)
+            shell: shell, environment: environment, pool: pool, intervals: configuration.intervals)
         let server = Server(
             group: group, acceptGroup: acceptGroup, pool: pool, shell: shell, channels: channels,
             clients: clients, maintenance: maintenance, monitoring: monitoring,
@@ -217,8 +219,8 @@ public final class Server: Sendable {
         try group.syncShutdownGracefully()
         try acceptGroup.syncShutdownGracefully()
         // Let the I/O threads deliver their results before the controller stops.
-        try maintenance.stopCleaners()
-        try pool.stop()
+        maintenance.stopCleaners()
+        pool.stop()
         shell.stop { $0.stop() }
     }
 }

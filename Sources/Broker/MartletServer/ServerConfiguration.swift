@@ -178,7 +178,9 @@ extension ServerConfiguration {
 
     private mutating func readIntervals(_ config: BrokerConfig) {
         func interval(_ key: String) -> TimeAmount { .milliseconds(max(1, config.number(key))) }
-        intervals.highWatermarks = interval("replica.high.watermark.checkpoint.interval.ms")
+        let highWatermarks = "replica.high.watermark.checkpoint.interval.ms"
+        intervals.highWatermarks = interval(highWatermarks)
+        intervals.checkpointsWhileIdle = config.staticConfigs[highWatermarks] != nil
         intervals.recoveryPoints = interval("log.flush.offset.checkpoint.interval.ms")
         intervals.logStartOffsets = interval("log.flush.start.offset.checkpoint.interval.ms")
         intervals.retention = interval("log.retention.check.interval.ms")

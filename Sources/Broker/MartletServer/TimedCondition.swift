@@ -27,6 +27,13 @@ final class TimedCondition: @unchecked Sendable {
     func signal() { pthread_cond_signal(condition) }
     func broadcast() { pthread_cond_broadcast(condition) }
 
+    /// Runs `body` with the lock held.
+    func withLock<Result>(_ body: () -> Result) -> Result {
+        lock()
+        defer { unlock() }
+        return body()
+    }
+
     /// Releases the lock while waiting for a signal or until `instant` (monotonic ns).
     func wait(until instant: Int64?) {
         guard let instant else {

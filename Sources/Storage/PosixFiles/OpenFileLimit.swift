@@ -32,7 +32,12 @@ public enum OpenFileLimit {
         let probe = open("/", O_RDONLY | O_CLOEXEC)
         guard probe >= 0 else { return errno == EMFILE || errno == ENFILE }
         close(probe)
+        return isNearLimit(probe)
+    }
+
+    /// Returns whether a descriptor lies in the top eighth of the limit.
+    public static func isNearLimit(_ descriptor: Int32) -> Bool {
         let limit = current
-        return Int(probe) >= limit - limit / 8
+        return Int(descriptor) >= limit - limit / 8
     }
 }

@@ -29,8 +29,10 @@ package final class Supervisor: Sendable {
         var stableAfter: Duration
     }
 
-    /// How often a running child's memory is checked, in milliseconds.
-    private static let memoryCheckIntervalMs: Int32 = 100
+    /// The shortest and the longest time between two checks of a child's memory, in milliseconds.
+    private static let checkIntervalsMs = 100...1000
+    /// The fastest that a child is expected to fill new memory, in bytes per millisecond.
+    private static let growthPerMs = 2 << 20
     /// The longest delay before a restart, in milliseconds.
     private static let maxBackoffMs: Int64 = 10_000
     /// How long a child may take to stop before it is killed, in milliseconds.
@@ -107,8 +109,9 @@ package final class Supervisor: Sendable {
                 listener: job.listener?.descriptor)
         } catch { return .failed("could not be started: \(error.reason)") }
         log.info("started \(job.name) as process \(child.pid)")
+        var intervalMs = Self.checkIntervalMs(freeBytes: 0)
         while true {
-            switch wait(for: child.channel, 0, timeoutMs: Self.memoryCheckIntervalMs) {
+            switch wait(for: child.channel, 0, timeoutMs: intervalMs) {
             case .ready:
                 return .failed("\(child.wait())")
             case .stopRequested:
@@ -119,7 +122,9 @@ package final class Supervisor: Sendable {
                 stop(child)
                 return .outdated
             case .timedOut:
-                guard let memory = child.memory, memory > job.memoryMax else { continue }
+                let memory = child.memory ?? 0
+                intervalMs = Self.checkIntervalMs(freeBytes: job.memoryMax - memory)
+                guard memory > job.memoryMax else { continue }
                 child.send(signal: SIGKILL)
                 _ = child.wait()
                 return .failed(
@@ -127,6 +132,13 @@ package final class Supervisor: Sendable {
                         + "\(job.memoryKey)=\(job.memoryMax)")
             }
         }
+    }
+
+    /// Returns the time until the next check of a child's memory: the time that the child would
+    /// need to reach its limit.
+    static func checkIntervalMs(freeBytes: Int) -> Int32 {
+        let needed = freeBytes / growthPerMs
+        return Int32(min(max(needed, checkIntervalsMs.lowerBound), checkIntervalsMs.upperBound))
     }
 
     private func stop(_ child: ChildProcess) {

@@ -122,6 +122,18 @@ private let millisecond: Int64 = 1_000_000
         #expect(meter.metrics[produce]?.count == 1)
     }
 
+    @Test(arguments: [(119_999, true), (120_000, false), (3_600_000, false)])
+    func percentilesAgeWhileTheLoopSleeps(sleptMs: Int64, isKept: Bool) {
+        let meter = LoopMeter()
+        meter.turn(now: 0)
+        meter.arrived(now: millisecond)
+        meter.leave(meter.begin(produce, version: 1, now: millisecond))
+        meter.sent(now: 500 * millisecond)
+        meter.turn(now: sleptMs * millisecond)
+        let slowest = meter.metrics[produce]?.milliseconds(in: .total, at: [1])[0] ?? -1
+        #expect(isKept ? slowest >= 490 : slowest == 0)
+    }
+
     @Test func sumsLoops() {
         var total = LoopMetrics()
         for loop in 1...3 {

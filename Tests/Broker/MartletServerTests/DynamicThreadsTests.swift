@@ -22,7 +22,7 @@ import Testing
         try blockUntil("all work is done") { done.load(ordering: .relaxed) == 2000 }
         #expect(active.load(ordering: .relaxed) == 2000)
         #expect(threads.count == 10)
-        try threads.stop()
+        threads.stop()
     }
 
     /// Each piece of work waits for all the others: with fewer threads it would never end.
@@ -41,12 +41,34 @@ import Testing
             }
         }
         try blockUntil("all jobs are running") { met.load(ordering: .relaxed) == 3 }
-        try threads.stop()
+        threads.stop()
     }
 
-    @Test func rejectsWorkAfterShutdown() throws {
+    @Test func startsThreadsOnlyForWorkAndEndsSurplusOnes() throws {
+        let threads = IOThreads(count: 4)
+        #expect(threads.startedCount == 0)
+        let gate = ConditionLock(value: false)
+        let done = Atomic(0)
+        for expected in [1, 2, 3, 4, 4, 4] {
+            threads.submit { _ in
+                gate.lock(whenValue: true)
+                gate.unlock()
+                done.add(1, ordering: .relaxed)
+            }
+            #expect(threads.startedCount == expected)
+        }
+        threads.resize(to: 1)
+        gate.lock()
+        gate.unlock(withValue: true)
+        try blockUntil("all work is done") { done.load(ordering: .relaxed) == 6 }
+        try blockUntil("one thread is left") { threads.startedCount == 1 }
+        threads.stop()
+        #expect(threads.startedCount == 0)
+    }
+
+    @Test func rejectsWorkAfterShutdown() {
         let threads = IOThreads(count: 1)
-        try threads.stop()
+        threads.stop()
         let wasCancelled = ConditionLock(value: false)
         threads.submit { state in
             wasCancelled.lock()
@@ -84,7 +106,7 @@ import Testing
         }
         pace.stop()
         try blockUntil("the end is noticed") { done.load(ordering: .relaxed) == 2 }
-        #expect(throws: Never.self) { try threads.stop() }
+        threads.stop()
     }
 
     @Test func runningNodeAppliesThreadCounts() throws {

@@ -131,6 +131,7 @@ extension BrokerLoop: CoordinatorServices {
     /// schedules a flush and reports a disk failure.
     func follow(_ log: CellLog) {
         if !log.wakes.isEmpty { emit(.wake(log.wakes)) }
+        if log.appended { traffic.countInternalAppend() }
         if log.appended, view.settings.durability == .flushed { emit(.flush(log.cell)) }
         if let fault = log.fault {
             emit(.directoryFailed(path: log.cell.logDirectory, fault))

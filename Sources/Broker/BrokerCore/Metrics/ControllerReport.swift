@@ -3,16 +3,15 @@ import ClusterController
 import KafkaWire
 import MetadataQuorum
 
-/// The report that a node's controller thread publishes every second: the metadata quorum's state
-/// and the thread's counters.
+/// The report of a node's controller thread: the metadata quorum's state and the thread's counters.
 public struct ControllerReport: Sendable {
     var isActive: Bool
     /// Whether this node is the active controller or has recently fetched from it.
     public let hasController: Bool
     var quorum: QuorumMetrics
     var counts: ControllerCounts
-    /// When the report was created (monotonic, ms).
-    public let createdMs: Int64
+    /// The time that the report describes (monotonic, ms).
+    public var createdMs: Int64
 
     /// Returns the growth of the metadata log, in records per second, over a series of reports.
     static func rate(of reports: [ControllerReport]) -> Double {

@@ -72,6 +72,9 @@ public final class GroupLags {
             }
     }
 
+    /// Whether the last `look` found a local log that a group reads.
+    public var isTracking: Bool { !timelines.isEmpty }
+
     /// Records a log's end offset.
     public func note(_ partition: TopicPartition, end: Int64, now: ClockReading) {
         timelines[partition, default: OffsetTimeline()].note(end: end, wallMs: now.wallMs)

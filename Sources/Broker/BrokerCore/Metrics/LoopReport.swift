@@ -1,7 +1,7 @@
 import BrokerMetrics
 import KafkaText
 
-/// The metrics that one event loop reports every second.
+/// The metrics that one event loop reports for a scrape.
 public struct LoopReport: Sendable {
     /// A category of connections: the listener and the client's self-reported software.
     struct ClientKind: Hashable, Comparable {

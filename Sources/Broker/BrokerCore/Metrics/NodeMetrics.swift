@@ -1,8 +1,8 @@
 public import BrokerMetrics
 import KafkaWire
 
-/// All metrics of a node, assembled on request from the reports of its event loops and controller
-/// within the last second, and from the current state of its partitions and groups.
+/// All metrics of a node, assembled on request from the reports of its event loops and controller,
+/// and from the current state of its partitions and groups.
 ///
 /// Names and labels match those that the Prometheus JMX exporter gives Kafka's metrics. Group
 /// metrics match the common Kafka exporters.

@@ -9,6 +9,14 @@ struct TrafficCounter {
     /// The traffic of all partitions. It never decreases, even when partitions are removed.
     private(set) var total = Traffic()
 
+    private var internalAppends = 0
+
+    /// A number that changes with every append.
+    var appendMark: Int { total.bytesIn &+ total.replicationBytesIn &+ internalAppends }
+
+    /// Counts an append of records that the broker itself has written.
+    mutating func countInternalAppend() { internalAppends &+= 1 }
+
     /// Counts the bytes that a follower has fetched from its leader.
     mutating func countReplicated(bytes: Int) { total.replicationBytesIn += bytes }
 

@@ -1,18 +1,27 @@
 import BrokerCore
 import BrokerMetrics
-import Glibc
 import KafkaWire
 import NIOConcurrencyHelpers
 
-/// Aggregates the latest metrics of a node's threads. Each thread reports once a second, so a
-/// scrape never waits for any of them.
+/// Aggregates the metrics of a node's threads. They report only when a scrape requests it, so
+/// metrics wake no thread of a node that is not monitored.
 final class MetricsAggregator: @unchecked Sendable {
     // Sendable: `lags` is guarded by `lagLock`, and all other state by `lock`.
-    private let lock = NIOLock()
-    private var loops: [Int32: (report: LoopReport, idle: IdleTime)] = [:]
-    /// The most recent metrics reports of the controller's thread, from which rates are computed.
+
+    /// A part of the node that reports metrics from its own thread.
+    enum Source: Hashable {
+        case loop(Int32)
+        case controller
+        /// The controller's connections to other nodes.
+        case quorumConnections
+    }
+
+    private let lock = TimedCondition()
+    /// When each outstanding report was requested (monotonic ms).
+    private var requested: [Source: Int64] = [:]
+    private var loops: [Int32: LoopReport] = [:]
+    /// The controller thread's reports from the start and the end of the window for its rates.
     private var controllers: [ControllerReport] = []
-    private static let controllerLimit = 30
     private var quorumTraffic = QuorumTraffic()
     private var cleaners: [Int: CleanerReport] = [:]
     /// The accumulated metrics of the log cleaners that were replaced when their number changed.
@@ -28,34 +37,51 @@ final class MetricsAggregator: @unchecked Sendable {
     /// How long consumer lag is tracked after the last metrics request, in ns.
     private static let watchNs: Int64 = 900_000_000_000
 
-    /// The age at which a report of the controller's thread no longer counts, in ms.
-    private static let staleReportMs: Int64 = 10_000
+    /// How long a scrape waits for a busy thread before it uses the thread's previous report, in ms.
+    static let reportTimeoutMs: Int64 = 500
+
+    /// How long the controller's thread may take to report before it counts as stuck, in ms.
+    private static let stuckMs: Int64 = 10_000
 
     // MARK: Input
 
-    /// Stores an event loop's report. Must be called on that loop's thread.
-    func take(_ report: LoopReport) {
-        let now = clock.now.monotonicNs
-        let busy = Clock.threadTime
-        lock.withLock {
-            var idle = loops[report.index]?.idle ?? IdleTime()
-            idle.note(busy: busy, now: now)
-            var report = report
-            report.idleRatio = idle.ratio
-            loops[report.index] = (report, idle)
+    /// Calls `request` for each source that has no outstanding report, and blocks until all have
+    /// reported or timed out. A stuck thread therefore delays only one scrape.
+    func refresh(_ sources: [Source], request: (Source) -> Void) {
+        lock.lock()
+        let idle = sources.filter { requested[$0] == nil }
+        for source in idle { requested[source] = clock.monotonicMs }
+        lock.unlock()
+        for source in idle { request(source) }
+        lock.lock()
+        while let newest = sources.compactMap({ requested[$0] }).max() {
+            let deadline = newest + Self.reportTimeoutMs
+            guard clock.monotonicMs < deadline else { break }
+            lock.wait(until: deadline * 1_000_000)
         }
+        lock.unlock()
     }
 
-    /// Stores a report of the controller's thread.
-    func take(_ report: ControllerReport) {
-        lock.withLock {
-            controllers.append(report)
-            if controllers.count > Self.controllerLimit { controllers.removeFirst() }
-        }
+    /// Stores an event loop's report.
+    func take(_ report: LoopReport) {
+        store(from: .loop(report.index)) { loops[report.index] = report }
     }
+
+    /// Stores the reports of the controller's thread, oldest first.
+    func take(_ reports: [ControllerReport]) { store(from: .controller) { controllers = reports } }
 
     /// Stores the traffic counters of the controller's connections to other nodes.
-    func take(_ traffic: QuorumTraffic) { lock.withLock { quorumTraffic = traffic } }
+    func take(_ traffic: QuorumTraffic) {
+        store(from: .quorumConnections) { quorumTraffic = traffic }
+    }
+
+    private func store(from source: Source, _ change: () -> Void) {
+        lock.withLock {
+            change()
+            requested[source] = nil
+        }
+        lock.broadcast()
+    }
 
     /// Stores a cleaner's report after a round.
     func take(_ report: CleanerReport, of cleaner: Int) {
@@ -95,9 +121,13 @@ final class MetricsAggregator: @unchecked Sendable {
     }
 
     /// Samples the end offsets of the partitions that groups consume, for the consumer lag metrics.
-    /// Returns the queries to send to other brokers for the partitions that they lead.
-    func sampleGroupLag(_ view: BrokerView) -> [GroupLags.Question] {
-        lagLock.withLock { lags.look(view, now: clock.now) }
+    /// Returns the queries to send to other brokers for the partitions that they lead, and whether
+    /// groups consume any partition.
+    func sampleGroupLag(_ view: BrokerView) -> (questions: [GroupLags.Question], hasAny: Bool) {
+        lagLock.withLock {
+            let questions = lags.look(view, now: clock.now)
+            return (questions, lags.isTracking || !questions.isEmpty)
+        }
     }
 
     /// Records the partition end offsets that another broker returned, for the consumer lag
@@ -115,11 +145,13 @@ final class MetricsAggregator: @unchecked Sendable {
 
     // MARK: Output
 
-    /// Whether the node is the active controller or in contact with it, as of at most a second ago.
-    /// It is `false` if the controller's thread has stopped reporting.
+    /// Whether the node is the active controller or in contact with it, as of the last report. It
+    /// is `false` if the controller's thread has stopped reporting.
     var hasController: Bool {
-        guard let report = lock.withLock({ controllers.last }) else { return false }
-        return report.hasController && clock.monotonicMs - report.createdMs < Self.staleReportMs
+        lock.withLock {
+            let waitedMs = requested[.controller].map { clock.monotonicMs - $0 } ?? 0
+            return controllers.last?.hasController == true && waitedMs < Self.stuckMs
+        }
     }
 
     /// Returns the metrics of the node's threads, partitions and groups.
@@ -129,7 +161,7 @@ final class MetricsAggregator: @unchecked Sendable {
         let (reports, controllers, quorumTraffic, cleaner) = lock.withLock {
             lastRequested = now.monotonicNs
             return (
-                loops.sorted { $0.key < $1.key }.map(\.value.report), self.controllers,
+                loops.sorted { $0.key < $1.key }.map(\.value), self.controllers,
                 self.quorumTraffic, retiredCleanerTotals.joined(with: cleaners.values)
             )
         }
@@ -139,26 +171,5 @@ final class MetricsAggregator: @unchecked Sendable {
             cleaner: cleaner, groups: groups, scheme: scheme, now: now)
         metrics.listeners = listeners
         return metrics.families()
-    }
-}
-
-/// The fraction of the last few seconds during which a thread was idle.
-private struct IdleTime {
-    private var readings: [(busy: Int64, now: Int64)] = []
-    private static let limit = 16
-
-    /// - Parameters:
-    ///   - busy: the thread's CPU time, in ns.
-    ///   - now: the monotonic time, in ns.
-    mutating func note(busy: Int64, now: Int64) {
-        readings.append((busy, now))
-        if readings.count > Self.limit { readings.removeFirst() }
-    }
-
-    var ratio: Double {
-        guard let first = readings.first, let last = readings.last, last.now > first.now else {
-            return 1
-        }
-        return min(1, max(0, 1 - Double(last.busy - first.busy) / Double(last.now - first.now)))
     }
 }

@@ -34,8 +34,6 @@ struct Monitoring: Sendable {
     /// The admin HTTP listener; `nil` if none is configured or its port could not be bound.
     let listener: HTTPListener?
     private let exporter: OTLPExporter?
-    /// Logs expiring certificates; `nil` if no listener uses TLS.
-    private let expiryChecks: RepeatedTask?
 
     init(
         _ configuration: ServerConfiguration, _ shell: NodeShell, _ clients: ClientListeners,
@@ -43,17 +41,10 @@ struct Monitoring: Sendable {
         _ eventLoop: any EventLoop, _ log: EventLog, _ logger: Logger
     ) {
         let expiry = CertificateExpiry(certificates, log)
-        let interval = configuration.intervals.certificates
-        expiryChecks =
-            certificates.isEmpty
-            ? nil
-            : eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: interval) { _ in
-                expiry.check(now: Clock().wallMs)
-            }
         let listeners = (configuration.bindings + configuration.controllerBindings).map(\.name)
         let metrics: @Sendable (NamingScheme) -> [MetricFamily] = { scheme in
             let directories = shell.view.directories.statuses().map(\.path)
-            return shell.fold.metrics(shell.view, scheme, listeners: listeners)
+            return shell.metrics(scheme, listeners: listeners)
                 + shell.memory.metrics() + denials.metrics() + ProcessMetrics.families() + [
                     expiry.metrics(),
                     ProcessMetrics.devices(
@@ -63,7 +54,7 @@ struct Monitoring: Sendable {
         }
         let routes = NodeRoutes(
             metrics: metrics, clientMetrics: { shell.fold.clientMetrics() },
-            isServing: { clients.isOpen }, hasController: { shell.fold.hasController },
+            isServing: { clients.isOpen }, hasController: { shell.hasController() },
             clusterID: shell.view.settings.clusterID,
             readableSince: { shell.fold.readableSince($0, in: $1) })
         listener = configuration.http.flatMap { Self.listen($0, routes, log, logger) }
@@ -100,7 +91,6 @@ struct Monitoring: Sendable {
     }
 
     func stop() throws {
-        expiryChecks?.cancel()
         exporter?.stop()
         try listener?.close()
     }

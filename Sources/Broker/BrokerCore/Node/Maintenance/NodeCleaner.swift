@@ -85,8 +85,21 @@ public final class NodeCleaner: @unchecked Sendable {
 
     /// Whether `log.cleaner.backoff.ms` have passed since the last round began.
     public func isDue(_ view: BrokerView, now: Int64) -> Bool {
-        guard let lastRound, now >= lastRound else { return true }
-        return now - lastRound >= view.controller.brokerConfigs.number("log.cleaner.backoff.ms")
+        remainingBackoffMs(view, now: now) == 0
+    }
+
+    /// Returns the time until `log.cleaner.backoff.ms` have passed since the last round began.
+    public func remainingBackoffMs(_ view: BrokerView, now: Int64) -> Int64 {
+        guard let lastRound, now >= lastRound else { return 0 }
+        let backoffMs = view.controller.brokerConfigs.number("log.cleaner.backoff.ms")
+        return max(0, backoffMs - (now - lastRound))
+    }
+
+    /// Records a round without any I/O, for a node that has no compacted logs.
+    public func recordEmptyRound(_ view: BrokerView, now: Int64) {
+        lastRound = now
+        guard view.controller.brokerConfigs.flag("log.cleaner.enable") else { return }
+        report.begin(now: now, uncleanable: uncleanable(view))
     }
 
     /// Starts a log cleaner run (round). Returns `false` if none is due yet, one is in progress, or

@@ -146,27 +146,6 @@ public struct NodeMaintenance: Sendable {
         }
     }
 
-    /// Whether the cluster has more than one broker; otherwise there is no follower lag to check.
-    public var hasFollowers: Bool { view.image.brokers.count > 1 }
-
-    /// Checks the lag of the followers of this node's partitions (`replica.lag.time.max.ms`).
-    ///
-    /// - Parameter now: monotonic.
-    public func checkFollowers(now: ClockReading) -> Outcome {
-        var outcome = Outcome()
-        guard hasFollowers else { return outcome }
-        for cell in view.allCells {
-            let progress = cell.locked {
-                $0.checkFollowers(
-                    now: now.monotonicMs, maxLagMs: view.settings.replication.maxLagMs,
-                    durability: view.settings.durability, isEligible: { view.isEligible($0) })
-            }
-            outcome.wakes += progress.wakes
-            if let proposal = progress.proposal { outcome.proposals.append(proposal) }
-        }
-        return outcome
-    }
-
     private var onlineCells: [PartitionCell] {
         let online = Set(view.directories.statuses().filter { $0.error == .none }.map(\.path))
         return view.allCells.filter { online.contains($0.logDirectory) }

@@ -1,0 +1,25 @@
+import KafkaWire
+import LogStorage
+import Replication
+
+/// The conditions under which maintenance has work although no new event arrives. Each takes the
+/// lock of every partition.
+extension BrokerView {
+    /// Whether a high watermark is below the end of its log, so that it may still advance.
+    public var hasUncommittedRecords: Bool {
+        anyReplica { $0.currentEpoch != nil && $0.highWatermark < $0.log.logEndOffset }
+    }
+
+    /// Whether the `cleanup.policy` of a log has `compact`.
+    public var hasCompactedLogs: Bool { anyReplica { $0.log.config.compact } }
+
+    private func anyReplica(_ condition: (PartitionReplica) -> Bool) -> Bool {
+        allCells.contains { $0.locked(condition) }
+    }
+}
+
+extension NodeController {
+    /// When `removeDueFiles` next has work, in milliseconds since 1970; `nil` if no file is waiting
+    /// for deletion.
+    public var nextFileRemoval: Int64? { pendingDeletions.nextDue }
+}

@@ -1,0 +1,155 @@
+import BrokerCore
+import Glibc
+import NIOCore
+
+/// Defines the node's maintenance tasks, and starts the thread that runs them.
+///
+/// Most tasks have work only after a change. The code that makes the change requests them
+/// (`MaintenanceTasks`), and they repeat until the change has settled. An idle node only writes its
+/// checkpoints, which detects a failed disk, and applies the rules that depend on the time:
+/// retention and compaction.
+final class Maintenance: Sendable {
+    private typealias Job = MaintenanceThread.Job
+
+    private let shell: NodeShell
+    private let environment: NodeEnvironment
+    private let intervals: MaintenanceIntervals
+    private let cleaners: CleanerThreads
+    private let mover: ReplicaMover
+    private let clock = Clock()
+
+    /// How long no task must have been requested before free heap memory is released. Releasing it
+    /// locks the allocator.
+    private static let quietTime = TimeAmount.seconds(5)
+
+    init(
+        shell: NodeShell, environment: NodeEnvironment, pool: IOThreads,
+        intervals: MaintenanceIntervals
+    ) {
+        self.shell = shell
+        self.environment = environment
+        self.intervals = intervals
+        cleaners = CleanerThreads(
+            shell: shell, environment: environment, firstRound: intervals.cleaning)
+        mover = ReplicaMover(environment: environment)
+        shell.maintenance.start(processJobs() + logJobs(), pool: pool)
+        shell.maintenance.request([.afterView, .moves, .descriptors])
+    }
+
+    /// Stops starting tasks.
+    func stop() { shell.maintenance.stop() }
+
+    /// The number of log cleaners.
+    var cleanerCount: Int { cleaners.count }
+
+    /// Stops the cleaners. Call it after the event loops have stopped.
+    func stopCleaners() { cleaners.stop() }
+
+    // MARK: Tasks
+
+    /// The tasks that concern connections, memory and metrics.
+    private func processJobs() -> [Job] {
+        let (shell, second) = (shell, TimeAmount.seconds(1))
+        var jobs: [Job] = [
+            Job(task: .views, delay: second, period: nil) {
+                for loop in shell.loops { loop.wakeForView() }
+                return .done
+            },
+            Job(task: .stalls, delay: second, period: nil) {
+                shell.memory.check()
+                return shell.memory.isShort ? .again : .done
+            },
+            onRequest(.descriptors, second) {
+                shell.files.closeIdleFilesIfScarce() ? .again : .done
+            },
+            Job(task: .groupLag, delay: second, period: nil) {
+                guard shell.fold.isWatched else { return .done }
+                return .blocking { shell.sampleGroupLag() }
+            },
+            Job(task: .heap, delay: Self.quietTime * 2, period: nil) {
+                guard shell.maintenance.quietNs >= Self.quietTime.nanoseconds else { return .again }
+                malloc_trim(0)
+                return .done
+            },
+        ]
+        if let checks = shell.certificateChecks {
+            jobs.append(
+                onRequest(.certificates, intervals.certificates) { .blocking { checks.poll() } })
+        }
+        return jobs
+    }
+
+    /// The tasks that concern logs. Retention is last, because it may take long.
+    private func logJobs() -> [Job] {
+        let cleaning = min(intervals.cleaning, .seconds(1))
+        let watermarks = intervals.highWatermarks
+        let idleWatermarks = intervals.checkpointsWhileIdle ? watermarks : idle(watermarks)
+        return [
+            Job(task: .cleaning, delay: cleaning, period: nil) { [self] in
+                .after(max(cleaning, cleaners.startRounds()))
+            },
+            onRequest(.closedSegments, intervals.closedSegments) { [self] in
+                guard current.leavesSegmentsUnsynced else { return .done }
+                return once { $0.flushClosedSegments() }
+            },
+            Job(task: .highWatermarks, delay: watermarks, period: idleWatermarks) { [self] in
+                .blocking { [self] in checkpointHighWatermarks() }
+            },
+            every(.recoveryPoints, intervals.recoveryPoints) { $0.checkpoint(.recoveryPoint) },
+            every(.logStartOffsets, intervals.logStartOffsets) { $0.checkpoint(.logStartOffset) },
+            onRequest(.moves, intervals.moves) { [self] in
+                guard mover.hasWork(shell.view) else { return .done }
+                return .blocking { [self] in advanceMoves() }
+            },
+            every(.retention, intervals.retention) { $0.applyRetention(now: Clock().wallMs) },
+        ]
+    }
+
+    /// Returns whether a high watermark may still advance without another append.
+    private func checkpointHighWatermarks() -> Bool {
+        // Look first: records that are committed during the checkpoint may be missing from it.
+        let hasMore = shell.view.hasUncommittedRecords
+        shell.carryOut(current.checkpoint(.highWatermark))
+        return hasMore
+    }
+
+    /// Returns whether a move is still in progress.
+    private func advanceMoves() -> Bool {
+        shell.carryOut(mover.round(shell.view, now: clock.now))
+        shell.maintenance.request(.highWatermarks)
+        return mover.hasWork(shell.view)
+    }
+
+    // MARK: Building blocks
+
+    private var current: NodeMaintenance {
+        NodeMaintenance(view: shell.view, environment: environment)
+    }
+
+    private func idle(_ interval: TimeAmount) -> TimeAmount { max(interval, intervals.idle) }
+
+    /// Returns a task that runs on request, and also rarely without one, so that it covers changes
+    /// that are too rare to have a request of their own.
+    private func onRequest(
+        _ task: MaintenanceTasks, _ delay: TimeAmount,
+        _ start: @escaping @Sendable () -> MaintenanceThread.Step
+    ) -> Job {
+        Job(task: task, delay: delay, period: idle(delay), start: start)
+    }
+
+    private func every(
+        _ task: MaintenanceTasks, _ interval: TimeAmount,
+        _ work: @escaping @Sendable (NodeMaintenance) -> NodeMaintenance.Outcome
+    ) -> Job {
+        Job(task: task, delay: interval, period: interval) { [self] in once(work) }
+    }
+
+    private func once(
+        _ work: @escaping @Sendable (NodeMaintenance) -> NodeMaintenance.Outcome
+    ) -> MaintenanceThread.Step {
+        .blocking { [self] in
+            shell.carryOut(work(current))
+            return false
+        }
+    }
+}
