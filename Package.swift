@@ -87,10 +87,10 @@ let swiftTargets: [Target] = [
     shell(
         "Broker/MartletServer",
         [
-            "BrokerCore", "BrokerMetrics", "CThreadCalls", "CertificateFormats",
-            "ClusterController", "Crypto", "CryptoExtras", "HTTPServer", "Hummingbird",
-            "KafkaConfig", "KafkaCredentials", "KafkaProtocol", "KafkaSecurity", "KafkaTLS",
-            "KafkaText", "KafkaWire", "LogStorage", "Logging", "MetadataQuorum",
+            "BrokerCore", "BrokerMetrics", "CFileCalls", "CThreadCalls", "CertificateFormats",
+            "ClusterController", "Crypto", "CryptoExtras", "DequeModule", "HTTPServer",
+            "Hummingbird", "KafkaConfig", "KafkaCredentials", "KafkaProtocol", "KafkaSecurity",
+            "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage", "Logging", "MetadataQuorum",
             "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "PosixFiles",
             "RemoteLog", "Replication", "SimpleHTTP", "StoreBackends", "TLSChannels",
         ]),

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <malloc.h>
 #include <sys/sendfile.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -69,4 +70,11 @@ int mf_is_cached(int file, int64_t position, size_t count) {
     for (int64_t at = position + 65536; at < last; at += 65536)
         if (!is_at_hand(file, at)) return 0;
     return 1;
+}
+
+void mf_trim_heap(void) {
+    // Other C libraries release free pages by themselves.
+#ifdef __GLIBC__
+    (void)malloc_trim(0);
+#endif
 }

@@ -46,7 +46,7 @@ public final class ReplicaMoves: @unchecked Sendable {
     }
 
     /// Whether there is a move to advance or a directory to delete.
-    var hasWork: Bool { locked { !moves.isEmpty || !discarded.isEmpty } }
+    public var hasWork: Bool { locked { !moves.isEmpty || !discarded.isEmpty } }
 
     func move(of partition: TopicPartition) -> ReplicaMove? { locked { moves[partition] } }
 

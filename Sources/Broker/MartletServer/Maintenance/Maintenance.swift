@@ -1,5 +1,5 @@
 import BrokerCore
-import Glibc
+import CFileCalls
 import NIOCore
 
 /// Defines the node's maintenance tasks, and starts the thread that runs them.
@@ -68,7 +68,7 @@ final class Maintenance: Sendable {
             },
             Job(task: .heap, delay: Self.quietTime * 2, period: nil) {
                 guard shell.maintenance.quietNs >= Self.quietTime.nanoseconds else { return .again }
-                malloc_trim(0)
+                mf_trim_heap()
                 return .done
             },
         ]

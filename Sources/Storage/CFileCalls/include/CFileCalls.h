@@ -26,6 +26,9 @@ size_t mf_bring_in(int file, int64_t position, size_t count);
 // kernel cannot report this or the file cannot be read.
 int mf_is_cached(int file, int64_t position, size_t count);
 
+// Returns the free pages of the heap to the operating system.
+void mf_trim_heap(void);
+
 #pragma clang assume_nonnull end
 
 #endif
