@@ -164,9 +164,10 @@ def test_nodes_that_trust_nobody_else(new_cluster, authority):
         listeners = f"{node.overrides['listeners']},INTERNAL://127.0.0.1:{free_port()}"
         node.write_config({"listeners": listeners, "advertised.listeners": listeners})
     cluster.start()
-    produce(cluster.bootstrap, "events", [b"one", b"two"], acks="all")
+    large = bytes(range(251)) * 3500
+    produce(cluster.bootstrap, "events", [b"one", large], acks="all")
     cluster.healed()
     cluster.node(cluster.leader("events")).kill()
     produce(cluster.bootstrap, "events", [b"three"], acks="all")
     up = ",".join(node.bootstrap for node in cluster.nodes if node.is_up())
-    assert [one.value for one in readers.with_confluent(up, "events", 1)] == [b"one", b"two", b"three"]
+    assert [one.value for one in readers.with_confluent(up, "events", 1)] == [b"one", large, b"three"]

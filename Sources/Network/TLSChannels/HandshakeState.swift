@@ -11,7 +11,7 @@ extension NIOSSLContext {
     package func enableRecordHandover() {
         let context = Mirror(reflecting: self).descendant("sslContext") as? OpaquePointer
         guard let context else { return }
-        // BoringSSL's C interface exports the secrets only through this callback. Nothing is logged.
+        // BoringSSL's C interface exports the secrets only through this callback; none is logged.
         SSL_CTX_set_keylog_callback(context) { ssl, line in
             guard let line, let state = SSL_get_ex_data(ssl, HandshakeState.slot) else { return }
             Unmanaged<HandshakeState>.fromOpaque(state).takeUnretainedValue().capture(line)

@@ -68,8 +68,8 @@ struct PeerResponseReader {
     /// The number of bytes that `fill` can accept; 0 until the response's header has arrived.
     var missingBodyBytes: Int { isWithinResponse && !expectsTags ? missing : 0 }
 
-    /// Calls `write` with the missing part of the body, of which there must be some. `write` returns
-    /// how many bytes it has received at its start. The next call of `add` passes on a complete body.
+    /// Calls `write` with the missing part of the body, which must not be empty. `write` returns
+    /// how many bytes it has put at its start. The next call of `add` passes on a complete body.
     mutating func fill(by write: (UnsafeMutableRawBufferPointer) -> Int) {
         let count = missing
         if body.isEmpty {
