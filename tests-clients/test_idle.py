@@ -1,0 +1,87 @@
+"""An idle node sleeps, and still has current metrics and checkpoints."""
+
+import pathlib
+import re
+import time
+import urllib.request
+
+import pytest
+import wire
+from martlet_server import free_port, wait_for
+from test_frames import create
+
+
+def wakeups(node):
+    """The voluntary context switches of all threads, by thread name."""
+    counts = {}
+    for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir():
+        try:
+            status = (task / "status").read_text()
+        except (FileNotFoundError, ProcessLookupError):
+            continue  # The thread has ended.
+        name = re.search(r"Name:\s*(.*)", status)[1]
+        switches = int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", status, re.MULTILINE)[1])
+        counts[name] = counts.get(name, 0) + switches
+    return counts
+
+
+def append(node, topic):
+    with wire.connect(node.port, 60) as connection:
+        connection.sendall(wire.produce(topic, 0, wire.record_batch([b"wren"])))
+        error, offset = wire.produce_result(wire.read_frame(connection))
+    assert error == 0
+    return offset
+
+
+def test_an_idle_node_sleeps(new_server):
+    """A slow machine only postpones the quiet period: it cannot add wakeups to it."""
+    node = new_server(num_partitions=3, metadata_max_idle_interval_ms=0)
+    node.start()
+    create(node, "quiet")
+
+    def sleeps():
+        before = wakeups(node)
+        time.sleep(2.5)  # the observed period
+        return {name for name, count in wakeups(node).items() if count > before.get(name, 0)} <= {"controller"}
+
+    wait_for(sleeps, "a period in which only the heartbeats wake a thread", seconds=120)
+
+
+@pytest.mark.timing
+def test_an_idle_node_wakes_rarely(new_server):
+    node = new_server(num_partitions=3)
+    node.start()
+    create(node, "quiet")
+    time.sleep(25)  # The work that follows the start is not measured.
+    before = wakeups(node)
+    time.sleep(30)
+    counts = {name: count - before.get(name, 0) for name, count in wakeups(node).items()}
+    assert sum(count for name, count in counts.items() if name != "controller") < 30, counts
+
+
+def test_metrics_of_a_sleeping_node_are_current(new_server):
+    port = free_port()
+    node = new_server(martlet_admin_listener=f"127.0.0.1:{port}")
+    node.start()
+    create(node, "counted")
+
+    def records_in():
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=60) as response:
+            text = response.read().decode()
+        found = re.search(r"^kafka_server_brokertopicmetrics_messagesin_total (\d+)", text, re.MULTILINE)
+        return int(found[1])
+
+    for _ in range(3):
+        count = append(node, "counted") + 1
+        wait_for(lambda count=count: records_in() == count, f"{count} records in the metrics", seconds=60)
+
+
+def test_the_high_watermark_is_checkpointed_after_an_append(new_server):
+    node = new_server(num_partitions=1)
+    node.start()
+    create(node, "marked")
+    end = append(node, "marked") + 1
+    checkpoint = node.folder / "data/replication-offset-checkpoint"
+    wait_for(
+        lambda: checkpoint.exists() and f"marked 0 {end}\n" in checkpoint.read_text(),
+        "the checkpoint", seconds=120, interval=0.1)
