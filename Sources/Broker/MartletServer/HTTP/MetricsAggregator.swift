@@ -37,7 +37,7 @@ final class MetricsAggregator: @unchecked Sendable {
     /// How long consumer lag is tracked after the last metrics request, in ns.
     private static let watchNs: Int64 = 900_000_000_000
 
-    /// How long a scrape waits for a busy thread before it uses the thread's previous report, in ms.
+    /// How long a scrape waits for a busy thread before it uses its previous report, in ms.
     static let reportTimeoutMs: Int64 = 500
 
     /// How long the controller's thread may take to report before it counts as stuck, in ms.
