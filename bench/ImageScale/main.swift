@@ -97,6 +97,7 @@ guard read == image else {
     print("the snapshot gave another image")
     exit(1)
 }
+image.indexReplicas()
 let controller = Controller(
     image: image, settings: ControllerSettings(nodeID: 1, clusterID: "scale"))
 let (deciding, decision) = milliseconds { controller.fenceBroker(Int32(brokers / 2)) }

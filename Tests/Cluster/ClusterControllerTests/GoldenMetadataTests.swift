@@ -109,7 +109,7 @@ struct GoldenMetadataTests {
             #expect(result.credentialInfos.map(\.iterations) == [credential[1] as? Int32])
         }
         let acls = try #require(files.manifest["acls"] as? [[String]])
-        let names = image.security.acls.unorderedValues.map {
+        let names = image.security.acls.values.map {
             [$0.resourceName, $0.principal, $0.host]
         }
         #expect(Set(names) == Set(acls.map { [$0[1], $0[3], $0[4]] }))

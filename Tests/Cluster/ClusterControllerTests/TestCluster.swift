@@ -27,6 +27,7 @@ struct TestCluster {
             settings: ControllerSettings(
                 nodeID: 1, clusterID: Self.clusterID,
                 supportedFeatures: SupportedFeatures.ranges(allowUnstable: true)))
+        controller.image.indexReplicas()
         let bootstrap = try BootstrapRecords.records(at: version, features: features)
         try append(BootstrapRecords.activation(of: bootstrap))
         for index in 0..<brokers {

@@ -117,8 +117,9 @@ private func coordinator(
     let name = topic == .shareGroups ? SharePartitionKey(key)?.description ?? key : key
     let number = CoordinatorPartition.of(name, partitions: Int32(clamping: partitions.count))
     let leader = partitions[Int(number)].leader
-    guard let endpoint = cluster.endpoints.first(where: { $0.broker.id == leader })?.endpoint
-    else { return none(key, .coordinatorNotAvailable, nil) }
+    guard let endpoint = cluster.endpoint(of: leader) else {
+        return none(key, .coordinatorNotAvailable, nil)
+    }
     return .init(
         key: key, nodeID: leader, host: endpoint.host, port: Int32(endpoint.port), errorCode: 0)
 }

@@ -17,6 +17,11 @@ extension API {
 private struct MetadataHandler {
     unowned let loop: any RequestServices
 
+    /// A response with more topics or partitions is built on an I/O thread, so that the event loop
+    /// spends no more than about a millisecond on building one.
+    private static let maxInlineTopics = 1000
+    private static let maxInlinePartitions = 10_000
+
     func metadata(_ request: MetadataRequest, _ context: RequestContext) {
         let view = loop.view
         let cluster = view.cluster(for: context)
@@ -27,17 +32,7 @@ private struct MetadataHandler {
             } : []
         var rejected = missing.isEmpty ? [] : uncreatable(missing, context)
         missing.removeAll(where: rejected.contains)
-        guard !missing.isEmpty else {
-            var response = cluster.metadata(
-                request, version: context.apiVersion, lingering: view.lingeringBrokers
-            ) {
-                !rejected.contains($0)
-                    && loop.allows(
-                        .describe, .topic, $0, context, auditsDenial: request.topics != nil)
-            }
-            response.authorize(request, view, context)
-            return loop.respond(response, to: context)
-        }
+        guard !missing.isEmpty else { return respond(to: request, context, denying: rejected) }
         // Check DESCRIBE on each named topic now, because the response is built on the controller
         // thread. A request that auto-creates topics always lists its topics.
         rejected.formUnion(
@@ -50,14 +45,48 @@ private struct MetadataHandler {
                 image: controller.image, listener: context.listener,
                 clusterID: controller.settings.clusterID,
                 controllerID: controller.settings.nodeID)
-            var response = cluster.metadata(request, version: context.apiVersion) {
+            var outline = cluster.outline(of: request, version: context.apiVersion) {
                 !rejected.contains($0)
             }
-            Self.report(failures: created, in: &response)
-            response.authorize(request, view, context)
-            return response
+            Self.report(failures: created, in: &outline.fields)
+            outline.fields.authorize(request, view, context)
+            return EncodedMetadataResponse(outline, of: cluster, version: context.apiVersion)
         }
         loop.onController(context, work)
+    }
+
+    /// Responds from the current view, denying the topics in `rejected`.
+    private func respond(
+        to request: MetadataRequest, _ context: RequestContext, denying rejected: UTF8Set
+    ) {
+        let view = loop.view
+        let cluster = view.cluster(for: context)
+        let version = context.apiVersion
+        let auditsDenial = request.topics != nil
+        let isLarge = cluster.exceeds(
+            maxTopics: Self.maxInlineTopics, maxPartitions: Self.maxInlinePartitions, request,
+            version: version)
+        // With an audit log, authorize on the event loop, which audits each grant only once for a
+        // connection.
+        if isLarge, view.audit == nil {
+            return loop.inBackground(context) {
+                let outline = cluster.outline(of: request, version: version) {
+                    !rejected.contains($0)
+                        && view.allows(.describe, .topic, $0, context, auditsDenial: auditsDenial)
+                }
+                return BackgroundResult(message: view.response(outline, to: request, context))
+            }
+        }
+        let outline = cluster.outline(of: request, version: version) {
+            !rejected.contains($0)
+                && loop.allows(.describe, .topic, $0, context, auditsDenial: auditsDenial)
+        }
+        guard isLarge else {
+            return loop.respond(view.response(outline, to: request, context), to: context)
+        }
+        loop.inBackground(context) {
+            BackgroundResult(message: view.response(outline, to: request, context))
+        }
     }
 
     /// Returns the topics that the client may not create.
@@ -86,23 +115,33 @@ private struct MetadataHandler {
     /// the client does not retry, or the retriable LEADER_NOT_AVAILABLE for any other failure.
     private static func report(failures: CreateTopicsResponse, in response: inout MetadataResponse)
     {
-        for topic in failures.topics
-        where topic.errorCode != KafkaError.none.rawValue
-            && topic.errorCode != KafkaError.topicAlreadyExists.rawValue
-        {
-            guard
-                let index = response.topics.firstIndex(where: {
-                    $0.name.hasSameBytes(as: topic.name)
-                })
-            else { continue }
-            let isFinal = topic.errorCode == KafkaError.invalidTopicException.rawValue
-            response.topics[index].errorCode =
-                isFinal ? topic.errorCode : KafkaError.leaderNotAvailable.rawValue
+        var errors: UTF8Dictionary<KafkaError> = [:]
+        for topic in failures.topics {
+            let error = KafkaError(code: topic.errorCode)
+            if error == .none || error == .topicAlreadyExists { continue }
+            errors[topic.name] = error == .invalidTopicException ? error : .leaderNotAvailable
+        }
+        for index in response.topics.indices {
+            guard let name = response.topics[index].name, let error = errors[name] else { continue }
+            response.topics[index].errorCode = error.rawValue
         }
     }
 }
 
 extension BrokerView {
+    /// Adds the authorized operations, the brokers and the partitions to `outline`.
+    fileprivate func response(
+        _ outline: MetadataOutline, to request: MetadataRequest, _ context: RequestContext
+    ) -> EncodedMetadataResponse {
+        var outline = outline
+        outline.fields.authorize(request, self, context)
+        let (cluster, version) = (cluster(for: context), context.apiVersion)
+        return metadataCache?.response(
+            outline, of: cluster, version: version, lingering: lingeringBrokers)
+            ?? EncodedMetadataResponse(
+                outline, of: cluster, version: version, lingering: lingeringBrokers)
+    }
+
     /// Returns the cluster metadata with the broker addresses of the listener that received the
     /// request.
     func cluster(for context: RequestContext) -> ClusterView {

@@ -25,6 +25,11 @@ public final class BrokerView: Sendable {
     /// The minimum levels at which this node's events are logged.
     let logLevels: LogLevels
     private let byID: [KafkaUUID: TopicCells]
+    /// Changes with this node's replicas, their roles and configs, and the set of partitions in the
+    /// cluster, so that a view with the same version needs no reconciliation. 0 means unknown.
+    let replicasVersion: UInt64
+    /// The encoded parts of Metadata responses; `nil` if they are not cached.
+    let metadataCache: MetadataCache?
     /// Recently fenced brokers that Metadata responses still list.
     let lingeringBrokers: Set<Int32>
     /// Whether partitions of this node may be in a failed log directory.
@@ -65,6 +70,7 @@ public final class BrokerView: Sendable {
         shares: ShareRegistry? = nil,
         tieringMetrics: TieringMetrics? = nil,
         topicChanges: GroupTopicChanges = GroupTopicChanges(since: .max),
+        replicasVersion: UInt64 = 0, metadataCache: MetadataCache? = nil,
         coordination: CoordinationSettings? = nil
     ) {
         self.controller = controller
@@ -75,6 +81,8 @@ public final class BrokerView: Sendable {
         self.logLevels = logLevels
         self.byID = topics
         self.idsByName = idsByName
+        self.replicasVersion = replicasVersion
+        self.metadataCache = metadataCache
         self.lingeringBrokers = lingeringBrokers
         self.hasOfflineDirectories = hasOfflineDirectories
         self.fetchers = fetchers
@@ -140,7 +148,7 @@ public final class BrokerView: Sendable {
     /// is elsewhere or about to be created, and the error is NOT_LEADER_OR_FOLLOWER.
     private func lookupError(_ partition: PartitionImage?) -> KafkaError {
         guard let partition else { return .unknownTopicOrPartition }
-        let isHere = partition.replicas.contains(settings.nodeID.rawValue)
+        let isHere = partition.hasReplica(on: settings.nodeID.rawValue)
         return isHere && hasOfflineDirectories ? .kafkaStorageError : .notLeaderOrFollower
     }
 

@@ -6,17 +6,7 @@ extension NodeMetrics {
     /// Returns the controller metrics. Every node reports the cluster-wide values, except for the
     /// active controller count.
     func controllerFamilies() -> [MetricFamily] {
-        var offline = 0
-        var notPreferred = 0
-        var partitions = 0
-        for topic in view.image.topics.sorted {
-            partitions += topic.partitions.count
-            for partition in topic.partitions {
-                if partition.leader == PartitionImage.noLeader { offline += 1 }
-                if partition.leader != partition.preferredLeader { notPreferred += 1 }
-            }
-        }
-        let brokers = view.image.brokers.values
+        let (topics, brokers) = (view.image.topics, view.image.brokers)
         func gauge(_ name: String, _ help: String, _ value: Int) -> MetricFamily {
             .gauge("controller", "KafkaController", name, help, value)
         }
@@ -28,17 +18,22 @@ extension NodeMetrics {
                 controller?.isActive == true ? 1 : 0),
             gauge(
                 "OfflinePartitionsCount",
-                "Number of partitions in the cluster that have no leader.", offline),
+                "Number of partitions in the cluster that have no leader.",
+                topics.leaders.leaderless),
             gauge(
                 "PreferredReplicaImbalanceCount",
                 "Number of partitions in the cluster whose leader is not the preferred replica.",
-                notPreferred),
-            gauge("GlobalTopicCount", "Number of topics in the cluster.", view.image.topics.count),
-            gauge("GlobalPartitionCount", "Number of partitions in the cluster.", partitions),
+                topics.leaders.imbalanced),
+            gauge("GlobalTopicCount", "Number of topics in the cluster.", topics.count),
+            gauge(
+                "GlobalPartitionCount", "Number of partitions in the cluster.",
+                topics.partitionCount),
             gauge(
                 "ActiveBrokerCount", "Number of registered brokers that are not fenced.",
-                brokers.count { !$0.isFenced }),
-            gauge("FencedBrokerCount", "Number of fenced brokers.", brokers.count { $0.isFenced }),
+                brokers.unfencedCount),
+            gauge(
+                "FencedBrokerCount", "Number of fenced brokers.",
+                brokers.count - brokers.unfencedCount),
             gauge(
                 "LastAppliedRecordOffset",
                 "Offset of the last metadata record that this node has applied.",

@@ -1,3 +1,4 @@
+import ClusterController
 import KafkaProtocol
 
 // The responses that have an error code for each topic, partition or other item.
@@ -109,11 +110,7 @@ extension LeaveGroupResponse: ErrorCodeResponse {
 extension ListOffsetsResponse: ErrorCodeResponse {
     var errorCodes: [Int16] { topics.flatMap { $0.partitions.map(\.errorCode) } }
 }
-extension MetadataResponse: ErrorCodeResponse {
-    var errorCodes: [Int16] {
-        topics.flatMap { [$0.errorCode] + $0.partitions.map(\.errorCode) } + [errorCode]
-    }
-}
+extension EncodedMetadataResponse: ErrorCodeResponse {}
 extension OffsetCommitResponse: ErrorCodeResponse {
     var errorCodes: [Int16] { topics.flatMap { $0.partitions.map(\.errorCode) } }
 }

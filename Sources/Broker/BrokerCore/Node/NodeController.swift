@@ -304,7 +304,8 @@ public final class NodeController {
             fetchers: table.fetchers, quotas: table.quotas, clientQuotas: clientQuotas,
             authorizer: currentAuthorizer(), audit: environment.audit,
             coordinators: coordinators.cells, shares: shares, tieringMetrics: table.tieringMetrics,
-            topicChanges: topicChanges,
+            topicChanges: topicChanges, replicasVersion: table.version,
+            metadataCache: MetadataCache(lock: environment.makeLock()),
             coordination: settings.coordination)
     }
 

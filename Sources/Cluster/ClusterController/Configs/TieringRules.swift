@@ -23,9 +23,8 @@ extension Controller {
     }
 
     private func broker(lacking feature: String) -> String? {
-        let brokers = image.sortedBrokers
-        if brokers.isEmpty { return "the cluster" }
-        return brokers.first { $0.features[feature] == nil }.map { "broker \($0.id)" }
+        if image.brokers.isEmpty { return "the cluster" }
+        return image.brokers.ids(lacking: feature).first.map { "broker \($0)" }
     }
 
     /// Checks a topic's configs against its name and its current configs.

@@ -12,7 +12,7 @@ extension Controller {
         _ request: CreateAclsRequest, using generator: inout some RandomNumberGenerator
     ) -> Decision<CreateAclsResponse> {
         var decision = Decision(CreateAclsResponse())
-        var known = Set(image.security.acls.unorderedValues.compactMap(\.acl))
+        var known = Set(image.security.acls.values.compactMap(\.acl))
         for creation in request.creations {
             var result = CreateAclsResponse.AclCreationResult(errorMessage: nil)
             do throws(DecisionFailure) {
@@ -145,7 +145,7 @@ extension MetadataImage {
             return DescribeAclsResponse(
                 errorCode: error.error.rawValue, errorMessage: error.message)
         }
-        let found = security.acls.unorderedValues.compactMap(\.acl).filter(filter.matches)
+        let found = security.acls.values.compactMap(\.acl).filter(filter.matches)
             .sorted {
                 (
                     UTF8Key($0.principal), UTF8Key($0.host), $0.operation.rawValue,

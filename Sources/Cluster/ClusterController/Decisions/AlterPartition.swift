@@ -18,6 +18,7 @@ extension Controller {
             decision.response.errorCode = KafkaError.staleBrokerEpoch.rawValue
             return decision
         }
+        let rules = ElectionRules(self)
         for topic in request.topics {
             var results = AlterPartitionResponse.TopicData()
             results.topicID = topic.topicID
@@ -26,7 +27,7 @@ extension Controller {
                 result.partitionIndex = requested.partitionIndex
                 do throws(DecisionFailure) {
                     let (changed, record) = try alter(
-                        topic.topicID, requested, leader: broker.id)
+                        topic.topicID, requested, leader: broker.id, rules)
                     if let record { decision.records.append(.partitionChangeRecord(record)) }
                     if changed.leader == broker.id {
                         result.leaderID = changed.leader
@@ -49,7 +50,8 @@ extension Controller {
     }
 
     private func alter(
-        _ topicID: KafkaUUID, _ requested: AlterPartitionRequest.PartitionData, leader: Int32
+        _ topicID: KafkaUUID, _ requested: AlterPartitionRequest.PartitionData, leader: Int32,
+        _ rules: ElectionRules
     ) throws(DecisionFailure) -> (PartitionImage, PartitionChangeRecord?) {
         guard let topic = image.topics[topicID] else { throw .init(.unknownTopicID) }
         guard let partition = topic[requested.partitionIndex] else {
@@ -65,7 +67,7 @@ extension Controller {
             sometimes(.isrWithAbsentBroker)
             throw .init(.ineligibleReplica)
         }
-        var change = ElectionRules(self).changes(in: topic)(partition)
+        var change = rules.changes(in: topic)(partition)
         change.isr = isr.map(\.id)
         change.isRecovering = requested.leaderRecoveryState == 1
         guard let record = change.record() else { return (partition, nil) }
@@ -105,7 +107,7 @@ extension Controller {
         }
         let isRecovering = requested.leaderRecoveryState == 1
         guard !isr.isEmpty, Set(isr).count == isr.count, isr.contains(leader),
-            isr.allSatisfy(partition.replicas.contains),
+            isr.allSatisfy(partition.hasReplica(on:)),
             0...1 ~= requested.leaderRecoveryState, !isRecovering || isr.count == 1,
             !isRecovering || partition.isRecovering
         else { throw .init(.invalidRequest) }

@@ -14,6 +14,7 @@ extension Controller {
         decision.response.errorMessage = nil
         decision.response.allowReplicationFactorChange = request.allowReplicationFactorChange
         var chosen: Set<String> = []
+        let rules = ElectionRules(self)
         for topic in request.topics {
             var results = AlterPartitionReassignmentsResponse.ReassignableTopicResponse()
             results.name = topic.name
@@ -23,7 +24,7 @@ extension Controller {
                 result.errorMessage = nil
                 do throws(DecisionFailure) {
                     let record = try reassign(
-                        topic.name, target, mayResize: request.allowReplicationFactorChange)
+                        topic.name, target, mayResize: request.allowReplicationFactorChange, rules)
                     if let record { decision.records.append(.partitionChangeRecord(record)) }
                     if isDeliberatelyUnderReplicated(target, of: topic.name) {
                         chosen.insert(topic.name)
@@ -64,9 +65,9 @@ extension Controller {
             ?? image.topics.names.map { ($0, nil) }
         for (name, indexes) in requested {
             guard let topic = image.topics[name] else { continue }
-            let partitions = topic.partitions.filter { partition in
-                partition.isReassigning && (indexes?.contains(partition.id) ?? true)
-            }
+            let named = indexes.map { Set($0).sorted().compactMap { topic[$0] } }
+            let partitions =
+                named?.filter(\.isReassigning) ?? topic.partitions.filter(\.isReassigning)
             if partitions.isEmpty { continue }
             var ongoing = ListPartitionReassignmentsResponse.OngoingTopicReassignment()
             ongoing.name = name
@@ -84,7 +85,7 @@ extension Controller {
 extension Controller {
     private func reassign(
         _ name: String, _ target: AlterPartitionReassignmentsRequest.ReassignablePartition,
-        mayResize: Bool
+        mayResize: Bool, _ rules: ElectionRules
     ) throws(DecisionFailure) -> PartitionChangeRecord? {
         guard let topic = image.topics[name] else {
             throw .init(
@@ -96,7 +97,7 @@ extension Controller {
                 "Unable to find partition \(name):\(target.partitionIndex).")
         }
         guard let replicas = target.replicas else {
-            return try cancelReassignment(of: partition, in: topic)
+            return try cancelReassignment(of: partition, in: topic, rules)
         }
         try validateAssignment(replicas, replicationFactor: nil)
         let current = partition.replicas.filter { !partition.removingReplicas.contains($0) }
@@ -106,16 +107,15 @@ extension Controller {
                 "The replication factor is changed from \(current.count) to \(replicas.count)")
         }
         sometimes(.reassignmentReplaced, when: partition.isReassigning)
-        var change = ElectionRules(self).changes(in: topic)(partition)
+        var change = rules.changes(in: topic)(partition)
         change.reassign(to: replicas)
         return change.record()
     }
 
     private func cancelReassignment(
-        of partition: PartitionImage, in topic: TopicImage
+        of partition: PartitionImage, in topic: TopicImage, _ rules: ElectionRules
     ) throws(DecisionFailure) -> PartitionChangeRecord? {
         if !partition.isReassigning { throw .init(.noReassignmentInProgress) }
-        let rules = ElectionRules(self)
         var change = rules.changes(in: topic)(partition)
         let mayBeUnclean = rules.allowsUnclean(topic)
         change.replicas.removeAll(where: partition.addingReplicas.contains)

@@ -24,6 +24,7 @@ extension Controller {
             decision.response.errorCode = KafkaError.staleBrokerEpoch.rawValue
             return decision
         }
+        let rules = ElectionRules(self)
         for directory in request.directories {
             var results = AssignReplicasToDirsResponse.DirectoryData()
             results.id = directory.id
@@ -35,7 +36,7 @@ extension Controller {
                     result.partitionIndex = index
                     do throws(DecisionFailure) {
                         let record = try assign(
-                            topic.topicID, index, to: directory.id, of: broker, failed)
+                            topic.topicID, index, to: directory.id, of: broker, failed, rules)
                         if let record { decision.records.append(.partitionChangeRecord(record)) }
                     } catch {
                         result.errorCode = error.error.rawValue
@@ -51,15 +52,15 @@ extension Controller {
 
     private func assign(
         _ topicID: KafkaUUID, _ index: Int32, to directory: KafkaUUID,
-        of broker: BrokerRegistration, _ failed: [KafkaUUID]
+        of broker: BrokerRegistration, _ failed: [KafkaUUID], _ rules: ElectionRules
     ) throws(DecisionFailure) -> PartitionChangeRecord? {
         guard let topic = image.topics[topicID] else { throw .init(.unknownTopicID) }
         guard let partition = topic[index] else { throw .init(.unknownTopicOrPartition) }
-        guard partition.replicas.contains(broker.id) else {
+        guard partition.hasReplica(on: broker.id) else {
             throw .init(.notLeaderOrFollower)
         }
         if broker.isOnline(directory) {
-            var change = ElectionRules(self).changes(in: topic)(partition)
+            var change = rules.changes(in: topic)(partition)
             sometimes(.replicaDirectoryTold)
             change.election = .online
             change.directories[broker.id] = directory
@@ -70,8 +71,7 @@ extension Controller {
             }
             return change.record()
         }
-        let rules = ElectionRules(self, excluding: [broker.id])
-        var change = rules.changes(in: topic)(partition)
+        var change = ElectionRules(self, excluding: [broker.id]).changes(in: topic)(partition)
         change.directories[broker.id] = directory
         change.isr.removeAll { $0 == broker.id }
         return change.record()

@@ -8,7 +8,8 @@ extension Controller {
     ///
     /// Errors: TOPIC_AUTHORIZATION_FAILED, INVALID_REQUEST (a duplicate topic),
     /// UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS (no increase), INVALID_REPLICA_ASSIGNMENT,
-    /// INVALID_REPLICATION_FACTOR.
+    /// INVALID_REPLICATION_FACTOR, and POLICY_VIOLATION for a topic that would bring the request to
+    /// more than `maxRecordsPerRequest` new partitions.
     public func createPartitions(
         _ request: CreatePartitionsRequest,
         context: DecisionContext = .node,
@@ -20,12 +21,16 @@ extension Controller {
             decision.response.results.append(
                 Self.result(name, DecisionFailure(.invalidRequest, "Duplicate topic name.")))
         }
-        for topic in request.topics where !duplicates.containsBytes(of: topic.name) {
+        let repeated = UTF8Set(duplicates)
+        let placer = ReplicaPlacer(image.usableBrokers)
+        for topic in request.topics where !repeated.contains(topic.name) {
             do throws(DecisionFailure) {
                 guard context.allows(.alter, .topic, topic.name, true) else {
                     throw DecisionFailure(.topicAuthorizationFailed)
                 }
-                let added = try addPartitions(topic, using: &generator)
+                let added = try addPartitions(
+                    topic, limit: Self.maxRecordsPerRequest - decision.records.count, placer,
+                    using: &generator)
                 try context.mutate(added.count)
                 decision.records += added
                 decision.response.results.append(Self.result(topic.name, nil))
@@ -51,13 +56,16 @@ extension Controller {
     }
 
     private func addPartitions(
-        _ request: CreatePartitionsRequest.CreatePartitionsTopic,
-        using generator: inout some RandomNumberGenerator
+        _ request: CreatePartitionsRequest.CreatePartitionsTopic, limit: Int,
+        _ placer: ReplicaPlacer, using generator: inout some RandomNumberGenerator
     ) throws(DecisionFailure) -> [MetadataRecord] {
         guard let topic = image.topics[request.name] else {
             throw .init(.unknownTopicOrPartition)
         }
         let additional = try additionalPartitions(request, of: topic)
+        guard additional <= limit else {
+            throw .init(.policyViolation, "Excessively large number of partitions per request.")
+        }
         guard let replicas = topic.partitions.first?.replicas.count else {
             throw .init(
                 .unknownServerError,
@@ -70,11 +78,10 @@ extension Controller {
                 assignments.map(\.brokerIDs), from: first, replicationFactor: replicas)
         } else {
             partitions = try place(
-                from: first, count: additional, replicas: replicas, using: &generator)
+                from: first, count: additional, replicas: replicas, placer, using: &generator)
         }
-        return partitions.map {
-            .partitionRecord($0.record(of: topic.id, options: image.recordOptions))
-        }
+        let options = image.recordOptions
+        return partitions.map { .partitionRecord($0.record(of: topic.id, options: options)) }
     }
 
     private func additionalPartitions(
@@ -97,10 +104,6 @@ extension Controller {
                 .invalidReplicaAssignment,
                 "Attempted to add \(additional) additional partition(s), but only \(given) "
                     + "assignment(s) were specified.")
-        }
-        if additional > Self.maxRecordsPerRequest {
-            throw .init(
-                .policyViolation, "Excessively large number of partitions per request.")
         }
         return additional
     }

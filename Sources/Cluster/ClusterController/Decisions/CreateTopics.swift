@@ -22,7 +22,10 @@ extension Controller {
         let tooMany = requestsTooManyPartitions(request)
         let duplicates = Self.duplicates(request.topics.map(\.name))
         let mayCreateAll = context.allows(.create, .cluster, ACLResource.clusterName, false)
-        for topic in request.topics where !duplicates.containsBytes(of: topic.name) {
+        let repeated = UTF8Set(duplicates)
+        let defaults = CreationDefaults(
+            placer: ReplicaPlacer(image.usableBrokers), configs: effectiveConfigs(ofNew: .init()))
+        for topic in request.topics where !repeated.contains(topic.name) {
             do throws(DecisionFailure) {
                 if topic.name != TopicName.clusterMetadata, !mayCreateAll,
                     !context.allows(.create, .topic, topic.name, true)
@@ -32,7 +35,7 @@ extension Controller {
                 try authorizeSource(of: topic, context)
                 if let tooMany { throw tooMany }
                 let created = try create(
-                    withDefaultTiering(topic), context: context, using: &generator)
+                    withDefaultTiering(topic), defaults, context: context, using: &generator)
                 decision.records += created.records
                 decision.response.topics.append(created.result)
             } catch {
@@ -88,9 +91,16 @@ extension Controller {
 }
 
 extension Controller {
+    /// The values that all topics of a request share.
+    private struct CreationDefaults {
+        let placer: ReplicaPlacer
+        /// The effective configs of a topic without overrides.
+        let configs: [CreateTopicsResponse.CreatableTopicConfigs]
+    }
+
     private func create(
-        _ topic: CreateTopicsRequest.CreatableTopic, context: DecisionContext,
-        using generator: inout some RandomNumberGenerator
+        _ topic: CreateTopicsRequest.CreatableTopic, _ defaults: CreationDefaults,
+        context: DecisionContext, using generator: inout some RandomNumberGenerator
     ) throws(DecisionFailure) -> (
         records: [MetadataRecord], result: CreateTopicsResponse.CreatableTopicResult
     ) {
@@ -98,15 +108,14 @@ extension Controller {
         let configs = try creationConfigs(of: topic)
         let partitions =
             topic.assignments.isEmpty
-            ? try placedPartitions(of: topic, using: &generator)
+            ? try placedPartitions(of: topic, defaults.placer, using: &generator)
             : try assignedPartitions(of: topic)
         try context.mutate(partitions.count)
         let id = KafkaUUID.random(using: &generator)
         var records = [MetadataRecord.topicRecord(TopicRecord(name: topic.name, topicID: id))]
         records += configs.map { .configRecord($0) }
-        records += partitions.map {
-            .partitionRecord($0.record(of: id, options: image.recordOptions))
-        }
+        let options = image.recordOptions
+        records += partitions.map { .partitionRecord($0.record(of: id, options: options)) }
         var result = CreateTopicsResponse.CreatableTopicResult()
         result.name = topic.name
         result.topicID = id
@@ -114,7 +123,8 @@ extension Controller {
         if context.allows(.describeConfigs, .topic, topic.name, false) {
             result.numPartitions = Int32(partitions.count)
             result.replicationFactor = Int16(partitions[0].replicas.count)
-            result.configs = effectiveConfigs(ofNew: topic)
+            result.configs =
+                topic.configs.isEmpty ? defaults.configs : effectiveConfigs(ofNew: topic)
         } else {
             result.topicConfigErrorCode = KafkaError.topicAuthorizationFailed.rawValue
         }
@@ -186,7 +196,7 @@ extension Controller {
     /// Returns the partitions of a topic with rack-aware placement, using the requested or default
     /// partition count and replication factor.
     private func placedPartitions(
-        of topic: CreateTopicsRequest.CreatableTopic,
+        of topic: CreateTopicsRequest.CreatableTopic, _ placer: ReplicaPlacer,
         using generator: inout some RandomNumberGenerator
     ) throws(DecisionFailure) -> [PartitionImage] {
         if topic.replicationFactor < -1 || topic.replicationFactor == 0 {
@@ -205,7 +215,7 @@ extension Controller {
             ? settings.defaultReplicationFactor : topic.replicationFactor
         do throws(DecisionFailure) {
             return try place(
-                from: 0, count: Int(count), replicas: Int(factor), using: &generator)
+                from: 0, count: Int(count), replicas: Int(factor), placer, using: &generator)
         } catch {
             throw .init(
                 error.error,
@@ -217,10 +227,10 @@ extension Controller {
     ///
     /// - Throws: INVALID_REPLICATION_FACTOR.
     func place(
-        from first: Int32, count: Int, replicas: Int,
+        from first: Int32, count: Int, replicas: Int, _ placer: ReplicaPlacer,
         using generator: inout some RandomNumberGenerator
     ) throws(DecisionFailure) -> [PartitionImage] {
-        var placer = ReplicaPlacer(image.usableBrokers, using: &generator)
+        var placer = placer.randomized(using: &generator)
         let placed = try placer.place(partitions: count, replicas: replicas, using: &generator)
         var partitions: [PartitionImage] = []
         partitions.reserveCapacity(count)

@@ -169,7 +169,7 @@ extension Controller {
     private func token(
         _ code: [UInt8], _ settings: DelegationTokenSettings, _ context: DecisionContext
     ) throws(DecisionFailure) -> DelegationTokenRecord {
-        let found = image.security.delegationTokens.unorderedValues.first {
+        let found = image.security.delegationTokens.values.first {
             areEqual(settings.code(ofToken: $0.tokenID), code)
         }
         guard let found else { throw .init(.delegationTokenNotFound) }

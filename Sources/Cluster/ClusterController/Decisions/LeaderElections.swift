@@ -7,27 +7,29 @@ extension Controller {
     public static let maxElectionsAtOnce = 1000
 
     /// Moves leadership back to preferred leaders that are in sync
-    /// (`auto.leader.rebalance.enable`). Scans every partition.
+    /// (`auto.leader.rebalance.enable`). Visits only the topics that have imbalanced partitions.
     public func balanceLeaders() -> Decision<Void> {
-        elect(.preferred) { partition in
+        elect(.preferred, candidates: \.imbalanced) { partition in
             partition.leader != partition.preferredLeader
-                && partition.isr.contains(partition.preferredLeader)
+                && partition.lists.isr.contains(partition.preferredLeader)
                 && image.isActive(partition.preferredLeader)
         }
     }
 
     /// Elects leaders for leaderless partitions whose topics accept the possible data loss
-    /// (`unclean.leader.election.enable`). Scans every partition.
+    /// (`unclean.leader.election.enable`). Visits only the topics that have such partitions.
     public func electUncleanLeaders() -> Decision<Void> {
-        elect(.unclean) { $0.leader == PartitionImage.noLeader }
+        elect(.unclean, candidates: \.leaderless) { $0.leader == PartitionImage.noLeader }
     }
 
     private func elect(
-        _ election: PartitionChange.Election, where isConcerned: (PartitionImage) -> Bool
+        _ election: PartitionChange.Election, candidates: (LeaderCounts) -> Int,
+        where isConcerned: (PartitionImage) -> Bool
     ) -> Decision<Void> {
+        guard candidates(image.topics.leaders) > 0 else { return Decision((), isAtomic: false) }
         let rules = ElectionRules(self)
         var records: [MetadataRecord] = []
-        for topic in image.topics.sorted where topic.partitions.contains(where: isConcerned) {
+        for topic in image.topics.sorted where candidates(topic.leaders) > 0 {
             if election == .unclean, !rules.allowsUnclean(topic) { continue }
             let change = rules.changes(in: topic)
             for partition in topic.partitions where isConcerned(partition) {

@@ -120,12 +120,12 @@ extension Controller {
         if Set(request.logDirs).count != request.logDirs.count {
             throw .init(.invalidRegistration, "Duplicate directory ID in request")
         }
-        for broker in image.sortedBrokers where broker.id != request.brokerID {
-            if let shared = broker.logDirs.first(where: request.logDirs.contains) {
-                throw .init(
-                    .invalidRegistration,
-                    "Broker \(broker.id) is already registered with directory \(shared)")
-            }
+        if let (broker, shared) = image.brokers.owner(
+            ofAny: request.logDirs, except: request.brokerID)
+        {
+            throw .init(
+                .invalidRegistration,
+                "Broker \(broker) is already registered with directory \(shared)")
         }
     }
 

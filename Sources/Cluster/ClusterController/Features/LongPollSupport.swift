@@ -11,10 +11,9 @@ extension MetadataImage {
         controllers[id]?.features[SupportedFeatures.longPolls] != nil
     }
 
-    /// Returns whether all registered brokers and controllers support long polls. It visits every
-    /// registration, so callers cache the result until the registrations change.
+    /// Returns whether all registered brokers and controllers support long polls.
     public func allNodesSupportLongPolls() -> Bool {
-        brokers.values.allSatisfy { $0.features[SupportedFeatures.longPolls] != nil }
+        brokers.allSupport(SupportedFeatures.longPolls)
             && controllers.values.allSatisfy { $0.features[SupportedFeatures.longPolls] != nil }
     }
 }

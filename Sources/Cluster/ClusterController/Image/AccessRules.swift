@@ -4,7 +4,7 @@ extension Controller {
     /// Returns an authorizer for the image's ACLs, or `nil` if authorization is disabled.
     public func makeAuthorizer() -> Authorizer? {
         settings.authorization.map {
-            Authorizer($0, image.security.acls.unorderedValues.lazy.compactMap(\.acl))
+            Authorizer($0, image.security.acls.values.lazy.compactMap(\.acl))
         }
     }
 }

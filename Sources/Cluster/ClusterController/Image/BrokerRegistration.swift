@@ -70,14 +70,8 @@ public struct BrokerRegistration: Equatable, Sendable {
     }
 
     /// Returns whether a replica assigned to `directory` is online.
-    ///
-    /// A broker that registered before directories had ids (KAFKA-16162) counts as online.
     public func isOnline(_ directory: KafkaUUID) -> Bool {
-        switch directory {
-        case DirectoryID.unassigned, DirectoryID.migrating: true
-        case DirectoryID.lost: false
-        default: logDirs.isEmpty || logDirs.contains(directory)
-        }
+        DirectoryID.isOnline(directory, among: logDirs)
     }
 
     /// The directory for a new replica: the broker's only directory, or a placeholder that lets the
@@ -108,7 +102,7 @@ extension BrokerRegistration {
                 listener: $0.name, host: $0.host, port: $0.port,
                 securityProtocol: $0.securityProtocol)
         }
-        features = [:]
+        features = Dictionary(minimumCapacity: record.features.count)
         for feature in record.features {
             features[feature.name] = VersionRange(
                 feature.minSupportedVersion, feature.maxSupportedVersion)

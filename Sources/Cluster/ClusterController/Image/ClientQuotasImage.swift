@@ -34,7 +34,7 @@ public struct ClientQuotaEntity: Hashable, Comparable, Sendable {
 
 /// All client quotas.
 public struct ClientQuotasImage: Equatable, Sendable {
-    private var byEntity = ShardedMap<ClientQuotaEntity, [String: Double]>()
+    private var byEntity = SortedMap<ClientQuotaEntity, [String: Double]>()
 
     /// The quotas of one entity by key (`producer_byte_rate`, …); empty when it has none.
     public subscript(entity: ClientQuotaEntity) -> [String: Double] { byEntity[entity] ?? [:] }

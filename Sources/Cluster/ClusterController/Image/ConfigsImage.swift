@@ -5,14 +5,14 @@ import KafkaText
 /// The dynamic configs of all resources, without defaults. Each value is parsed when its record is
 /// replayed.
 public struct ConfigsImage: Equatable, Sendable {
-    private var byResource = ShardedMap<ConfigResource, ConfigSet>()
+    private var byResource = SortedMap<ConfigResource, ConfigSet>()
 
     /// The configs of a resource by key; empty when it has none.
     public subscript(resource: ConfigResource) -> ConfigSet {
         byResource[resource] ?? [:]
     }
 
-    /// All resources that have configs, sorted on each access.
+    /// All resources that have configs, in ascending order, copied on each access.
     public var resources: [ConfigResource] { byResource.sortedKeys }
 
     mutating func apply(_ record: ConfigRecord) {

@@ -12,4 +12,16 @@ public enum DirectoryID {
 
     /// Returns whether `id` is one of the first 100 ids, which no directory may use.
     public static func isReserved(_ id: KafkaUUID) -> Bool { id.high == 0 && id.low < 100 }
+
+    /// Returns whether a replica assigned to `directory` is online on a broker whose online
+    /// directories are `registered`.
+    ///
+    /// A broker that registered before directories had ids (KAFKA-16162) counts as online.
+    static func isOnline(_ directory: KafkaUUID, among registered: [KafkaUUID]) -> Bool {
+        switch directory {
+        case unassigned, migrating: true
+        case lost: false
+        default: registered.isEmpty || registered.contains(directory)
+        }
+    }
 }

@@ -12,6 +12,11 @@ public struct MetadataDelta: Equatable, Sendable {
     public internal(set) var deletedTopics: [KafkaUUID: TopicImage] = [:]
     /// The partitions that were added or changed, by topic, including those of created topics.
     public internal(set) var changedPartitions: [KafkaUUID: Set<Int32>] = [:]
+    /// The topics that gained partitions, or in which the replicas of a partition changed.
+    public internal(set) var reassignedTopics: Set<KafkaUUID> = []
+    /// The number of elected leaders that were not known to have all committed records. It omits
+    /// the created topics, so that replaying the log at startup does not count past elections.
+    public internal(set) var uncleanElections = 0
     /// The resources whose configs may have changed, including deleted topics.
     public internal(set) var configs: Set<ConfigResource> = []
     /// Brokers that were registered, changed or removed.
@@ -41,12 +46,36 @@ public struct MetadataDelta: Equatable, Sendable {
     }
     public var sortedConfigs: [ConfigResource] { configs.sorted() }
 
-    mutating func recordChange(of partition: Int32, topicID: KafkaUUID) {
-        changedPartitions[topicID, default: []].insert(partition)
+    /// Returns the changed partitions that have a replica on `broker` before or after the change,
+    /// sorted by topic id and number, with their topics in `after`.
+    public func changedPartitions(
+        on broker: Int32, before: MetadataImage, after: MetadataImage
+    ) -> [(topic: TopicImage, partitions: [Int32])] {
+        var found: [(topic: TopicImage, partitions: [Int32])] = []
+        for (id, numbers) in changedPartitions {
+            guard let topic = after.topics[id] else { continue }
+            let earlier = reassignedTopics.contains(id) ? before.topics[id] : nil
+            var local: [Int32] = []
+            for number in numbers
+            where topic[number]?.hasReplica(on: broker) == true
+                || earlier?[number]?.hasReplica(on: broker) == true
+            {
+                local.append(number)
+            }
+            if !local.isEmpty { found.append((topic, local.sorted())) }
+        }
+        return found.sorted { $0.topic.id < $1.topic.id }
+    }
+
+    mutating func record(_ transition: PartitionTransition, topicID: KafkaUUID) {
+        changedPartitions[topicID, default: []].insert(transition.new.id)
+        if transition.changesReplicas { reassignedTopics.insert(topicID) }
+        if transition.isUncleanElection, !createdTopics.contains(topicID) { uncleanElections += 1 }
     }
 
     mutating func recordRemoval(of topic: TopicImage) {
         changedPartitions[topic.id] = nil
+        reassignedTopics.remove(topic.id)
         if createdTopics.remove(topic.id) == nil { deletedTopics[topic.id] = topic }
     }
 }
@@ -82,8 +111,10 @@ extension MetadataDelta {
 
     private mutating func record(_ topic: TopicImage, before: TopicImage?) {
         if before == nil { createdTopics.insert(topic.id) }
-        for partition in topic.partitions where partition != before?[partition.id] {
-            recordChange(of: partition.id, topicID: topic.id)
+        for partition in topic.partitions {
+            let old = before?[partition.id]
+            guard partition != old else { continue }
+            record(PartitionTransition(old: old, new: partition), topicID: topic.id)
         }
     }
 }

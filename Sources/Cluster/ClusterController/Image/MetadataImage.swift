@@ -4,10 +4,10 @@ import KafkaWire
 /// The cluster state after replaying a prefix of the metadata log. It is immutable once published.
 ///
 /// Only `replay` changes it, whether on the leader, on a follower or after a restart. A copy shares
-/// all storage with the original, and a later change clones only small pieces (`ShardedMap`).
+/// all storage with the original, and a later change clones only small pieces (`SortedMap`).
 public struct MetadataImage: Equatable, Sendable {
     public internal(set) var features = FeaturesImage()
-    public internal(set) var brokers: [Int32: BrokerRegistration] = [:]
+    public internal(set) var brokers = BrokersImage()
     public internal(set) var controllers: [Int32: ControllerRegistration] = [:]
     public internal(set) var topics = TopicsImage()
     public internal(set) var configs = ConfigsImage()
@@ -32,13 +32,16 @@ public struct MetadataImage: Equatable, Sendable {
     /// The image without the records of an open transaction.
     public var committed: MetadataImage { transaction?.image ?? self }
 
-    public var sortedBrokers: [BrokerRegistration] {
-        brokers.values.sorted { $0.id < $1.id }
-    }
+    /// All registrations in ascending order of id, copied on each access.
+    public var sortedBrokers: [BrokerRegistration] { Array(brokers.values) }
 
     public var sortedControllers: [ControllerRegistration] {
         controllers.values.sorted { $0.id < $1.id }
     }
+
+    /// Indexes the partitions by broker, in this image and those that replay derives from it, so
+    /// that a decision about a broker visits only its partitions. Only a controller needs this.
+    public mutating func indexReplicas() { topics.indexReplicas() }
 
     /// The options that determine the format of new records.
     var recordOptions: RecordOptions {

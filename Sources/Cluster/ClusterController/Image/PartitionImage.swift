@@ -2,31 +2,37 @@ import KafkaProtocol
 import KafkaWire
 
 /// The replica assignment, ISR and leader of one partition.
+///
+/// The lists are stored compactly, so each access to one of the arrays may allocate it. Code that
+/// visits many partitions uses `hasReplica(on:)` or `lists`.
 public struct PartitionImage: Equatable, Sendable {
     /// The partition's number, from 0.
-    public var id: Int32
-    /// Brokers that hold the partition, the preferred leader first.
-    public var replicas: [Int32]
-    /// The log directory of each replica, in the order of `replicas`; see `DirectoryID`.
-    public var directories: [KafkaUUID]
-    /// The replicas that hold every committed record.
-    public var isr: [Int32]
-    /// The replicas that a reassignment is removing.
-    public var removingReplicas: [Int32]
-    /// The replicas that a reassignment is adding.
-    public var addingReplicas: [Int32]
-    /// Eligible leader replicas: out of the ISR, yet known to hold all committed records (KIP-966).
-    public var eligibleLeaderReplicas: [Int32]
-    /// The partition's last leader, recorded when it becomes leaderless; otherwise empty (KIP-966).
-    public var lastKnownELR: [Int32]
+    public let id: Int32
     /// The leader, `noLeader` when there is none.
-    public var leader: Int32
-    /// Whether the leader was elected uncleanly and has not recovered yet.
-    public var isRecovering: Bool
+    public private(set) var leader: Int32
     /// The leader epoch, incremented by each leader election and when replicas are removed.
-    public var leaderEpoch: Int32
+    public private(set) var leaderEpoch: Int32
     /// Incremented by each change to the partition.
-    public var partitionEpoch: Int32
+    public private(set) var partitionEpoch: Int32
+    /// The replicas and the sets to which they belong.
+    private(set) var lists: ReplicaLists
+    /// Whether the leader was elected uncleanly and has not recovered yet.
+    public private(set) var isRecovering: Bool
+
+    /// Brokers that hold the partition, the preferred leader first.
+    public var replicas: [Int32] { lists.replicas.array }
+    /// The log directory of each replica, in the order of `replicas`; see `DirectoryID`.
+    public var directories: [KafkaUUID] { lists.replicas.indices.map(lists.directory(at:)) }
+    /// The replicas that hold every committed record.
+    public var isr: [Int32] { lists.isr.array }
+    /// The replicas that a reassignment is removing.
+    public var removingReplicas: [Int32] { lists.removing }
+    /// The replicas that a reassignment is adding.
+    public var addingReplicas: [Int32] { lists.adding }
+    /// Eligible leader replicas: out of the ISR, yet known to hold all committed records (KIP-966).
+    public var eligibleLeaderReplicas: [Int32] { lists.eligible.array }
+    /// The partition's last leader, recorded when it becomes leaderless; otherwise empty (KIP-966).
+    public var lastKnownELR: [Int32] { lists.lastKnown.array }
 
     /// The value of `leader` for a partition without a leader.
     public static let noLeader: Int32 = -1
@@ -34,13 +40,18 @@ public struct PartitionImage: Equatable, Sendable {
     static let noLeaderChange: Int32 = -2
 
     /// The first replica, to which leader balancing restores leadership.
-    public var preferredLeader: Int32 { replicas.first ?? Self.noLeader }
+    public var preferredLeader: Int32 { lists.replicas.first ?? Self.noLeader }
     /// Whether a reassignment is in progress.
     public var isReassigning: Bool { !addingReplicas.isEmpty || !removingReplicas.isEmpty }
+    /// Whether the partition has eligible or last known leaders.
+    var hasEligibleLeaders: Bool { !lists.eligible.isEmpty || !lists.lastKnown.isEmpty }
+
+    /// Returns whether `broker` is one of the replicas.
+    public func hasReplica(on broker: Int32) -> Bool { lists.position(of: broker) != nil }
 
     /// Returns the directory of the replica on `broker`, or `nil` if it has no replica.
     public func directory(of broker: Int32) -> KafkaUUID? {
-        replicas.firstIndex(of: broker).map { directories[$0] }
+        lists.position(of: broker).map(lists.directory(at:))
     }
 
     /// Creates a partition at epoch 0 with a leader from `isr`.
@@ -52,13 +63,7 @@ public struct PartitionImage: Equatable, Sendable {
             directories.count == replicas.count,
             "a partition must have one directory for each replica")
         self.id = id
-        self.replicas = replicas
-        self.directories = directories
-        self.isr = isr == replicas ? replicas : isr
-        removingReplicas = []
-        addingReplicas = []
-        eligibleLeaderReplicas = []
-        lastKnownELR = []
+        lists = ReplicaLists(ReplicaArrays(replicas: replicas, directories: directories, isr: isr))
         leader = isr[0]
         isRecovering = false
         leaderEpoch = 0
@@ -69,15 +74,14 @@ public struct PartitionImage: Equatable, Sendable {
 extension PartitionImage {
     init(_ record: PartitionRecord) throws(ReplayError) {
         id = record.partitionID
-        replicas = record.replicas
-        directories = try Self.directories(
+        let directories = try Self.directories(
             record.directories, replicas: record.replicas.count, of: record.topicID)
-        // Share the array's storage while every replica is in sync, which is the common case.
-        isr = record.isr == record.replicas ? record.replicas : record.isr
-        removingReplicas = record.removingReplicas
-        addingReplicas = record.addingReplicas
-        eligibleLeaderReplicas = record.eligibleLeaderReplicas ?? []
-        lastKnownELR = record.lastKnownElr ?? []
+        lists = ReplicaLists(
+            ReplicaArrays(
+                replicas: record.replicas, directories: directories, isr: record.isr,
+                removing: record.removingReplicas, adding: record.addingReplicas,
+                eligible: record.eligibleLeaderReplicas ?? [],
+                lastKnown: record.lastKnownElr ?? []))
         leader = record.leader
         isRecovering = record.leaderRecoveryState == 1
         leaderEpoch = record.leaderEpoch
@@ -101,61 +105,49 @@ extension PartitionImage {
     /// Applies a change record. Every change bumps the partition epoch. A record that names a
     /// leader also bumps the leader epoch, even if the leader is the same broker.
     mutating func apply(_ change: PartitionChangeRecord) throws(ReplayError) {
-        var next = self
-        next.replicas = change.replicas ?? replicas
-        if let given = change.directories {
-            next.directories = try Self.directories(
-                given, replicas: next.replicas.count, of: change.topicID)
-        } else if next.replicas.count != directories.count {
-            next.directories = Array(
-                repeating: DirectoryID.migrating, count: next.replicas.count)
-        }
-        if let changed = change.isr { next.isr = changed }
-        if next.isr == next.replicas { next.isr = next.replicas }
-        next.removingReplicas = change.removingReplicas ?? removingReplicas
-        next.addingReplicas = change.addingReplicas ?? addingReplicas
-        next.eligibleLeaderReplicas = change.eligibleLeaderReplicas ?? eligibleLeaderReplicas
-        next.lastKnownELR = change.lastKnownElr ?? lastKnownELR
+        if !lists.applyInline(change) { lists = ReplicaLists(try arrays(after: change)) }
         if change.leader != Self.noLeaderChange {
-            next.leader = change.leader
-            if !PlantedBug.keptLeaderEpoch.isPlanted { next.leaderEpoch &+= 1 }
+            leader = change.leader
+            if !PlantedBug.keptLeaderEpoch.isPlanted { leaderEpoch &+= 1 }
         }
-        if change.leaderRecoveryState >= 0 { next.isRecovering = change.leaderRecoveryState == 1 }
-        next.partitionEpoch &+= 1
-        self = next
+        if change.leaderRecoveryState >= 0 { isRecovering = change.leaderRecoveryState == 1 }
+        partitionEpoch &+= 1
     }
 
-    /// Clears the ELR and the last known ELR. If both are empty, does nothing and bumps no epoch.
-    ///
-    /// - Returns: Whether anything was cleared.
-    mutating func clearEligibleLeaders() -> Bool {
-        if eligibleLeaderReplicas.isEmpty, lastKnownELR.isEmpty { return false }
-        eligibleLeaderReplicas = []
-        lastKnownELR = []
-        partitionEpoch &+= 1
-        return true
+    private func arrays(after change: PartitionChangeRecord) throws(ReplayError) -> ReplicaArrays {
+        var next = lists.arrays
+        next.replicas = change.replicas ?? next.replicas
+        if change.directories != nil || next.replicas.count != next.directories.count {
+            next.directories = try Self.directories(
+                change.directories ?? [], replicas: next.replicas.count, of: change.topicID)
+        }
+        next.isr = change.isr ?? next.isr
+        next.removing = change.removingReplicas ?? next.removing
+        next.adding = change.addingReplicas ?? next.adding
+        next.eligible = change.eligibleLeaderReplicas ?? next.eligible
+        next.lastKnown = change.lastKnownElr ?? next.lastKnown
+        return next
     }
 
     /// Returns the record that re-creates this partition, omitting fields that `options` does not
     /// support.
     func record(of topicID: KafkaUUID, options: RecordOptions) -> PartitionRecord {
+        let arrays = lists.arrays
         var record = PartitionRecord()
         record.partitionID = id
         record.topicID = topicID
-        record.replicas = replicas
-        record.isr = isr
-        record.removingReplicas = removingReplicas
-        record.addingReplicas = addingReplicas
+        record.replicas = arrays.replicas
+        record.isr = arrays.isr
+        record.removingReplicas = arrays.removing
+        record.addingReplicas = arrays.adding
         record.leader = leader
         record.leaderRecoveryState = isRecovering ? 1 : 0
         record.leaderEpoch = leaderEpoch
         record.partitionEpoch = partitionEpoch
-        if options.version.supportsDirectories { record.directories = directories }
+        if options.version.supportsDirectories { record.directories = arrays.directories }
         if options.version.supportsEligibleLeaderReplicas, options.eligibleLeaderReplicas {
-            if !eligibleLeaderReplicas.isEmpty {
-                record.eligibleLeaderReplicas = eligibleLeaderReplicas
-            }
-            if !lastKnownELR.isEmpty { record.lastKnownElr = lastKnownELR }
+            if !arrays.eligible.isEmpty { record.eligibleLeaderReplicas = arrays.eligible }
+            if !arrays.lastKnown.isEmpty { record.lastKnownElr = arrays.lastKnown }
         }
         return record
     }

@@ -68,19 +68,16 @@ extension MetadataImage {
             try topics.add(record)
             delta.createdTopics.insert(record.topicID)
         case .partitionRecord(let record):
-            try topics.put(record)
-            delta.recordChange(of: record.partitionID, topicID: record.topicID)
+            delta.record(try topics.put(record), topicID: record.topicID)
         case .partitionChangeRecord(let record):
-            try topics.apply(record)
-            delta.recordChange(of: record.partitionID, topicID: record.topicID)
+            delta.record(try topics.apply(record), topicID: record.topicID)
         case .removeTopicRecord(let record):
             let topic = try topics.remove(record.topicID)
             delta.recordRemoval(of: topic)
             if configs.remove(.topic(topic.name)) { delta.configs.insert(.topic(topic.name)) }
         case .clearElrRecord(let record):
-            let cleared = try topics.clearEligibleLeaders(of: record.topicName)
-            for (topicID, partitions) in cleared {
-                delta.changedPartitions[topicID, default: []].formUnion(partitions)
+            for change in try topics.changesClearingEligibleLeaders(of: record.topicName) {
+                delta.record(try topics.apply(change), topicID: change.topicID)
             }
         default: preconditionFailure("expected a topic or partition record")
         }

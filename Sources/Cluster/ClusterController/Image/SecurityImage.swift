@@ -51,10 +51,10 @@ extension UserScramCredentialRecord {
 
 /// ACLs, SCRAM credentials and delegation tokens, stored as their metadata records.
 public struct SecurityImage: Equatable, Sendable {
-    public internal(set) var acls = ShardedMap<KafkaUUID, AccessControlEntryRecord>()
-    public internal(set) var scram = ShardedMap<ScramCredentialKey, UserScramCredentialRecord>()
+    public internal(set) var acls = SortedMap<KafkaUUID, AccessControlEntryRecord>()
+    public internal(set) var scram = SortedMap<ScramCredentialKey, UserScramCredentialRecord>()
     /// The delegation tokens, by token id.
-    public internal(set) var delegationTokens = ShardedMap<UTF8Key, DelegationTokenRecord>()
+    public internal(set) var delegationTokens = SortedMap<UTF8Key, DelegationTokenRecord>()
 
     mutating func apply(_ record: AccessControlEntryRecord) { acls[record.id] = record }
 

@@ -13,10 +13,15 @@ extension MetadataImage {
         let version = version ?? image.metadataVersion
         let options = RecordOptions(
             version: version, eligibleLeaderReplicas: image.features.keepsEligibleLeaders)
-        return image.featureRecords(at: version) + image.nodeRecords(at: version)
-            + image.topicRecords(options) + image.configs.records.map { .configRecord($0) }
-            + image.quotas.records.map { .clientQuotaRecord($0) } + image.producerIDRecords
-            + image.securityRecords(at: version)
+        var records = image.featureRecords(at: version) + image.nodeRecords(at: version)
+        var rest = image.configs.records.map { MetadataRecord.configRecord($0) }
+        rest += image.quotas.records.map { .clientQuotaRecord($0) }
+        rest += image.producerIDRecords + image.securityRecords(at: version)
+        records.reserveCapacity(
+            records.count + image.topics.count + image.topics.partitionCount + rest.count)
+        image.appendTopicRecords(to: &records, options)
+        records += rest
+        return records
     }
 
     private func featureRecords(at version: MetadataVersion) -> [MetadataRecord] {
@@ -42,16 +47,13 @@ extension MetadataImage {
         return records
     }
 
-    private func topicRecords(_ options: RecordOptions) -> [MetadataRecord] {
-        var records: [MetadataRecord] = []
-        records.reserveCapacity(topics.count + topics.partitionCount)
+    private func appendTopicRecords(to records: inout [MetadataRecord], _ options: RecordOptions) {
         for topic in topics.sorted {
             records.append(.topicRecord(TopicRecord(name: topic.name, topicID: topic.id)))
             for partition in topic.partitions {
                 records.append(.partitionRecord(partition.record(of: topic.id, options: options)))
             }
         }
-        return records
     }
 
     private var producerIDRecords: [MetadataRecord] {
@@ -64,18 +66,12 @@ extension MetadataImage {
     }
 
     private func securityRecords(at version: MetadataVersion) -> [MetadataRecord] {
-        var records = security.acls.sortedKeys.compactMap { id in
-            security.acls[id].map { MetadataRecord.accessControlEntryRecord($0) }
-        }
+        var records = security.acls.values.map { MetadataRecord.accessControlEntryRecord($0) }
         if version.supportsScram {
-            records += security.scram.sortedKeys.compactMap { key in
-                security.scram[key].map { .userScramCredentialRecord($0) }
-            }
+            records += security.scram.values.map { .userScramCredentialRecord($0) }
         }
         if version.supportsDelegationTokens {
-            records += security.delegationTokens.sortedKeys.compactMap { id in
-                security.delegationTokens[id].map { .delegationTokenRecord($0) }
-            }
+            records += security.delegationTokens.values.map { .delegationTokenRecord($0) }
         }
         return records
     }

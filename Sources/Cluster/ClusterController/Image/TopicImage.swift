@@ -1,4 +1,3 @@
-import KafkaProtocol
 import KafkaWire
 
 /// One topic with its partitions.
@@ -6,58 +5,63 @@ public struct TopicImage: Equatable, Sendable {
     public let name: String
     public let id: KafkaUUID
     /// The partitions in ascending order. A complete topic has 0, 1, 2, … without gaps.
-    public private(set) var partitions: [PartitionImage] = []
+    public private(set) var partitions: PartitionList = []
+    /// The numbers of this topic's partitions that may need an election.
+    private(set) var leaders = LeaderCounts()
 
     init(name: String, id: KafkaUUID) {
         self.name = name
         self.id = id
     }
 
-    /// Returns the index of a partition in `partitions`, or `nil` if it does not exist.
-    private func index(of partition: Int32) -> Int? {
-        let index = Int(partition)
-        // Try the partition number as the array index first. That is correct unless the numbers
-        // have gaps, which they never have after a complete batch.
-        if partitions.indices.contains(index), partitions[index].id == partition { return index }
-        return partitions.firstIndex { $0.id == partition }
-    }
-
     /// The partition with this number, or `nil`.
-    public subscript(partition: Int32) -> PartitionImage? {
-        index(of: partition).map { partitions[$0] }
-    }
+    public subscript(partition: Int32) -> PartitionImage? { partitions.partition(partition) }
 
     /// Adds a partition, or replaces the one with its number.
-    mutating func put(_ partition: PartitionImage) {
-        if let last = partitions.last, last.id >= partition.id {
-            if let index = index(of: partition.id) {
-                partitions[index] = partition
-            } else {
-                let position = partitions.firstIndex { $0.id > partition.id } ?? partitions.endIndex
-                partitions.insert(partition, at: position)
-            }
-        } else {
-            partitions.append(partition)
+    mutating func put(_ partition: PartitionImage) -> PartitionTransition {
+        let transition = PartitionTransition(old: partitions.put(partition), new: partition)
+        leaders.apply(transition)
+        return transition
+    }
+}
+
+/// The state of a partition before and after a record.
+struct PartitionTransition {
+    /// `nil` if the record added the partition.
+    let old: PartitionImage?
+    let new: PartitionImage
+
+    /// Whether the partition was added, or has other replicas than before.
+    var changesReplicas: Bool { old?.lists.hasSameReplicas(as: new.lists) != true }
+
+    /// Whether a leader was elected that is not known to have all committed records.
+    var isUncleanElection: Bool {
+        guard let old, new.leader != old.leader, new.leader != PartitionImage.noLeader else {
+            return false
         }
+        return !old.lists.isr.contains(new.leader) && !old.lists.eligible.contains(new.leader)
+    }
+}
+
+/// The numbers of partitions that may need an election.
+public struct LeaderCounts: Equatable, Sendable {
+    /// The number of partitions without a leader.
+    public private(set) var leaderless = 0
+    /// The number of partitions that their preferred leader does not lead.
+    public private(set) var imbalanced = 0
+
+    mutating func apply(_ transition: PartitionTransition) {
+        if let old = transition.old { count(old, as: -1) }
+        count(transition.new, as: 1)
     }
 
-    mutating func apply(_ change: PartitionChangeRecord) throws(ReplayError) {
-        guard let index = index(of: change.partitionID) else {
-            throw .inconsistent(
-                "cannot change partition \(change.partitionID) of topic \(name), which does not "
-                    + "exist")
-        }
-        try partitions[index].apply(change)
+    mutating func subtract(_ other: LeaderCounts) {
+        leaderless -= other.leaderless
+        imbalanced -= other.imbalanced
     }
 
-    /// Clears the ELR of every partition.
-    ///
-    /// - Returns: The partitions that changed.
-    mutating func clearEligibleLeaders() -> [Int32] {
-        var cleared: [Int32] = []
-        for index in partitions.indices where partitions[index].clearEligibleLeaders() {
-            cleared.append(partitions[index].id)
-        }
-        return cleared
+    private mutating func count(_ partition: PartitionImage, as step: Int) {
+        if partition.leader == PartitionImage.noLeader { leaderless += step }
+        if partition.leader != partition.preferredLeader { imbalanced += step }
     }
 }

@@ -4,17 +4,21 @@ import KafkaWire
 
 /// All topics, by id and by name.
 public struct TopicsImage: Equatable, Sendable {
-    private var byID = ShardedMap<KafkaUUID, TopicImage>()
-    private var ids = ShardedMap<UTF8Key, KafkaUUID>()
+    private var byID = SortedMap<KafkaUUID, TopicImage>()
+    private var ids = SortedMap<UTF8Key, KafkaUUID>()
     /// Topic names by their form with `.` replaced by `_`, to detect colliding metric names. Only
     /// names that contain either character are listed, almost always one per key.
-    private var collisions = ShardedMap<String, [String]>()
+    private var collisions = SortedMap<String, [String]>()
+    /// `nil` until `indexReplicas` is called, so that brokers do not pay for it.
+    private var index = ReplayOnly<ReplicaIndex?>(value: nil)
     /// The total number of partitions.
     public private(set) var partitionCount = 0
+    /// The total numbers of partitions that may need an election.
+    public private(set) var leaders = LeaderCounts()
 
     public var count: Int { byID.count }
-    /// All topic names, sorted on each access.
-    public var names: [String] { ids.sortedKeys.map(\.string) }
+    /// All topic names in ascending order, copied on each access.
+    public var names: [String] { ids.map(\.key.string) }
 
     public subscript(id: KafkaUUID) -> TopicImage? { byID[id] }
     public subscript(name: String) -> TopicImage? { ids[UTF8Key(name)].flatMap { byID[$0] } }
@@ -22,33 +26,54 @@ public struct TopicsImage: Equatable, Sendable {
     public func id(of name: String) -> KafkaUUID? { ids[UTF8Key(name)] }
 
     /// All topics, sorted by name.
-    public var sorted: [TopicImage] { names.compactMap { self[$0] } }
+    public var sorted: [TopicImage] { ids.compactMap { byID[$0.value] } }
 
-    /// All topics in no particular order: only for results that do not depend on it.
-    var unordered: some Sequence<TopicImage> { byID.unorderedValues }
+    /// All topics, sorted by id.
+    var unordered: some Sequence<TopicImage> { byID.values }
 
-    /// Returns the partitions on any of `brokers` that satisfy `isIncluded`, in order of topic name
-    /// and number.
-    func partitions(
-        on brokers: Set<Int32>, where isIncluded: (PartitionImage) -> Bool
-    ) -> [(topic: TopicImage, partitions: [PartitionImage])] {
-        sorted.compactMap { topic in
-            let found = topic.partitions.filter {
-                ($0.replicas + $0.eligibleLeaderReplicas).contains(where: brokers.contains)
-                    && isIncluded($0)
-            }
-            return found.isEmpty ? nil : (topic, found)
-        }
-    }
-
-    /// Returns whether `broker` leads any partition.
-    func hasPartition(ledBy broker: Int32) -> Bool {
-        !partitions(on: [broker]) { $0.leader == broker }.isEmpty
+    /// Returns the topic names from `first` on, in ascending order.
+    func names(from first: String) -> some Sequence<String> {
+        ids.entries(from: UTF8Key(first)).lazy.map { $0.key.string }
     }
 
     /// Returns an existing topic whose metric names would collide with those of `name`.
     func collision(with name: String) -> String? {
         TopicName.collisionKey(of: name).flatMap { collisions[$0]?.first }
+    }
+}
+
+extension TopicsImage {
+    /// Builds the index of the partitions by broker, unless it exists. Replay then maintains it.
+    mutating func indexReplicas() {
+        guard index.value == nil else { return }
+        index.value = makeIndex()
+    }
+
+    private func makeIndex() -> ReplicaIndex {
+        var index = ReplicaIndex()
+        for topic in byID.values {
+            for partition in topic.partitions { index.add(partition, of: topic.id) }
+        }
+        return index
+    }
+
+    /// Returns the partitions on any of `brokers` that satisfy `isIncluded`, in order of topic name
+    /// and number. Without `indexReplicas`, each call visits all partitions.
+    func partitions(
+        on brokers: Set<Int32>, where isIncluded: (PartitionImage) -> Bool
+    ) -> [(topic: TopicImage, partitions: [PartitionImage])] {
+        var found: [(topic: TopicImage, partitions: [PartitionImage])] = []
+        for (id, numbers) in (index.value ?? makeIndex()).partitions(on: brokers) {
+            guard let topic = byID[id] else { continue }
+            let partitions = numbers.sorted().compactMap { topic[$0] }.filter(isIncluded)
+            if !partitions.isEmpty { found.append((topic, partitions)) }
+        }
+        return found.sorted { UTF8Key($0.topic.name) < UTF8Key($1.topic.name) }
+    }
+
+    /// Returns whether `broker` leads any partition.
+    func hasPartition(ledBy broker: Int32) -> Bool {
+        !partitions(on: [broker]) { $0.leader == broker }.isEmpty
     }
 }
 
@@ -74,6 +99,10 @@ extension TopicsImage {
         byID[id] = nil
         ids[UTF8Key(topic.name)] = nil
         partitionCount -= topic.partitions.count
+        leaders.subtract(topic.leaders)
+        if index.value != nil {
+            for partition in topic.partitions { index.value?.remove(partition, of: id) }
+        }
         if let key = TopicName.collisionKey(of: topic.name) {
             let others = (collisions[key] ?? []).filter { $0 != topic.name }
             collisions[key] = others.isEmpty ? nil : others
@@ -81,55 +110,59 @@ extension TopicsImage {
         return topic
     }
 
-    mutating func put(_ record: PartitionRecord) throws(ReplayError) {
+    mutating func put(_ record: PartitionRecord) throws(ReplayError) -> PartitionTransition {
         let partition = try PartitionImage(record)
-        let grown = byID.update(record.topicID) { topic in
-            let before = topic.partitions.count
-            topic.put(partition)
-            return topic.partitions.count - before
-        }
-        guard let grown else {
-            throw .inconsistent("a record refers to the unknown topic ID \(record.topicID)")
-        }
-        partitionCount += grown
+        return try put(in: record.topicID) { (_) throws(ReplayError) in partition }
     }
 
-    mutating func apply(_ record: PartitionChangeRecord) throws(ReplayError) {
-        let found: Void? = try byID.update(record.topicID) { (topic) throws(ReplayError) in
-            try topic.apply(record)
-        }
-        guard found != nil else {
-            throw .inconsistent("a record refers to the unknown topic ID \(record.topicID)")
+    mutating func apply(
+        _ record: PartitionChangeRecord
+    ) throws(ReplayError) -> PartitionTransition {
+        try put(in: record.topicID) { (topic) throws(ReplayError) in
+            guard var partition = topic[record.partitionID] else {
+                throw .inconsistent(
+                    "cannot change partition \(record.partitionID) of topic \(topic.name), which "
+                        + "does not exist")
+            }
+            try partition.apply(record)
+            return partition
         }
     }
 
-    /// Clears the ELR of one topic, or of all topics if `name` is empty.
-    ///
-    /// - Returns: The partitions that changed, by topic.
-    mutating func clearEligibleLeaders(of name: String) throws(ReplayError)
-        -> [KafkaUUID: [Int32]]
-    {
-        var targets: [KafkaUUID] = []
-        if name.isEmpty {
-            targets = unordered.filter(\.hasEligibleLeaders).map(\.id)
-        } else if let id = ids[UTF8Key(name)] {
-            targets = [id]
-        } else {
+    /// Stores the partition that `make` derives from the topic.
+    private mutating func put(
+        in id: KafkaUUID, _ make: (TopicImage) throws(ReplayError) -> PartitionImage
+    ) throws(ReplayError) -> PartitionTransition {
+        let transition = try byID.update(id) { (topic) throws(ReplayError) in
+            let partition = try make(topic)
+            return topic.put(partition)
+        }
+        guard let transition else {
+            throw .inconsistent("a record refers to the unknown topic ID \(id)")
+        }
+        if transition.old == nil { partitionCount += 1 }
+        leaders.apply(transition)
+        index.value?.apply(transition, of: id)
+        return transition
+    }
+
+    /// Returns the changes that clear the ELR and the last known ELR of one topic, or of all topics
+    /// if `name` is empty. Partitions in which both are empty do not change.
+    func changesClearingEligibleLeaders(
+        of name: String
+    ) throws(ReplayError) -> [PartitionChangeRecord] {
+        let named = self[name]
+        guard name.isEmpty || named != nil else {
             throw .inconsistent(
                 "cannot clear the eligible leader replicas of the unknown topic \(name)")
         }
-        var cleared: [KafkaUUID: [Int32]] = [:]
-        for id in targets {
-            let partitions = byID.update(id) { $0.clearEligibleLeaders() }
-            if let partitions, !partitions.isEmpty { cleared[id] = partitions }
+        let topics = name.isEmpty ? Array(byID.values) : [named].compactMap(\.self)
+        return topics.flatMap { topic in
+            topic.partitions.filter(\.hasEligibleLeaders).map {
+                PartitionChangeRecord(
+                    partitionID: $0.id, topicID: topic.id, eligibleLeaderReplicas: [],
+                    lastKnownElr: [])
+            }
         }
-        return cleared
-    }
-}
-
-extension TopicImage {
-    /// Whether some partition has eligible or last known leaders.
-    var hasEligibleLeaders: Bool {
-        partitions.contains { !$0.eligibleLeaderReplicas.isEmpty || !$0.lastKnownELR.isEmpty }
     }
 }

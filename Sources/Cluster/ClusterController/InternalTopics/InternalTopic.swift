@@ -72,8 +72,7 @@ extension Controller {
 
     /// Returns the CreateTopics entry for the topic, with the configs that Kafka uses.
     public func creation(of topic: InternalTopic) -> CreateTopicsRequest.CreatableTopic {
-        let factor = replicationFactor(
-            of: topic, brokers: image.brokers.values.count { !$0.isFenced })
+        let factor = replicationFactor(of: topic, brokers: image.brokers.unfencedCount)
         // Use `internal.segment.bytes` for a small size: the topic config `segment.bytes` has a
         // minimum that the broker configs for internal topics do not have.
         let segmentBytes = number("segment.bytes", of: topic)

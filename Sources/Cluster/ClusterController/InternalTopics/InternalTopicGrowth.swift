@@ -18,7 +18,7 @@ extension Controller {
         using generator: inout some RandomNumberGenerator
     ) -> Decision<[InternalTopic]> {
         var decision = Decision<[InternalTopic]>([], isAtomic: false)
-        guard image.brokers.values.allSatisfy(\.isActive) else { return decision }
+        guard image.brokers.activeCount == image.brokers.count else { return decision }
         var notes = InternalTopicMarkers(image)
         for topic in InternalTopic.allCases where !isReplicationConfigured(of: topic) {
             guard let found = image.topics[topic.name] else {
@@ -46,6 +46,11 @@ extension Controller {
         to found: TopicImage, _ topic: InternalTopic,
         using generator: inout some RandomNumberGenerator
     ) -> [MetadataRecord] {
+        // This runs after every change of the metadata, so the usual case must visit no broker.
+        let maximum = replicationFactor(of: topic, brokers: image.brokers.count)
+        guard found.partitions.contains(where: { $0.lists.replicas.count < maximum }) else {
+            return []
+        }
         let brokers = image.usableBrokers
         let factor = replicationFactor(of: topic, brokers: brokers.count)
         let short = found.partitions.filter {

@@ -6,7 +6,7 @@ import KafkaWire
 /// decision.
 struct ElectionRules {
     let options: RecordOptions
-    private let brokers: [Int32: BrokerRegistration]
+    private let brokers: BrokersImage
     private let configs: ConfigsImage
     /// The broker's `min.insync.replicas` and `unclean.leader.election.enable`, for topics that do
     /// not override them.
@@ -42,7 +42,7 @@ struct ElectionRules {
     func minISR(of topic: TopicImage) -> Int {
         let minISR = Int(
             configs[.topic(topic.name)].numberIfSet(Self.minISRKey) ?? defaultMinISR)
-        return min(minISR, topic[0]?.replicas.count ?? minISR)
+        return min(minISR, topic[0]?.lists.replicas.count ?? minISR)
     }
 
     /// Returns whether a topic allows unclean leader election.

@@ -18,6 +18,8 @@ struct PartitionChange {
     }
 
     let partition: PartitionImage
+    /// The lists of `partition`.
+    private let current: ReplicaArrays
     let topicID: KafkaUUID
     let rules: ElectionRules
     /// The topic's `min.insync.replicas`, at most its number of replicas.
@@ -42,15 +44,16 @@ struct PartitionChange {
 
     init(of partition: PartitionImage, topicID: KafkaUUID, rules: ElectionRules, minISR: Int) {
         self.partition = partition
+        current = partition.lists.arrays
         self.topicID = topicID
         self.rules = rules
         self.minISR = minISR
-        isr = partition.isr
-        replicas = partition.replicas
-        removing = partition.removingReplicas
-        adding = partition.addingReplicas
+        isr = current.isr
+        replicas = current.replicas
+        removing = current.removing
+        adding = current.adding
         isRecovering = partition.isRecovering
-        elr = partition.eligibleLeaderReplicas
+        elr = current.eligible
     }
 
     /// Reassigns the partition to `requested`, the preferred leader first. This replaces any
@@ -58,9 +61,9 @@ struct PartitionChange {
     /// removed.
     mutating func reassign(to requested: [Int32]) {
         election = .online
-        removing = partition.replicas.filter { !requested.contains($0) }.sorted()
+        removing = current.replicas.filter { !requested.contains($0) }.sorted()
         adding = requested.filter {
-            !partition.replicas.contains($0) || partition.addingReplicas.contains($0)
+            !current.replicas.contains($0) || current.adding.contains($0)
         }.sorted()
         replicas = requested + removing
     }
@@ -89,7 +92,7 @@ struct PartitionChange {
         elect(&record)
         bumpEpochIfReplicasLeft(&record)
         recordEligibleLeaders(&record)
-        if record.isr == nil, isr != partition.isr,
+        if record.isr == nil, isr != current.isr,
             !isr.isEmpty || rules.options.eligibleLeaderReplicas
         {
             record.isr = isr
@@ -128,7 +131,7 @@ struct PartitionChange {
             return
         }
         sometimes(.eligibleLeadersKept)
-        let candidates = elr + partition.isr.filter { !elr.contains($0) }
+        let candidates = elr + current.isr.filter { !elr.contains($0) }
         elr = candidates.filter {
             !isr.contains($0) && !uncleanShutdown.contains($0) && replicas.contains($0)
         }.sorted()
@@ -181,20 +184,20 @@ extension PartitionChange {
     /// The last known leader, if it is available again and both the ISR and the ELR are empty.
     private var electableLastLeader: Int32? {
         guard rules.options.eligibleLeaderReplicas, elr.isEmpty, isr.isEmpty,
-            partition.lastKnownELR.count == 1, !isLastLeaderEmpty,
-            replicas.contains(partition.lastKnownELR[0]), isAcceptable(partition.lastKnownELR[0])
+            current.lastKnown.count == 1, !isLastLeaderEmpty,
+            replicas.contains(current.lastKnown[0]), isAcceptable(current.lastKnown[0])
         else { return nil }
-        return partition.lastKnownELR[0]
+        return current.lastKnown[0]
     }
 
     private var isLastLeaderEmpty: Bool {
         guard let emptyReplica, replicas.count > 1 else { return false }
-        return partition.lastKnownELR == [emptyReplica]
+        return current.lastKnown == [emptyReplica]
     }
 
     private func bumpEpochIfReplicasLeft(_ record: inout PartitionChangeRecord) {
         guard record.leader == PartitionImage.noLeaderChange else { return }
-        if !partition.replicas.allSatisfy(replicas.contains) {
+        if !current.replicas.allSatisfy(replicas.contains) {
             sometimes(.leaderEpochBumped)
             record.leader = partition.leader
         }
@@ -204,21 +207,21 @@ extension PartitionChange {
         guard rules.options.version.bumpsLeaderEpochOnShrink,
             record.leader == PartitionImage.noLeaderChange, let isr = record.isr
         else { return }
-        if !partition.isr.allSatisfy(isr.contains) { record.leader = partition.leader }
+        if !current.isr.allSatisfy(isr.contains) { record.leader = partition.leader }
     }
 
     private mutating func recordEligibleLeaders(_ record: inout PartitionChangeRecord) {
         // Clear the ELR if it is disabled, or if an unclean election has set the ISR, after which
         // no other replica is known to have the committed records.
         if record.isr != nil || !rules.options.eligibleLeaderReplicas { elr = [] }
-        if elr != partition.eligibleLeaderReplicas { record.eligibleLeaderReplicas = elr }
+        if elr != current.eligible { record.eligibleLeaderReplicas = elr }
     }
 
     private func recordLastLeader(_ record: inout PartitionChangeRecord) {
         guard rules.options.eligibleLeaderReplicas else { return }
-        if record.leader == PartitionImage.noLeader, partition.lastKnownELR.isEmpty {
+        if record.leader == PartitionImage.noLeader, current.lastKnown.isEmpty {
             record.lastKnownElr = [partition.leader]
-        } else if record.leader >= 0 || isLastLeaderEmpty, !partition.lastKnownELR.isEmpty {
+        } else if record.leader >= 0 || isLastLeaderEmpty, !current.lastKnown.isEmpty {
             record.lastKnownElr = []
         }
     }
@@ -230,12 +233,12 @@ extension PartitionChange {
                     directories[broker] ?? partition.directory(of: broker)
                         ?? rules.defaultDirectory(of: broker)
                 }
-                if requested != partition.directories { record.directories = requested }
+                if requested != current.directories { record.directories = requested }
             }
-            if replicas != partition.replicas { record.replicas = replicas }
+            if replicas != current.replicas { record.replicas = replicas }
         }
-        if removing != partition.removingReplicas { record.removingReplicas = removing }
-        if adding != partition.addingReplicas { record.addingReplicas = adding }
+        if removing != current.removing { record.removingReplicas = removing }
+        if adding != current.adding { record.addingReplicas = adding }
     }
 }
 

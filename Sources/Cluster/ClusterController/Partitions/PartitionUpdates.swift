@@ -39,7 +39,7 @@ extension Controller {
     func partitionChanges(afterLeaving brokers: Set<Int32>) -> [MetadataRecord] {
         let rules = ElectionRules(self, excluding: brokers)
         let isInSync = { (partition: PartitionImage) in
-            partition.isr.contains(where: brokers.contains)
+            partition.lists.isr.contains(where: brokers.contains)
         }
         return changes(on: brokers, rules, where: isInSync) { $0.removeFromISR(brokers) }
     }
@@ -55,7 +55,7 @@ extension Controller {
     private func partitionChanges(afterDataLossOn broker: Int32) -> [MetadataRecord] {
         let rules = ElectionRules(self, excluding: [broker])
         let isElectable = { (partition: PartitionImage) in
-            partition.isr.contains(broker) || partition.eligibleLeaderReplicas.contains(broker)
+            partition.lists.isr.contains(broker) || partition.lists.eligible.contains(broker)
         }
         return changes(on: [broker], rules, where: isElectable) { change in
             change.removeFromISR([broker])

@@ -32,7 +32,6 @@ public struct ReplicaPlacer {
         private var round = 0
 
         mutating func randomizeStart(using generator: inout some RandomNumberGenerator) {
-            brokers.sort()
             if !brokers.isEmpty {
                 start = Int.random(in: 0..<brokers.count, using: &generator)
             }
@@ -54,9 +53,16 @@ public struct ReplicaPlacer {
     }
 
     private struct Rack {
-        var name: String?
         var fenced = Ring()
         var unfenced = Ring()
+
+        mutating func add(_ broker: UsableBroker) {
+            if broker.isFenced {
+                fenced.brokers.append(broker.id)
+            } else {
+                unfenced.brokers.append(broker.id)
+            }
+        }
 
         mutating func next(round: Int) -> Int32? {
             unfenced.next(round: round) ?? fenced.next(round: round)
@@ -74,27 +80,33 @@ public struct ReplicaPlacer {
 
     /// Prepares placement on `brokers`, with starting points drawn from `generator`.
     public init(_ brokers: [UsableBroker], using generator: inout some RandomNumberGenerator) {
+        self = ReplicaPlacer(brokers).randomized(using: &generator)
+    }
+
+    /// Groups `brokers` by rack. Each topic is then placed by its own `randomized` copy.
+    init(_ brokers: [UsableBroker]) {
         brokerCount = brokers.count
         unfencedCount = brokers.count { !$0.isFenced }
-        for broker in brokers {
-            let known = racks.firstIndex { $0.name.hasSameBytes(as: broker.rack) }
-            if known == nil { racks.append(Rack(name: broker.rack)) }
-            let rack = known ?? racks.count - 1
-            if broker.isFenced {
-                racks[rack].fenced.brokers.append(broker.id)
-            } else {
-                racks[rack].unfenced.brokers.append(broker.id)
-            }
+        var byName: [UTF8Key?: Rack] = [:]
+        for broker in brokers.sorted(by: { $0.id < $1.id }) {
+            byName[broker.rack.map { UTF8Key($0) }, default: Rack()].add(broker)
         }
-        racks.sort { a, b in
-            guard let x = a.name else { return b.name != nil }
-            return b.name.map { UTF8Key(x) < UTF8Key($0) } ?? false
+        let sorted = byName.sorted { a, b in
+            guard let name = a.key else { return b.key != nil }
+            return b.key.map { name < $0 } ?? false
         }
+        racks = sorted.map(\.value)
+    }
+
+    /// Returns a copy whose starting points are drawn from `generator`.
+    func randomized(using generator: inout some RandomNumberGenerator) -> ReplicaPlacer {
+        var placer = self
         for rack in racks.indices {
-            racks[rack].fenced.randomizeStart(using: &generator)
-            racks[rack].unfenced.randomizeStart(using: &generator)
+            placer.racks[rack].fenced.randomizeStart(using: &generator)
+            placer.racks[rack].unfenced.randomizeStart(using: &generator)
         }
-        if !racks.isEmpty { firstRack = Int.random(in: 0..<racks.count, using: &generator) }
+        if !racks.isEmpty { placer.firstRack = Int.random(in: 0..<racks.count, using: &generator) }
+        return placer
     }
 
     /// Places `partitions` partitions of `replicas` replicas each.
@@ -174,7 +186,7 @@ extension MetadataImage {
     /// The brokers that can receive new replicas, sorted by id. They are not shutting down and have
     /// an uncordoned directory.
     var usableBrokers: [UsableBroker] {
-        sortedBrokers.filter { !$0.inControlledShutdown && $0.hasUncordonedDirs }.map {
+        brokers.values.filter { !$0.inControlledShutdown && $0.hasUncordonedDirs }.map {
             UsableBroker(id: $0.id, rack: $0.rack, isFenced: $0.isFenced)
         }
     }

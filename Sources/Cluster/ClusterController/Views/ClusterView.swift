@@ -3,17 +3,14 @@ import KafkaWire
 
 /// The cluster as seen by the clients of one listener.
 ///
-/// A view is created per request. It computes the available brokers once, then visits only the
-/// partitions that the response needs.
+/// A view is created per request, and visits only the brokers and partitions that the response
+/// needs.
 public struct ClusterView: Sendable {
     public let image: MetadataImage
     /// The listener that received the request. Responses use the endpoints of the same name.
     public let listener: String
     public let clusterID: String
-    /// The broker to send administrative requests to; -1 when there is none.
-    public let controllerID: Int32
-    /// Brokers that are not fenced and have the listener.
-    private let available: Set<Int32>
+    private let preferredController: Int32?
 
     /// Creates the view of `image` for clients of `listener`.
     ///
@@ -26,48 +23,47 @@ public struct ClusterView: Sendable {
         self.image = image
         self.listener = listener
         self.clusterID = clusterID
-        available = Set(
-            image.brokers.values.filter { !$0.isFenced && $0.endpoint(of: listener) != nil }
-                .map(\.id))
-        if let controllerID, available.contains(controllerID) {
-            self.controllerID = controllerID
-        } else {
-            self.controllerID = available.min() ?? -1
-        }
+        preferredController = controllerID
     }
 
-    /// The endpoints of all brokers that clients may connect to, sorted by id.
-    public var endpoints: [(broker: BrokerRegistration, endpoint: Endpoint)] {
-        endpoints(lingering: [])
+    /// The broker to send administrative requests to; -1 when there is none.
+    public var controllerID: Int32 {
+        if let id = preferredController, endpoint(of: id) != nil { return id }
+        return image.brokers.values.first { BrokerStatus($0, listener: listener).isAvailable }?.id
+            ?? -1
     }
 
-    /// Returns the endpoints of the available brokers and of the fenced brokers in `lingering`.
-    func endpoints(
-        lingering: Set<Int32>
-    ) -> [(broker: BrokerRegistration, endpoint: Endpoint)] {
-        image.sortedBrokers.compactMap { broker in
-            guard available.contains(broker.id) || lingering.contains(broker.id) else { return nil }
-            return broker.endpoint(of: listener).map { (broker, $0) }
-        }
+    /// Returns the endpoint of a broker, or `nil` if it is unknown, is fenced or lacks the
+    /// listener.
+    public func endpoint(of id: Int32) -> Endpoint? {
+        guard let broker = image.brokers[id], !broker.isFenced else { return nil }
+        return broker.endpoint(of: listener)
     }
 
-    /// Whether clients can connect to the broker.
-    func isAvailable(_ broker: Int32) -> Bool { available.contains(broker) }
+    /// Returns the status of a broker, or `nil` if it is not registered.
+    func status(of id: Int32) -> BrokerStatus? {
+        image.brokers[id].map { BrokerStatus($0, listener: listener) }
+    }
+}
 
-    /// Whether the broker is known and has the listener, fenced or not.
-    func hasListener(_ broker: Int32) -> Bool {
-        available.contains(broker) || image.brokers[broker]?.endpoint(of: listener) != nil
+/// The state of a broker that determines how responses describe its replicas.
+struct BrokerStatus: Sendable {
+    private let logDirs: [KafkaUUID]
+    let id: Int32
+    /// Whether the broker has the listener that received the request, fenced or not.
+    let hasListener: Bool
+    /// Whether clients can connect to the broker: it has the listener and is not fenced.
+    let isAvailable: Bool
+
+    init(_ broker: BrokerRegistration, listener: String) {
+        logDirs = broker.logDirs
+        id = broker.id
+        hasListener = broker.endpoints.contains { $0.listener == listener }
+        isAvailable = hasListener && !broker.isFenced
     }
 
-    /// Returns the replicas whose broker is unavailable or whose directory has failed.
-    func offlineReplicas(of partition: PartitionImage) -> [Int32] {
-        var offline: [Int32] = []
-        for (index, broker) in partition.replicas.enumerated() {
-            let isOnline =
-                available.contains(broker)
-                && image.brokers[broker]?.isOnline(partition.directories[index]) == true
-            if !isOnline { offline.append(broker) }
-        }
-        return offline
+    /// Returns whether the broker is available and its replica in `directory` has not failed.
+    func servesReplica(in directory: KafkaUUID) -> Bool {
+        isAvailable && DirectoryID.isOnline(directory, among: logDirs)
     }
 }

@@ -14,7 +14,7 @@ extension ClusterView {
             return response
         }
         response.clusterID = clusterID
-        for broker in image.sortedBrokers where !broker.isFenced || request.includeFencedBrokers {
+        for broker in image.brokers.values where !broker.isFenced || request.includeFencedBrokers {
             guard let endpoint = broker.endpoint(of: listener) else { continue }
             response.brokers.append(
                 .init(

@@ -15,18 +15,33 @@ extension ClusterView {
         _ request: DescribeTopicPartitionsRequest, limit: Int32 = 2000,
         mayDescribe: (_ topic: String) -> Bool = { _ in true }
     ) -> DescribeTopicPartitionsResponse {
-        var response = DescribeTopicPartitionsResponse()
-        let names: [String]
-        do throws(DecisionFailure) {
-            names = try requestedNames(request)
-        } catch {
-            response.topics = request.topics.map {
-                .init(errorCode: error.error.rawValue, name: $0.name)
-            }
-            return response
+        let first = request.cursor?.topicName ?? ""
+        let named = UTF8Set(request.topics.map(\.name))
+        if let cursor = request.cursor,
+            cursor.partitionIndex < 0 || (!named.isEmpty && !named.contains(first))
+        {
+            let error = KafkaError.invalidRequest.rawValue
+            return .init(topics: request.topics.map { .init(errorCode: error, name: $0.name) })
         }
-        let requestsAllTopics = request.topics.isEmpty
-        var remaining = max(min(limit, request.responsePartitionLimit), 1)
+        let limit = max(min(limit, request.responsePartitionLimit), 1)
+        guard !named.isEmpty else {
+            return page(of: image.topics.names(from: first), request, limit, mayDescribe)
+        }
+        let names = named.sortedByBytes().filter { UTF8Key($0) >= UTF8Key(first) }
+        var response = page(of: names, request, limit, mayDescribe)
+        response.topics += names.filter { !mayDescribe($0) }.map {
+            .init(errorCode: KafkaError.topicAuthorizationFailed.rawValue, name: $0)
+        }
+        return response
+    }
+
+    /// Describes the authorized topics among `names`, until it has reached `limit` partitions.
+    private func page(
+        of names: some Sequence<String>, _ request: DescribeTopicPartitionsRequest, _ limit: Int32,
+        _ mayDescribe: (String) -> Bool
+    ) -> DescribeTopicPartitionsResponse {
+        var response = DescribeTopicPartitionsResponse()
+        var remaining = limit
         for name in names where mayDescribe(name) {
             if remaining == 0 {
                 response.nextCursor = .init(topicName: name, partitionIndex: 0)
@@ -35,7 +50,7 @@ extension ClusterView {
             let isCursor = request.cursor?.topicName.hasSameBytes(as: name) == true
             let start = isCursor ? request.cursor?.partitionIndex ?? 0 : 0
             guard let topic = image.topics[name] else {
-                if !requestsAllTopics { response.topics.append(Self.missing(name)) }
+                response.topics.append(Self.missing(name))
                 continue
             }
             let end = Int32(min(topic.partitions.count, Int(start) + Int(remaining)))
@@ -46,35 +61,7 @@ extension ClusterView {
             }
             remaining -= max(end - start, 0)
         }
-        if !requestsAllTopics {
-            response.topics += names.filter { !mayDescribe($0) }.map {
-                .init(errorCode: KafkaError.topicAuthorizationFailed.rawValue, name: $0)
-            }
-        }
         return response
-    }
-
-    private func requestedNames(
-        _ request: DescribeTopicPartitionsRequest
-    ) throws(DecisionFailure) -> [String] {
-        let first = request.cursor?.topicName ?? ""
-        let named = UTF8Set(request.topics.map(\.name))
-        let names = named.isEmpty ? image.topics.names : named.sortedByBytes()
-        let requested = names.filter { UTF8Key($0) >= UTF8Key(first) }
-        if let cursor = request.cursor {
-            if !named.isEmpty, !named.contains(cursor.topicName) {
-                throw .init(
-                    .invalidRequest,
-                    "DescribeTopicPartitionsRequest topic list should contain the cursor topic: "
-                        + cursor.topicName)
-            }
-            if cursor.partitionIndex < 0 {
-                throw .init(
-                    .invalidRequest,
-                    "DescribeTopicPartitionsRequest cursor partition must be valid")
-            }
-        }
-        return requested
     }
 
     private static func missing(
@@ -89,19 +76,28 @@ extension ClusterView {
     private func describe(
         _ topic: TopicImage, from start: Int32, to end: Int32
     ) -> DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic {
-        let partitions = topic.partitions.filter { $0.id >= start && $0.id < end }
+        let all = topic.partitions
+        let partitions = all[all.position(of: min(start, end))..<all.position(of: end)]
         return .init(
             name: topic.name, topicID: topic.id, isInternal: TopicName.isInternal(topic.name),
-            partitions: partitions.map { partition in
-                .init(
-                    partitionIndex: partition.id,
-                    leaderID: hasListener(partition.leader)
-                        ? partition.leader : PartitionImage.noLeader,
-                    leaderEpoch: partition.leaderEpoch, replicaNodes: partition.replicas,
-                    isrNodes: partition.isr,
-                    eligibleLeaderReplicas: partition.eligibleLeaderReplicas,
-                    lastKnownElr: partition.lastKnownELR,
-                    offlineReplicas: offlineReplicas(of: partition))
-            })
+            partitions: partitions.map(describe))
+    }
+
+    private func describe(
+        _ partition: PartitionImage
+    ) -> DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponsePartition {
+        let lists = partition.lists
+        let replicas = partition.replicas
+        let offline = replicas.indices.filter {
+            status(of: replicas[$0])?.servesReplica(in: lists.directory(at: $0)) != true
+        }
+        let hasLeader = status(of: partition.leader)?.hasListener == true
+        return .init(
+            partitionIndex: partition.id,
+            leaderID: hasLeader ? partition.leader : PartitionImage.noLeader,
+            leaderEpoch: partition.leaderEpoch, replicaNodes: replicas,
+            isrNodes: lists.isr.elementsEqual(replicas) ? replicas : partition.isr,
+            eligibleLeaderReplicas: partition.eligibleLeaderReplicas,
+            lastKnownElr: partition.lastKnownELR, offlineReplicas: offline.map { replicas[$0] })
     }
 }

@@ -113,7 +113,7 @@ final class ClusterChecker {
 
     /// Checks that no fenced broker is in an ISR (KIP-841), unless it is the last member.
     private func checkFenced(_ image: MetadataImage) {
-        let fenced = Set(image.brokers.filter(\.value.isFenced).keys)
+        let fenced = Set(image.brokers.values.filter(\.isFenced).map(\.id))
         guard !fenced.isEmpty else { return }
         for topic in image.topics.sorted {
             for partition in topic.partitions where partition.isr.count > 1 {

@@ -52,8 +52,8 @@ extension NodeController {
 
     /// Whether the image has a replica of the partition on this node.
     func isAssignedHere(_ topicID: KafkaUUID, _ partition: Int32) -> Bool {
-        let replicas = controller.image.topics[topicID]?[partition]?.replicas
-        return replicas?.contains(options.nodeID.rawValue) ?? false
+        controller.image.topics[topicID]?[partition]?.hasReplica(on: options.nodeID.rawValue)
+            == true
     }
 
     private func take(_ result: DiskJobResult) {

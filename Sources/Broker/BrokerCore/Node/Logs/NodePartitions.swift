@@ -1,5 +1,6 @@
 import ClusterController
 import Coordinators
+import KafkaText
 import KafkaWire
 import LogStorage
 import Replication
@@ -10,49 +11,71 @@ extension NodeController {
     ///
     /// Until the directories have been read, only the image changes; its partitions are opened at
     /// that point.
-    func apply(_ delta: MetadataDelta, since before: MetadataImage) {
+    ///
+    /// - Parameter local: the changed partitions that have or had a replica on this node.
+    func apply(
+        _ delta: MetadataDelta, local: [(topic: TopicImage, partitions: [Int32])],
+        since before: MetadataImage
+    ) {
+        if !delta.reassignedTopics.isEmpty || !delta.deletedTopics.isEmpty {
+            table.recordAssignmentChange()
+        }
         guard holdsPartitions else { return publish() }
         knownConfigs = [:]
-        let image = controller.image
         for topic in delta.sortedDeletedTopics { remove(topic) }
-        for (id, partitions) in delta.sortedChangedPartitions {
-            guard let topic = image.topics[id] else { continue }
-            let known = before.topics[id]
+        for (topic, partitions) in local {
+            let known = before.topics[topic.id]
             for partition in partitions {
-                let isNew = known?[partition]?.replicas.contains(options.nodeID.rawValue) != true
+                let isNew = known?[partition]?.hasReplica(on: options.nodeID.rawValue) != true
                 update(partition, of: topic, isNew: isNew)
             }
         }
         for resource in delta.sortedConfigs { applyConfig(resource) }
         applyTieringChanges(delta, since: before)
-        recordTopicChanges(delta)
+        recordTopicChanges(delta, since: before)
         scheduleLogOperations()
         publish()
     }
-    /// Records the changed topics for the group coordinators.
-    private func recordTopicChanges(_ delta: MetadataDelta) {
+
+    /// Records the changed topics for the group coordinators. Assignments depend on the partitions
+    /// and the racks of their replicas, but not on leaders and ISRs.
+    private func recordTopicChanges(_ delta: MetadataDelta, since before: MetadataImage) {
         let version = committedEnd.rawValue - 1
+        let image = controller.image
+        let changesRacks = delta.brokers.contains { id in
+            let (old, new) = (before.brokers[id]?.rack, image.brokers[id]?.rack)
+            return !old.hasSameBytes(as: new)
+        }
+        guard !changesRacks else {
+            // An empty history makes the coordinators examine all subscribed topics.
+            topicChanges = GroupTopicChanges(since: version)
+            return
+        }
         for topic in delta.sortedDeletedTopics {
             topicChanges.note(.init(topic: topic.name, version: version, isCreation: false))
         }
-        for (id, _) in delta.sortedChangedPartitions {
-            guard let topic = controller.image.topics[id] else { continue }
+        for id in delta.reassignedTopics.sorted() {
+            guard let topic = image.topics[id] else { continue }
             let isNew = delta.createdTopics.contains(id)
             topicChanges.note(.init(topic: topic.name, version: version, isCreation: isNew))
         }
     }
 
     private func applyConfig(_ resource: ConfigResource) {
-        switch resource.type {
-        case .topic:
+        if resource.type == .topic, table.idsByName[resource.name] != nil {
             table.setConfig(config(of: resource.name), of: resource.name)
-        case .broker:
+        } else if appliesToThisBroker(resource) {
             for name in table.idsByName.keys.sorted() {
                 table.setConfig(config(of: name), of: name)
             }
             cordonDirectories()
-        default: break
         }
+    }
+
+    /// Returns whether the resource holds this broker's dynamic configs or the cluster-wide ones.
+    func appliesToThisBroker(_ resource: ConfigResource) -> Bool {
+        resource.type == .broker
+            && (resource == .allBrokers || resource == .broker(options.nodeID.rawValue))
     }
 
     /// Reconciles one partition with the image.
@@ -61,7 +84,7 @@ extension NodeController {
     ///   log on disk yet.
     func update(_ partition: Int32, of topic: TopicImage, isNew: Bool) {
         guard hasOpenedPartitions, let image = topic[partition] else { return }
-        guard image.replicas.contains(options.nodeID.rawValue) else {
+        guard image.hasReplica(on: options.nodeID.rawValue) else {
             return removeReplica(partition, of: topic)
         }
         if lacksStore(for: topic.name, in: controller.image) {

@@ -59,7 +59,7 @@ extension NodeController {
         let name = load.name.topicPartition
         guard let topic = controller.image.topics[name.topic],
             let partition = topic[name.partition],
-            partition.replicas.contains(options.nodeID.rawValue)
+            partition.hasReplica(on: options.nodeID.rawValue)
         else { return nil }
         return PlannedOpen(
             load: load, directory: directory, topic: topic, config: config(of: topic.name))
@@ -102,7 +102,10 @@ extension NodeController {
     /// Creates the image's partitions that are not on disk, and assigns all partitions their roles.
     private func adoptRoles() {
         for topic in controller.image.topics.sorted {
-            for partition in topic.partitions { update(partition.id, of: topic, isNew: false) }
+            for partition in topic.partitions
+            where partition.hasReplica(on: options.nodeID.rawValue) {
+                update(partition.id, of: topic, isNew: false)
+            }
         }
     }
 }

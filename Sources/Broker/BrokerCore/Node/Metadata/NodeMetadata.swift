@@ -87,26 +87,30 @@ extension NodeController {
         controller.image = run.image
         committedEnd = max(committedEnd, end)
         if run.delta.acls { authorizer = nil }
-        if run.delta.features || !run.delta.configs.isEmpty { settingsChanged() }
-        reportSkipped(run.delta.configs)
+        let changesOwnConfigs = run.delta.configs.contains(where: appliesToThisBroker)
+        if run.delta.features || changesOwnConfigs
+            || run.delta.configs.contains(where: { $0.type == .clientMetrics })
+        {
+            settingsChanged()
+        }
+        if changesOwnConfigs { reportSkippedConfigs() }
         if shownKRaftVersion != quorum.committedKRaftVersion {
             shownKRaftVersion = quorum.committedKRaftVersion
             publish()
         }
         guard !run.delta.isEmpty else { return }
-        let isrChanges = counts.note(
-            run.delta, before: before, after: controller.image, node: options.nodeID.rawValue)
+        let node = options.nodeID.rawValue
+        let local = run.delta.changedPartitions(on: node, before: before, after: controller.image)
+        let isrChanges = counts.note(run.delta, before: before, after: controller.image, node: node)
         for change in isrChanges { environment.report(.replication(change)) }
         lingering.note(
             run.delta.brokers, before: before, after: controller.image, now: clock().monotonicMs)
-        apply(run.delta, since: before)
+        apply(run.delta, local: local, since: before)
         recordShutdownProgress(run.delta)
     }
 
     /// Reports broker configs that are stored but that this node does not apply.
-    private func reportSkipped(_ changed: Set<ConfigResource>) {
-        let own = ConfigResource.broker(options.nodeID.rawValue)
-        guard changed.contains(own) || changed.contains(.allBrokers) else { return }
+    private func reportSkippedConfigs() {
         let names = controller.brokerConfigs.ignoredKeys
         guard !names.isEmpty else { return }
         environment.report(.config(.notApplied(names)))
@@ -185,6 +189,7 @@ extension NodeController {
     /// Makes this node the active controller. It leads the quorum and has applied all earlier
     /// records.
     private func activate() {
+        controller.image.indexReplicas()
         let active = ActiveController(
             committed: controller, quorum: quorum, random: SplitMix64(seed: random.next()),
             restarted: lifecycle.epoch < 0 ? options.nodeID.rawValue : nil, clock: clock,

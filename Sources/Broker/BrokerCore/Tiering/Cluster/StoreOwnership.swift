@@ -20,8 +20,7 @@ final class StoreOwnership {
         init(_ view: BrokerView) {
             text = view.image.configs[.allBrokers][OwnerConfig.key]
             isActiveController = view.activeController == .here
-            brokersWithoutStore = view.image.brokers.values
-                .filter { $0.features[SupportedFeatures.tieredStorage] == nil }.map(\.id).sorted()
+            brokersWithoutStore = view.image.brokers.ids(lacking: SupportedFeatures.tieredStorage)
         }
     }
 

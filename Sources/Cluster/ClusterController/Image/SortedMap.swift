@@ -1,0 +1,202 @@
+/// An ordered dictionary whose copies are cheap to change: a B+ tree in which a write to a copy
+/// clones only the nodes on the path to the key.
+///
+/// The metadata image is published to every event loop after each batch of records and then changed
+/// again; a plain dictionary would be cloned whole each time. A node is removed once it is empty,
+/// and is never merged with a sibling.
+public struct SortedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable {
+    /// The maximum number of entries in a leaf, and of children in a branch.
+    static var maxNodeSize: Int { 16 }
+
+    private var root = Node()
+    /// The number of entries.
+    public private(set) var count = 0
+
+    public init() {}
+
+    /// The value of `key`; setting `nil` removes the entry.
+    public subscript(key: Key) -> Value? {
+        get { root.value(of: key) }
+        set {
+            guard let newValue else { return remove(key) }
+            guard root.set(newValue, of: key) else { return }
+            count += 1
+            guard let sibling = root.splitIfOverfull() else { return }
+            root = Node(children: [Child(lowerBound: key, node: root), sibling])
+        }
+    }
+
+    private mutating func remove(_ key: Key) {
+        guard self[key] != nil else { return }
+        root.remove(key)
+        count -= 1
+        while root.children.count == 1 { root = root.children[0].node }
+    }
+
+    /// Changes the value of `key` in place, without a copy if it is uniquely referenced.
+    ///
+    /// - Returns: The result of `change`, or `nil` if there is no such entry.
+    @discardableResult
+    public mutating func update<Result, Failure: Error>(
+        _ key: Key, _ change: (inout Value) throws(Failure) -> Result
+    ) throws(Failure) -> Result? {
+        try root.update(key, change)
+    }
+
+    /// All keys in ascending order, copied on each access.
+    public var sortedKeys: [Key] { map(\.key) }
+
+    /// All values, in ascending order of their keys.
+    var values: some Sequence<Value> { lazy.map { $0.value } }
+
+    /// Returns the entries whose keys are `key` or greater, in ascending order.
+    func entries(from key: Key) -> IteratorSequence<Iterator> {
+        IteratorSequence(Iterator(root, from: key))
+    }
+}
+
+extension SortedMap {
+    fileprivate struct Child: Sendable {
+        /// No key of the node is smaller. The bound of a branch's first child is ignored.
+        let lowerBound: Key
+        var node: Node
+    }
+
+    /// A leaf, which has no children, or a branch, which has no entries.
+    fileprivate struct Node: Sendable {
+        var entries: [(key: Key, value: Value)] = []
+        var children: [Child] = []
+
+        /// Returns the index of the first entry whose key is `key` or greater.
+        func position(of key: Key) -> Int {
+            partitionPoint(in: entries.indices) { entries[$0].key < key }
+        }
+
+        /// Returns the index of the child that covers `key`.
+        func child(for key: Key) -> Int {
+            partitionPoint(in: 1..<children.count) { children[$0].lowerBound <= key } - 1
+        }
+
+        private func index(of key: Key) -> Int? {
+            let index = position(of: key)
+            return index < entries.count && entries[index].key == key ? index : nil
+        }
+
+        func value(of key: Key) -> Value? {
+            guard children.isEmpty else { return children[child(for: key)].node.value(of: key) }
+            guard let index = index(of: key) else { return nil }
+            return entries[index].value
+        }
+
+        /// Sets the value of `key`, and returns whether the key is new.
+        mutating func set(_ value: Value, of key: Key) -> Bool {
+            guard children.isEmpty else {
+                let index = child(for: key)
+                guard children[index].node.set(value, of: key) else { return false }
+                if let sibling = children[index].node.splitIfOverfull() {
+                    children.insert(sibling, at: index + 1)
+                }
+                return true
+            }
+            let index = position(of: key)
+            if index < entries.count, entries[index].key == key {
+                entries[index].value = value
+                return false
+            }
+            entries.insert((key, value), at: index)
+            return true
+        }
+
+        /// Moves the upper half of a node that has become too large to a new node.
+        mutating func splitIfOverfull() -> Child? {
+            guard entries.count + children.count > SortedMap.maxNodeSize else { return nil }
+            let half = SortedMap.maxNodeSize / 2
+            if children.isEmpty {
+                let upper = Node(entries: Array(entries[half...]))
+                entries = Array(entries[..<half])
+                return Child(lowerBound: upper.entries[0].key, node: upper)
+            }
+            let upper = Node(children: Array(children[half...]))
+            children = Array(children[..<half])
+            return Child(lowerBound: upper.children[0].lowerBound, node: upper)
+        }
+
+        mutating func remove(_ key: Key) {
+            guard !children.isEmpty else {
+                if let index = index(of: key) { entries.remove(at: index) }
+                return
+            }
+            let index = child(for: key)
+            children[index].node.remove(key)
+            if children[index].node.entries.isEmpty, children[index].node.children.isEmpty {
+                children.remove(at: index)
+            }
+        }
+
+        mutating func update<Result, Failure: Error>(
+            _ key: Key, _ change: (inout Value) throws(Failure) -> Result
+        ) throws(Failure) -> Result? {
+            guard children.isEmpty else {
+                let index = child(for: key)
+                return try children[index].node.update(key, change)
+            }
+            guard let index = index(of: key) else { return nil }
+            return try change(&entries[index].value)
+        }
+    }
+}
+
+extension SortedMap: Sequence {
+    /// Iterates over the entries in ascending order of their keys.
+    public struct Iterator: IteratorProtocol {
+        /// The subtrees that are still to be visited, the next one last.
+        private var pending: [Node] = []
+        /// The entries of the current leaf.
+        private(set) var leaf: [(key: Key, value: Value)] = []
+        private var position = 0
+
+        fileprivate init(_ root: Node, from key: Key?) { descend(root, to: key) }
+
+        private mutating func descend(_ start: Node, to key: Key?) {
+            var node = start
+            while !node.children.isEmpty {
+                let index = key.map(node.child(for:)) ?? 0
+                for later in node.children[(index + 1)...].reversed() { pending.append(later.node) }
+                node = node.children[index].node
+            }
+            leaf = node.entries
+            position = key.map(node.position(of:)) ?? 0
+        }
+
+        public mutating func next() -> (key: Key, value: Value)? {
+            while position == leaf.count {
+                guard let node = pending.popLast() else { return nil }
+                descend(node, to: nil)
+            }
+            position += 1
+            return leaf[position - 1]
+        }
+    }
+
+    public func makeIterator() -> Iterator { Iterator(root, from: nil) }
+
+    public var underestimatedCount: Int { count }
+}
+
+extension SortedMap: Equatable where Value: Equatable {
+    public static func == (a: SortedMap, b: SortedMap) -> Bool {
+        a.count == b.count && a.elementsEqual(b) { $0.key == $1.key && $0.value == $1.value }
+    }
+}
+
+/// Returns the first index of `range` for which `isBefore` is `false`, by binary search, or the
+/// range's upper bound if there is none.
+@inline(__always)
+func partitionPoint(in range: Range<Int>, _ isBefore: (Int) -> Bool) -> Int {
+    var (low, high) = (range.lowerBound, range.upperBound)
+    while low < high {
+        let middle = (low + high) / 2
+        if isBefore(middle) { low = middle + 1 } else { high = middle }
+    }
+    return low
+}
