@@ -8,10 +8,17 @@ import Replication
 
 /// Runs the node's controller and its timers serially on one thread.
 final class ControllerThread: @unchecked Sendable {
-    // Sendable: `queue` and `stopping` are guarded by `condition`; the other mutable state is used
-    // only on this thread.
+    // Sendable: `queue`, `urgent` and `stopping` are guarded by `condition`; the other mutable state
+    // is used only on this thread.
+    private enum Work: Sendable {
+        case job(ControllerJob)
+        case call(@Sendable (NodeController) -> Void)
+    }
+
     private let condition = TimedCondition()
-    private var queue: [@Sendable (NodeController) -> Void] = []
+    private var queue: [Work] = []
+    /// The jobs that run before `queue`.
+    private var urgent: [ControllerJob] = []
     private var stopping = false
     private let controller: NodeController
     private let clock = Clock()
@@ -39,8 +46,16 @@ final class ControllerThread: @unchecked Sendable {
 
     /// Runs `work` after all previously submitted work.
     func submit(_ work: @escaping @Sendable (NodeController) -> Void) {
-        condition.withLock { queue.append(work) }
+        condition.withLock { queue.append(.call(work)) }
         // Signal after unlocking, so that the woken thread does not block on the lock.
+        condition.signal()
+    }
+
+    /// Runs `job` after all previously submitted work or, if it is urgent, as soon as possible.
+    func submit(job: ControllerJob) {
+        condition.withLock {
+            if job.isUrgent { urgent.append(job) } else { queue.append(.job(job)) }
+        }
         condition.signal()
     }
 
@@ -97,16 +112,33 @@ final class ControllerThread: @unchecked Sendable {
                 removeDueFiles()
                 checkDeparture()
             }
-            for work in round {
-                work(controller)
-                carryOut(controller.takeEffects())
-            }
+            perform(round)
             // Fire the controller's timers only after the queued work, so that a message that has
             // already arrived is processed before a timeout for it.
             guard let due = controller.nextDeadline, due <= clock.monotonicMs else { continue }
             controller.timersDue()
             carryOut(controller.takeEffects())
         }
+    }
+
+    /// Runs `round` in order, and urgent jobs as they arrive. Consecutive jobs form groups, which
+    /// share a flush of the metadata log.
+    private func perform(_ round: [Work]) {
+        var rest = round[...]
+        func nextJob() -> ControllerJob? {
+            if let job = condition.withLock({ urgent.isEmpty ? nil : urgent.removeFirst() }) { return job }
+            guard case .job(let job)? = rest.first else { return nil }
+            rest.removeFirst()
+            return job
+        }
+        repeat {
+            if controller.submit(taking: nextJob) { carryOut(controller.takeEffects()) }
+            if case .call(let work)? = rest.first {
+                rest.removeFirst()
+                work(controller)
+                carryOut(controller.takeEffects())
+            }
+        } while !rest.isEmpty
     }
 
     /// The longest wait for a file's deletion time, in ms, because the wall clock may jump.
@@ -136,12 +168,12 @@ final class ControllerThread: @unchecked Sendable {
         return next == .max ? nil : next
     }
 
-    /// Waits for submitted work. Returns an empty array at `deadline` (monotonic ms), and `nil`
-    /// when the thread must stop.
-    private func nextRound(until deadline: Int64?) -> [@Sendable (NodeController) -> Void]? {
+    /// Waits for submitted work. Returns an empty array at `deadline` (monotonic ms) or if there are
+    /// only urgent jobs, and `nil` when the thread must stop.
+    private func nextRound(until deadline: Int64?) -> [Work]? {
         condition.lock()
         defer { condition.unlock() }
-        while queue.isEmpty {
+        while queue.isEmpty, urgent.isEmpty {
             if stopping { return nil }
             if let deadline, deadline <= clock.monotonicMs { return [] }
             condition.wait(until: deadline?.saturatingProduct(1_000_000))

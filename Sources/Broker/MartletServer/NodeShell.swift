@@ -244,7 +244,7 @@ final class NodeShell: @unchecked Sendable {
         flushers[cell.logDirectory]?.request(cell, urgency)
     }
 
-    func submit(_ job: ControllerJob) { controllerThread?.submit { $0.submit(job) } }
+    func submit(_ job: ControllerJob) { controllerThread?.submit(job: job) }
 
     func submit(_ job: TieringJob) { tiering?.submit { $0.submit(job, now: $1) } }
 

@@ -13,8 +13,9 @@ public struct QuorumMetrics: Sendable {
     public var highWatermark: Int64
     public var logEndOffset: Int64
     public var voterCount: Int
-    /// When the last committed record was written, in milliseconds since 1970.
-    public var lastCommittedMs: Int64
+    /// When the last committed record was written or, if that is later, when this member was last
+    /// known to have all committed records, in milliseconds since 1970.
+    public var upToDateMs: Int64
     public var commits: CommitLatency
 }
 
@@ -32,15 +33,26 @@ extension QuorumReplica {
             state: stateName, leader: state.leaderID, vote: state.votedID,
             epoch: state.leaderEpoch, highWatermark: highWatermark.rawValue,
             logEndOffset: endOffset.rawValue, voterCount: voters.count,
-            lastCommittedMs: lastCommittedTimestamp, commits: commitWaits)
+            upToDateMs: max(lastCommittedTimestamp, caughtUpMs), commits: commitWaits)
     }
 
-    /// Returns whether this member is the active leader, or has fetched from a leader within the
-    /// fetch timeout. Knowing a leader's id is not enough, because that is kept after it fails.
+    /// Returns whether this member is the active leader, or has had a response from a leader within
+    /// the fetch timeout. Knowing a leader's id is not enough, because that is kept after it fails.
     ///
     /// - Parameter now: monotonic, in ms.
     public func hasLeader(at now: Int64) -> Bool {
-        isActiveLeader || lastLeaderContact.map { now - $0 <= settings.fetchTimeoutMs } ?? false
+        // During long polls the responses are those to heartbeats, up to a fetch timeout apart.
+        let margin = role.follower?.mayLongPoll == true ? settings.fetchTimeoutMs / 2 : 0
+        let timeout = settings.fetchTimeoutMs + margin
+        return isActiveLeader || lastLeaderContact.map { now - $0 <= timeout } ?? false
+    }
+
+    /// The instant until which this member may assume that it leads, because a majority has fetched
+    /// recently, in monotonic ms. It is `Int64.min` unless this member is the active leader.
+    public var leadershipLeaseEnd: Int64 {
+        guard failure == nil, isActiveLeader, let role = role.leader else { return .min }
+        if role.isOnlyVoter { return .max }
+        return role.quorumDeadline - checkQuorumMs + settings.fetchTimeoutMs / 2
     }
 
     private var stateName: String {

@@ -11,9 +11,9 @@ public import LogStorage
 /// log, `quorum-state` and the snapshots use Kafka's formats.
 ///
 /// Invariants: `quorum-state` is on disk before any response or request that depends on it; a
-/// record is on disk before it counts, locally or in a fetch offset; a member votes at most once
-/// per epoch; committed records are never truncated; the high watermark advances only once a
-/// majority of the voters has a record of the leader's own epoch.
+/// record is on a voter's disk before it counts, locally or in a fetch offset; a member votes at
+/// most once per epoch; committed records are never truncated; the high watermark advances only
+/// once a majority of the voters has a record of the leader's own epoch.
 public final class QuorumReplica {
     public let nodeID: BrokerID
     /// The id of the directory that holds the log.
@@ -45,8 +45,15 @@ public final class QuorumReplica {
     public internal(set) var bytesSinceSnapshot = 0
     private(set) var lastCommittedTimestamp: Int64 = 0
     private(set) var commitWaits = CommitLatency()
-    /// When a leader last responded to this member's fetch; `nil` before the first time.
+    /// When a leader last responded to this member; `nil` before the first time.
     var lastLeaderContact: QuorumInstant?
+    /// When this member was last known to have all committed records, in milliseconds since 1970.
+    var caughtUpMs: Int64 = 0
+    let openedAt: QuorumInstant
+    /// The number of brokers in the cluster, with which a broker's retry backoff grows.
+    public var brokerCount = 0
+    /// Whether the leader's appends wait for `commitGroup` to be flushed.
+    private(set) var isGrouping = false
 
     /// The log's topic and partition.
     public static let topicPartition = TopicPartition(topic: "__cluster_metadata", partition: 0)
@@ -66,6 +73,7 @@ public final class QuorumReplica {
         self.settings = settings
         self.random = random
         self.now = now
+        openedAt = now.monotonic
         controls = ControlHistory(staticVoters: settings.staticVoters)
         log = try MetadataLog(
             logDirectory: logDirectory, settings: settings, fileSystem: fileSystem, now: now.wall)
@@ -144,8 +152,9 @@ public final class QuorumReplica {
         perform(now) { if let leader = self.role.leader { self.becomeResigned(from: leader) } }
     }
 
-    /// Appends `records` atomically as one batch. On return they are on this member's disk. Once
-    /// the high watermark passes them, they are emitted as a `committed` effect.
+    /// Appends `records` atomically as one batch. On return they are on this member's disk, unless
+    /// a group is open. Once the high watermark passes them, they are emitted as a `committed`
+    /// effect.
     ///
     /// - Returns: The offset of the last record.
     public func append(
@@ -162,6 +171,21 @@ public final class QuorumReplica {
         try appendAsLeader(bytes, [batch])
         perform(now) {}
         return batch.lastOffset
+    }
+
+    /// Starts a group of events whose appends share one flush. Call `commitGroup` before taking any
+    /// effects.
+    public func beginGroup() { isGrouping = true }
+
+    /// Flushes the records that the group has appended, and sends them to the voters.
+    public func commitGroup(now: QuorumTime) {
+        isGrouping = false
+        guard role.leader != nil || (settings.mayVote && log.hasUnflushedRecords) else { return }
+        perform(now) { () throws(QuorumError) in
+            guard self.log.hasUnflushedRecords else { return }
+            try self.log.flush()
+            if let leader = self.role.leader { try self.recordFlush(leader) }
+        }
     }
 
     /// Returns the effects emitted since the last call, in order.
@@ -313,10 +337,14 @@ extension QuorumReplica {
         uncommitted.append(batch)
     }
 
-    /// Appends and syncs batches, given both as bytes and decoded.
+    /// Appends batches, given both as bytes and decoded, and flushes them unless a group is open.
+    ///
+    /// A broker that is not a voter does not flush: no commit depends on its copy, and after a power
+    /// failure it fetches the lost records before it opens its partitions.
     func append(_ bytes: [UInt8], _ batches: [MetadataBatch]) throws(QuorumError) {
         try log.append(bytes)
         for batch in batches { take(batch) }
+        if !isGrouping, settings.mayVote || voters.contains(key) { try log.flush() }
     }
 
     /// Truncates the records that diverge from the leader's log.

@@ -44,6 +44,26 @@ public struct QuorumSettings: Sendable {
     public var segmentMs: Int64 = 604_800_000
     /// How long a leader may delay a fetch that has no new data.
     public var fetchMaxWaitMs: Int32 = 500
+    /// Whether the operator has set `fetchTimeoutMs`, which then limits long polls.
+    public var isFetchTimeoutExplicit = false
+    /// Whether the operator has set `requestTimeoutMs`, which then also applies to long polls.
+    public var isRequestTimeoutExplicit = false
+    /// Whether the operator has set `retryBackoffMs`, which then never grows.
+    public var isRetryBackoffExplicit = false
+
+    /// How long a leader may delay the fetch of a broker whose heartbeats show that the leader is
+    /// alive (ADR 49).
+    var longPollMs: Int32 {
+        var wait: Int64 = 10_000
+        if isFetchTimeoutExplicit { wait = min(wait, fetchTimeoutMs / 2) }
+        if isRequestTimeoutExplicit { wait = min(wait, requestTimeoutMs / 2) }
+        return max(fetchMaxWaitMs, Int32(clamping: wait))
+    }
+
+    /// The request timeout of a long poll.
+    var longPollTimeoutMs: Int64 {
+        requestTimeoutMs + (isRequestTimeoutExplicit ? 0 : Int64(longPollMs - fetchMaxWaitMs))
+    }
 
     public init(
         staticVoters: VoterSet = VoterSet(), bootstrap: [QuorumEndpoint] = [],

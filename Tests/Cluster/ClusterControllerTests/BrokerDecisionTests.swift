@@ -537,16 +537,17 @@ import Testing
         let epoch = try #require(cluster.image.brokers[2]).epoch
         var sessions = BrokerSessions(
             image: cluster.image, timeoutMs: 100, now: 1000, except: 1)
-        #expect(!sessions.isValid(1, epoch: 0, now: 1000))
-        #expect(sessions.isValid(2, epoch: epoch, now: 1099))
-        #expect(!sessions.isValid(2, epoch: epoch, now: 1100))
-        #expect(!sessions.isValid(2, epoch: epoch + 1, now: 1000))
+        #expect(!sessions.contains(1, epoch: 0) && !sessions.contains(2, epoch: epoch + 1))
+        #expect(sessions.contains(2, epoch: epoch) && sessions.isInherited(2))
         sessions.touch(2, epoch: epoch, metadataOffset: 9, now: 1050)
-        #expect(sessions.nextExpiry == 1100)
-        #expect(sessions.expired(now: 1100) == [3])
-        #expect(sessions.expired(now: 1150) == [2, 3])
-        sessions.end(3)
+        #expect(!sessions.isInherited(2) && sessions.nextExpiry == 1100)
+        #expect(sessions.takeExpired(now: 1099) == [])
+        #expect(sessions.takeExpired(now: 1100) == [3])
         #expect(sessions.nextExpiry == 1150)
+        #expect(sessions.takeExpired(now: 1150, stalledMs: { _ in 30 }) == [])
+        #expect(sessions.nextExpiry == 1180)
+        #expect(sessions.takeExpired(now: 1180, stalledMs: { _ in 30 }) == [2])
+        #expect(sessions.nextExpiry == nil && !sessions.contains(2, epoch: epoch))
     }
 
     @Test func controlledShutdownWaitsForOtherBrokersToCatchUp() throws {

@@ -154,7 +154,10 @@ private final class QuorumScenario {
         let bytes = try MetadataBatch.data(
             names.map(record), at: log.endOffset, epoch: LeaderEpoch(epoch), now: Self.now.wall
         ) { _ in 0 }
-        try change(to: current + names) { try log.append(bytes) }
+        try change(to: current + names) {
+            try log.append(bytes)
+            try log.flush()
+        }
     }
 
     private func takeSnapshot(_ id: SnapshotID, _ log: MetadataLog) throws {

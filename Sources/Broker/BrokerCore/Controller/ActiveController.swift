@@ -35,6 +35,9 @@ final class ActiveController {
     private(set) var decider: Controller
     let epoch: LeaderEpoch
     var sessions: BrokerSessions
+    var suspects: BrokerSuspects
+    /// The heartbeats that the event loops have received.
+    let inbox: HeartbeatInbox
     var timers: ControllerTimers
     let clock: @Sendable () -> ClockReading
     let quorum: QuorumReplica
@@ -52,10 +55,11 @@ final class ActiveController {
     ///   - committed: the state of the whole log, all of which is committed.
     ///   - restarted: a broker whose previous process is known to be gone; it may register
     ///     immediately.
+    ///   - snapshotMs: the maximum time between snapshots; 0 for no limit.
     init(
         committed: Controller, quorum: QuorumReplica, random: SplitMix64, restarted: Int32?,
-        clock: @escaping @Sendable () -> ClockReading,
-        report: @escaping @Sendable (NodeEvent) -> Void
+        snapshotMs: Int64, clock: @escaping @Sendable () -> ClockReading,
+        environment: NodeEnvironment
     ) {
         let now = clock().monotonicMs
         decider = committed
@@ -63,11 +67,14 @@ final class ActiveController {
         sessions = BrokerSessions(
             image: committed.image, timeoutMs: committed.settings.brokerSessionTimeoutMs, now: now,
             except: restarted)
-        timers = ControllerTimers(committed, now: now)
+        suspects = BrokerSuspects(
+            graceMs: committed.brokerConfigs.number("martlet.fast.failover.ms"))
+        inbox = HeartbeatInbox(lock: environment.makeLock())
+        timers = ControllerTimers(committed, snapshotMs: snapshotMs, now: now)
         self.clock = clock
         self.quorum = quorum
         self.random = random
-        self.report = report
+        report = environment.report
         learnKRaftVersion()
     }
 
@@ -144,9 +151,19 @@ final class ActiveController {
             }
         }
         changes.append(Change(lastOffset: lastOffset, image: image, delta: delta))
-        if !delta.isEmpty { mayGrowTopics = true }
+        if !mayGrowTopics { mayGrowTopics = affectsInternalTopics(delta) }
         timers.recordWrite(clock().monotonicMs)
         return .none
+    }
+
+    /// Returns whether a change may let internal topics grow. ISR changes of other topics, which are
+    /// the most frequent records, do not.
+    private func affectsInternalTopics(_ delta: MetadataDelta) -> Bool {
+        if !delta.brokers.isEmpty || !delta.configs.isEmpty { return true }
+        if delta.features || !delta.deletedTopics.isEmpty { return true }
+        return InternalTopic.allCases.contains { topic in
+            image.topics.id(of: topic.name).flatMap { delta.changedPartitions[$0] } != nil
+        }
     }
 
     /// Adds replicas to internal topics as joining brokers make that possible. Returns `false` if
@@ -192,6 +209,7 @@ final class ActiveController {
     /// Fails all pending requests. It is unknown whether their changes will be committed, or the
     /// changes on which a rejection was based.
     func resign(_ error: KafkaError) -> [(sink: ResponseSink, message: any KafkaMessage)] {
+        inbox.setLease(until: .min)
         var rejected: [(sink: ResponseSink, message: any KafkaMessage)] = []
         while let next = held.first {
             sometimes(.answerLostWithLeadership)

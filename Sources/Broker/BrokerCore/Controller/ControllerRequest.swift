@@ -90,6 +90,9 @@ enum ResponseSink {
 public struct ControllerJob: Sendable {
     public let ticket: WaitTicket
     let work: ControllerWork
+    /// Whether the job may run before older ones. The requests of other controllers are urgent,
+    /// because delaying them causes an election.
+    public internal(set) var isUrgent = false
 }
 
 enum ControllerWork: Sendable {

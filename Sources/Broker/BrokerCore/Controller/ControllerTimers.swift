@@ -3,8 +3,8 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 
-/// The active controller's timers, apart from session expiry. This is soft state, which a new
-/// controller resets.
+/// The active controller's periodic tasks. This is soft state, which a new controller resets. All
+/// instants are monotonic ms.
 struct ControllerTimers {
     /// `leader.imbalance.check.interval.seconds` in ms; `nil` without
     /// `auto.leader.rebalance.enable`.
@@ -14,59 +14,69 @@ struct ControllerTimers {
     /// `metadata.max.idle.interval.ms`: the maximum time without a write to the log; `nil` for no
     /// limit.
     private let idleMs: Int64?
-    /// `martlet.fast.failover.ms`; 0 turns it off.
-    let fastFailoverMs: Int64
+    /// The maximum time without a write if no node depends on no-op records; `nil` if the operator
+    /// has set `metadata.max.idle.interval.ms`.
+    private let quietMs: Int64?
     /// `delegation.token.expiry.check.interval.ms`; `nil` if delegation tokens are disabled.
     private let tokenCheckMs: Int64?
     private var nextTokenCheck: Int64
-    private var nextRebalance: Int64
-    private var nextUnclean: Int64
-    /// When the next no-op record is due. Without it, members cannot distinguish an idle log from a
-    /// stalled one.
+    fileprivate var nextRebalance: Int64
+    fileprivate var nextUnclean: Int64
+    private var lastWrite: Int64
+    /// When the next no-op record is due. Without it, Apache Kafka nodes cannot distinguish an idle
+    /// log from a stalled one.
     private(set) var nextNoOp = Int64.max
-    /// The brokers whose heartbeat connection broke and that have not made contact since.
-    private var suspects: [Int32: Suspect] = [:]
-
-    private struct Suspect {
-        let epoch: Int64
-        /// When the broker will be fenced unless it makes contact, in monotonic ms.
-        let due: Int64
-        /// When to probe whether the broker's process is alive.
-        var nextProbe: Int64
-    }
+    /// The earliest time of the next fencing pass.
+    var nextFencing = Int64.min
 
     /// Caps configured intervals, which may be `Int64.max`, so that deadlines cannot overflow.
     private static let maxInterval: Int64 = 1 << 40
+    /// The interval between no-op records once they have backed off.
+    static let maxQuietMs: Int64 = 60_000
+    /// The time until the next pass of elections if the previous one reached its limit.
+    fileprivate static let electionPauseMs: Int64 = 100
 
-    init(_ controller: Controller, now: Int64) {
+    /// - Parameter snapshotMs: `metadata.log.max.snapshot.interval.ms`. Nodes check it only when a
+    ///   record is committed, so it limits the backoff of no-op records.
+    init(_ controller: Controller, snapshotMs: Int64, now: Int64) {
         let configs = controller.brokerConfigs
         let rebalances = configs.flag("auto.leader.rebalance.enable")
         let seconds = configs.number("leader.imbalance.check.interval.seconds")
         let interval = min(seconds, Self.maxInterval) * 1000
         rebalanceMs = rebalances ? interval : nil
         uncleanMs = min(configs.number("unclean.leader.election.interval.ms"), Self.maxInterval)
-        fastFailoverMs = configs.number("martlet.fast.failover.ms")
         nextRebalance = now + interval
         nextUnclean = now + uncleanMs
-        let idle = configs.number("metadata.max.idle.interval.ms")
+        let idleKey = "metadata.max.idle.interval.ms"
+        let idle = configs.number(idleKey)
         idleMs = idle > 0 ? idle : nil
+        let quiet = snapshotMs > 0 ? min(snapshotMs / 8, Self.maxQuietMs) : Self.maxQuietMs
+        quietMs = controller.settings.staticConfigs[idleKey] == nil ? quiet : nil
         tokenCheckMs = controller.settings.delegationTokens.map {
             min($0.checkMs, Self.maxInterval)
         }
         nextTokenCheck = now
+        lastWrite = now
         recordWrite(now)
     }
 
-    /// The earliest deadline of these timers, in monotonic ms, excluding the next no-op record.
+    /// The earliest deadline of these timers, excluding no-op records and fencing.
     var next: Int64 {
-        let brokers = suspects.values.map { min($0.due, $0.nextProbe) }.min() ?? .max
-        return min(
-            brokers, nextUnclean, rebalanceMs == nil ? .max : nextRebalance,
+        min(
+            nextUnclean, rebalanceMs == nil ? .max : nextRebalance,
             tokenCheckMs == nil ? .max : nextTokenCheck)
     }
 
     /// Records a write to the log, which postpones the next no-op record.
-    mutating func recordWrite(_ now: Int64) { nextNoOp = idleMs.map { now + $0 } ?? .max }
+    mutating func recordWrite(_ now: Int64) {
+        lastWrite = now
+        nextNoOp = idleMs.map { now + $0 } ?? .max
+    }
+
+    /// Postpones a no-op record that is due, as far as the configuration allows.
+    mutating func backOffNoOp() {
+        if let quietMs { nextNoOp = max(nextNoOp, lastWrite + quietMs) }
+    }
 
     mutating func takesRebalance(_ now: Int64) -> Bool {
         guard let rebalanceMs, now >= nextRebalance else { return false }
@@ -86,74 +96,46 @@ struct ControllerTimers {
         nextUnclean = now + uncleanMs
         return true
     }
-
-    /// Marks a broker as suspect because its heartbeat connection broke; its process may have died.
-    mutating func recordDisconnect(_ broker: Int32, epoch: Int64, now: Int64) {
-        guard fastFailoverMs > 0, suspects[broker]?.epoch != epoch else { return }
-        suspects[broker] = Suspect(epoch: epoch, due: now + fastFailoverMs, nextProbe: now)
-    }
-
-    /// Returns, in id order, the disconnected brokers that are due for a liveness probe. Each is
-    /// returned once, until `probeAgain` is called.
-    mutating func takeProbes(_ now: Int64) -> [(broker: Int32, epoch: Int64)] {
-        let due = suspects.filter { $0.value.nextProbe <= now }.sorted { $0.key < $1.key }
-        for (broker, _) in due { suspects[broker]?.nextProbe = .max }
-        return due.map { ($0.key, $0.value.epoch) }
-    }
-
-    /// Schedules another liveness probe of a disconnected broker at `instant` (monotonic ms), after
-    /// an inconclusive one.
-    mutating func probeAgain(_ broker: Int32, epoch: Int64, at instant: Int64) {
-        if isSuspect(broker, epoch: epoch) { suspects[broker]?.nextProbe = instant }
-    }
-
-    /// Returns whether the broker has made no contact since its connection broke.
-    func isSuspect(_ broker: Int32, epoch: Int64) -> Bool { suspects[broker]?.epoch == epoch }
-
-    /// Cancels the liveness probes and the early fencing of a broker whose heartbeat connection
-    /// broke.
-    mutating func recordHeartbeat(_ broker: Int32) { suspects[broker] = nil }
-
-    /// Removes and returns, in id order, the brokers whose heartbeat connection broke and that did
-    /// not reconnect within `martlet.fast.failover.ms`.
-    mutating func takeDisconnected(_ now: Int64) -> [(broker: Int32, epoch: Int64)] {
-        let due = suspects.filter { now >= $0.value.due }.sorted { $0.key < $1.key }
-        for (broker, _) in due { suspects[broker] = nil }
-        return due.map { ($0.key, $0.value.epoch) }
-    }
 }
 
 extension ActiveController {
     /// The active controller's next timer deadline, including broker session expiry, in monotonic
     /// ms.
-    var nextDeadline: Int64 { min(timers.next, nextNoOp, sessions.nextExpiry ?? .max) }
+    var nextDeadline: Int64 { min(timers.next, nextNoOp, fencingDue, suspects.nextProbe) }
 
     /// When the next no-op record is due, in monotonic ms. These records serve only other nodes, so
     /// a single-node cluster writes none and leaves its disk idle.
     private var nextNoOp: Int64 {
         let own = quorum.nodeID.rawValue
         let isAlone =
-            quorum.voters.count == 1 && image.brokers.keys.allSatisfy { $0 == own }
+            quorum.voters.count == 1 && image.brokers.count <= 1
+            && image.brokers.keys.allSatisfy { $0 == own }
             && image.controllers.keys.allSatisfy { $0 == own }
         return isAlone ? .max : timers.nextNoOp
+    }
+
+    /// Whether every node measures its metadata lag without no-op records.
+    private var mayBackOffNoOps: Bool {
+        quorum.voters.ids.allSatisfy { image.supportsLongPolls(controller: $0.rawValue) }
+            && image.allNodesSupportLongPolls()
     }
 
     /// Fences unresponsive brokers, restores preferred leaders, and runs unclean leader elections
     /// where they are allowed.
     func timersDue() {
         let now = clock().monotonicMs
-        for (broker, epoch) in timers.takeDisconnected(now)
-        where image.brokers[broker]?.epoch == epoch {
-            fence(broker, "its connection to the controller was lost and it did not reconnect")
+        if now >= fencingDue { fenceUnresponsiveBrokers(now: now) }
+        let soon = now + ControllerTimers.electionPauseMs
+        if timers.takesRebalance(now), elect(decider.balanceLeaders()) {
+            timers.nextRebalance = soon
         }
-        for broker in sessions.expired(now: now) {
-            fence(broker, "no heartbeat was received for \(sessions.timeoutMs) ms")
+        if timers.takesUnclean(now), elect(decider.electUncleanLeaders()) {
+            timers.nextUnclean = soon
         }
-        if timers.takesRebalance(now) { write(decider.balanceLeaders()) }
-        if timers.takesUnclean(now) { write(decider.electUncleanLeaders()) }
         if timers.takesTokenCheck(now) {
             write(decider.removeExpiredTokens(now: clock().wallMs))
         }
+        if now >= nextNoOp, mayBackOffNoOps { timers.backOffNoOp() }
         if now >= nextNoOp {
             // Even if the write fails, do not retry before the next interval.
             timers.recordWrite(now)
@@ -161,43 +143,15 @@ extension ActiveController {
         }
     }
 
-    private func fence(_ broker: Int32, _ reason: String) {
-        sessions.end(broker)
-        timers.recordHeartbeat(broker)
-        let decision = decider.fenceBroker(broker)
-        guard !decision.records.isEmpty else { return }
-        report(.controller(.brokerFenced(broker, reason: reason)))
+    /// Appends the records of a pass of elections. Returns whether more elections may be due.
+    private func elect(_ decision: Decision<Void>) -> Bool {
         write(decision)
+        return decision.records.count >= Controller.maxElectionsAtOnce
     }
 
-    private func write(_ decision: Decision<Void>) {
+    /// Appends the records of a decision that a timer has made.
+    func write(_ decision: Decision<Void>) {
         // A failed write is either detected again by the next check or fatal for the node.
         _ = write(decision.records, isAtomic: decision.isAtomic)
-    }
-
-    /// Treats the broker on the previous active controller's node as disconnected, so that it is
-    /// probed and fenced early if it died with that node.
-    func suspect(_ broker: Int32) {
-        guard let known = image.brokers[broker], !known.isFenced else { return }
-        timers.recordDisconnect(broker, epoch: known.epoch, now: clock().monotonicMs)
-    }
-
-    /// Fences a broker whose heartbeat connection broke, after a liveness probe of its port failed
-    /// with "connection refused".
-    func brokerDied(_ broker: Int32, epoch: Int64) {
-        guard timers.isSuspect(broker, epoch: epoch), image.brokers[broker]?.epoch == epoch else {
-            return
-        }
-        fence(broker, "its connection to the controller was lost and its port refuses connections")
-    }
-
-    /// Handles the loss of the connection over which a broker sent its heartbeats.
-    func brokerDisconnected(_ broker: Int32, epoch: Int64) {
-        guard let known = image.brokers[broker], known.epoch == epoch, timers.fastFailoverMs > 0
-        else { return }
-        // End the session of a fenced broker immediately: it leads nothing, and its restarted
-        // process can then register without waiting for the session to expire.
-        if known.isFenced { return sessions.end(broker) }
-        timers.recordDisconnect(broker, epoch: epoch, now: clock().monotonicMs)
     }
 }

@@ -17,6 +17,8 @@ public final class BrokerView: Sendable {
     public var image: MetadataImage { controller.image }
     /// The destination of requests that only the active controller can handle.
     public let activeController: ControllerLocation
+    /// Receives broker heartbeats; `nil` unless this node is the active controller.
+    let heartbeats: HeartbeatInbox?
     /// The last metadata log offset included in `image`.
     public let imageOffset: Offset
     public let settings: BrokerSettings
@@ -56,7 +58,8 @@ public final class BrokerView: Sendable {
     private let idsByName: UTF8Dictionary<KafkaUUID>
 
     init(
-        controller: Controller, activeController: ControllerLocation = .here, imageOffset: Offset,
+        controller: Controller, activeController: ControllerLocation = .here,
+        heartbeats: HeartbeatInbox? = nil, imageOffset: Offset,
         settings: BrokerSettings,
         directories: any DirectoryAccess, logLevels: LogLevels, topics: [KafkaUUID: TopicCells],
         idsByName: UTF8Dictionary<KafkaUUID>, lingeringBrokers: Set<Int32> = [],
@@ -75,6 +78,7 @@ public final class BrokerView: Sendable {
     ) {
         self.controller = controller
         self.activeController = activeController
+        self.heartbeats = heartbeats
         self.imageOffset = imageOffset
         self.settings = settings
         self.directories = directories

@@ -40,9 +40,9 @@ extension NodeMetrics {
                 Int(view.imageOffset.rawValue)),
             gauge(
                 "LastAppliedRecordLagMs",
-                "Age in milliseconds of the last applied metadata record; 0 on the active "
-                    + "controller.",
-                controller.map { $0.isActive ? 0 : Int(now.wallMs - $0.quorum.lastCommittedMs) }
+                "Milliseconds since the last applied metadata record was written or this node was "
+                    + "last known to have applied all records; 0 on the active controller.",
+                controller.map { $0.isActive ? 0 : Int(now.wallMs - $0.quorum.upToDateMs) }
                     ?? 0
             ),
             .counter(
@@ -102,7 +102,7 @@ extension NodeMetrics {
                 quorum.voterCount),
             MetricFamily(
                 MetricName("martlet_controller_reachable"), .gauge,
-                "1 if this node is the active controller or has recently fetched from it.",
+                "1 if this node is the active controller or is in contact with it.",
                 controller?.hasController == true ? 1 : 0),
         ] + channelFamilies()
     }

@@ -184,6 +184,29 @@ public final class NodeController {
     /// Handles a job from an event loop. The response appears in the effects of this call or a
     /// later one.
     public func submit(_ job: ControllerJob) {
+        start(job)
+        settle()
+    }
+
+    /// Handles the jobs that `next` returns as a group, whose records are flushed together. The
+    /// group ends after `groupMs`, which bounds the delay of its first response.
+    ///
+    /// - Returns: `false` if there was no job.
+    @discardableResult
+    public func submit(taking next: () -> ControllerJob?) -> Bool {
+        guard let first = next() else { return false }
+        let end = clock().monotonicMs + Self.groupMs
+        quorum.beginGroup()
+        start(first)
+        while clock().monotonicMs < end, let job = next() { start(job) }
+        quorum.commitGroup(now: quorumTime)
+        settle()
+        return true
+    }
+
+    private static let groupMs: Int64 = 20
+
+    private func start(_ job: ControllerJob) {
         let ticket = job.ticket
         switch job.work {
         case .decide(let request, let context, let isForwarded):
@@ -202,7 +225,6 @@ public final class NodeController {
         case .quorum(let message, let version):
             receive(message, version: version, for: ticket)
         }
-        settle()
     }
 
     /// Runs the timers that are due.
@@ -215,7 +237,7 @@ public final class NodeController {
             if lifecycle.stage == .serving {
                 active.heard(
                     from: options.nodeID.rawValue, epoch: lifecycle.epoch,
-                    metadataOffset: committedEnd.rawValue - 1)
+                    metadataOffset: committedEnd.rawValue - 1, now: now)
             }
             active.timersDue()
         }
@@ -261,6 +283,7 @@ public final class NodeController {
             if active?.growInternalTopics() == true { continue }
             guard sendControllerUpdates() else { break }
         }
+        active?.inbox.setLease(until: quorum.leadershipLeaseEnd)
     }
 
     func complete(_ ticket: WaitTicket, _ message: any KafkaMessage) {
@@ -296,6 +319,7 @@ public final class NodeController {
         let settings = viewSettings()
         return BrokerView(
             controller: controller, activeController: controllerLocation,
+            heartbeats: active?.inbox,
             imageOffset: committedEnd + -1, settings: settings.broker,
             directories: directories, logLevels: environment.logLevels, topics: table.topics,
             idsByName: table.idsByName,

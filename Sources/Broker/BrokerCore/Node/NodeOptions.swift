@@ -80,7 +80,13 @@ extension NodeOptions {
     /// The configured metadata quorum settings or, without any, settings with this node as the only
     /// voter.
     var quorumSettings: QuorumSettings {
-        if let quorum { return quorum }
+        if var quorum {
+            func isSet(_ name: String) -> Bool { staticConfigs["controller.quorum.\(name)"] != nil }
+            quorum.isFetchTimeoutExplicit = isSet("fetch.timeout.ms")
+            quorum.isRequestTimeoutExplicit = isSet("request.timeout.ms")
+            quorum.isRetryBackoffExplicit = isSet("retry.backoff.ms")
+            return quorum
+        }
         let listener = QuorumListener(
             name: controllerListener.name,
             endpoint: QuorumEndpoint(host: controllerListener.host, port: controllerListener.port))

@@ -34,7 +34,14 @@ extension BrokerLoop {
             toController(request, context, here: here) { request.errorResponse($0) }
         case .removeRaftVoter(let request):
             toController(request, context, here: here) { request.errorResponse($0) }
-        default: onController(context, here(context))
+        case .fetch(let request):
+            let sender = context.apiVersion >= 15 ? request.replicaState.replicaID : request.replicaID
+            onController(context, here(context), isUrgent: view.image.controllers[sender] != nil)
+        case .fetchSnapshot(let request):
+            let isController = view.image.controllers[request.replicaID] != nil
+            onController(context, here(context), isUrgent: isController)
+        case .vote, .beginQuorumEpoch, .endQuorumEpoch, .updateRaftVoter:
+            onController(context, here(context), isUrgent: true)
         }
     }
 
@@ -48,8 +55,12 @@ extension BrokerLoop {
 
     /// Hands a request to the node's controller thread, which responds to it.
     func onController(_ context: RequestContext, _ work: ControllerWork) {
+        onController(context, work, isUrgent: false)
+    }
+
+    private func onController(_ context: RequestContext, _ work: ControllerWork, isUrgent: Bool) {
         let ticket = suspend(context)
-        emit(.controller(ControllerJob(ticket: ticket, work: work)))
+        emit(.controller(ControllerJob(ticket: ticket, work: work, isUrgent: isUrgent)))
     }
 
     /// Routes a request to the active controller. `here` builds the work item if that is this node.

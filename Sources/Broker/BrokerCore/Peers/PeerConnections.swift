@@ -36,6 +36,8 @@ public struct PeerConnections {
     private var random: SplitMix64
     private var slots: [Key: UInt64] = [:]
     private var cores: [UInt64: (key: Key, core: PeerConnectionCore)] = [:]
+    /// The next deadline of each connection that has one, by slot (monotonic ns).
+    private var deadlines: [UInt64: Int64] = [:]
     private var nextSlot: UInt64 = 1
     private var effects: [PeerEffect] = []
     public private(set) var quorumTraffic = QuorumTraffic()
@@ -60,9 +62,7 @@ public struct PeerConnections {
     }
 
     /// The instant (monotonic ns) of the next timer.
-    public var nextDeadline: Int64? {
-        cores.values.compactMap(\.core.nextDeadline).min()
-    }
+    public var nextDeadline: Int64? { deadlines.values.min() }
 
     /// Submits a request on the connection for its endpoint and lane.
     public mutating func submit(_ request: PeerRequest, now: ClockReading) {
@@ -124,12 +124,8 @@ public struct PeerConnections {
 
     /// Runs the timers that are due at `now`.
     public mutating func timersDue(now: ClockReading) {
-        for slot in cores.keys.sorted() {
-            guard let next = cores[slot]?.core.nextDeadline, next <= now.monotonicNs else {
-                continue
-            }
-            with(slot) { $0.timersDue(now: now) }
-        }
+        let due = deadlines.compactMap { $0.value <= now.monotonicNs ? $0.key : nil }
+        for slot in due.sorted() { with(slot) { $0.timersDue(now: now) } }
     }
 
     private mutating func open(_ key: Key) -> UInt64 {
@@ -149,6 +145,7 @@ public struct PeerConnections {
         let added = entry.core.takeEffects()
         if entry.key.lane == .quorumFetch { for effect in added { quorumTraffic.note(effect) } }
         effects += added
+        deadlines[slot] = entry.core.nextDeadline
         if entry.core.isIdle {
             slots[entry.key] = nil
         } else {

@@ -22,6 +22,8 @@ public struct PeerEndpoint: Hashable, Sendable, CustomStringConvertible {
 public enum PeerLane: Hashable, Sendable {
     /// Short requests: votes, broker requests to the controller, and Envelope.
     case control
+    /// A broker's registration and heartbeats, which must not wait behind its other requests.
+    case heartbeat
     /// Transaction markers, whose responses wait for replication.
     case markers
     /// Requests to share coordinators, whose responses wait for replication.

@@ -42,11 +42,21 @@ extension Controller {
         return decision
     }
 
-    /// Fences a broker whose session has expired. Does nothing for an unknown broker.
-    public func fenceBroker(_ id: Int32) -> Decision<Void> {
-        guard let broker = image.brokers[id], !broker.isFenced else { return Decision(()) }
-        return Decision((), records: fencing(of: broker), isAtomic: false)
+    /// Returns the response to the heartbeat of an active broker that reports and requests nothing,
+    /// or `nil` if the heartbeat needs a decision.
+    public func routineResponse(to request: BrokerHeartbeatRequest) -> BrokerHeartbeatResponse? {
+        guard !request.wantFence, !request.wantShutDown, request.offlineLogDirs.isEmpty,
+            let broker = image.brokers[request.brokerID], broker.epoch == request.brokerEpoch,
+            broker.isActive, directoryChanges(of: broker, request).isEmpty
+        else { return nil }
+        var response = BrokerHeartbeatResponse()
+        response.isCaughtUp = request.currentMetadataOffset >= broker.epoch
+        response.isFenced = false
+        return response
     }
+
+    /// Fences one broker. Does nothing if it is unknown or already fenced.
+    public func fenceBroker(_ id: Int32) -> Decision<Void> { fenceBrokers([id]) }
 
     private func states(
         of broker: BrokerRegistration, _ request: BrokerHeartbeatRequest,
@@ -60,25 +70,19 @@ extension Controller {
             return (.fenced, !request.wantFence && isCaughtUp ? .unfenced : .fenced)
         }
         if broker.inControlledShutdown {
-            let others = image.sortedBrokers.filter { $0.isActive && $0.id != broker.id }
             let mayShutDown =
-                !leadsAny(broker.id) && sessions.mayStop(broker.id, active: others.map(\.id))
+                sessions.mayStop(broker.id, in: image)
+                && !image.topics.hasPartition(ledBy: broker.id)
             return (.controlledShutdown, mayShutDown ? .shutdownNow : .controlledShutdown)
         }
         if request.wantFence {
             return (.unfenced, request.wantShutDown ? .shutdownNow : .fenced)
         }
         if request.wantShutDown {
-            return (.unfenced, leadsAny(broker.id) ? .controlledShutdown : .shutdownNow)
+            let leads = image.topics.hasPartition(ledBy: broker.id)
+            return (.unfenced, leads ? .controlledShutdown : .shutdownNow)
         }
         return (.unfenced, .unfenced)
-    }
-
-    /// Returns whether the broker leads any partition. Scans every partition in the worst case.
-    private func leadsAny(_ broker: Int32) -> Bool {
-        image.topics.unordered.contains { topic in
-            topic.partitions.contains { $0.leader == broker }
-        }
     }
 }
 

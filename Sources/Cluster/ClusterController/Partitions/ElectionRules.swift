@@ -14,6 +14,8 @@ struct ElectionRules {
     private let defaultUnclean: ConfigValue?
     private let excluded: Set<Int32>
     private let included: Int32?
+    /// Brokers that are elected only if no other in-sync replica can lead.
+    var avoided: Set<Int32> = []
 
     private static let minISRKey = "min.insync.replicas"
     private static let uncleanKey = "unclean.leader.election.enable"

@@ -162,7 +162,8 @@ extension PartitionChange {
             return (first, false)
         }
         if isValidLeader(partition.leader) { return (partition.leader, false) }
-        if let next = replicas.first(where: isValidLeader) { return (next, false) }
+        let trusted = replicas.first { isValidLeader($0) && !rules.avoided.contains($0) }
+        if let next = trusted ?? replicas.first(where: isValidLeader) { return (next, false) }
         if let last = electableLastLeader { return (last, true) }
         let mayLose = election == .unclean || PlantedBug.uncleanElection.isPlanted
         if mayLose, let any = replicas.first(where: isAcceptable) {

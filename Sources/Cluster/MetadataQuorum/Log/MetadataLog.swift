@@ -15,7 +15,7 @@ enum LogPosition: Equatable {
 
 /// The log and snapshots of `__cluster_metadata-0` on disk.
 ///
-/// The effects of `append` and `truncate` are durable when they return.
+/// A truncation is durable when it returns, and an append after the next `flush`.
 final class MetadataLog {
     let directory: String
     let fileSystem: any FileSystem
@@ -23,6 +23,8 @@ final class MetadataLog {
     private let settings: QuorumSettings
     /// The complete snapshots, oldest first, excluding the one at offset 0.
     private(set) var snapshots: [SnapshotID]
+    /// Whether records have been appended since the last flush.
+    private(set) var hasUnflushedRecords = false
 
     /// The maximum size of one read, in bytes.
     static let readLimit = 4 << 20
@@ -129,15 +131,16 @@ final class MetadataLog {
         } catch {
             throw .append(error)
         }
-        try flush()
+        hasUnflushedRecords = true
     }
 
-    private func flush() throws(QuorumError) {
+    func flush() throws(QuorumError) {
         do throws(LogError) { try log.flush() } catch {
             // Report a failed flush as a log error, not an append error: the records are in the log
             // but may not be on disk, so nothing may be appended after them.
             throw .log(error)
         }
+        hasUnflushedRecords = false
     }
 
     func truncate(to offset: Offset) throws(QuorumError) {
@@ -145,12 +148,14 @@ final class MetadataLog {
         try flush()
     }
 
-    /// Returns the batches starting at `offset`, or no bytes at the end of the log.
-    func read(from offset: Offset, maxBytes: Int) throws(QuorumError) -> [UInt8] {
+    /// Returns the batches from `offset` to `end`, or to the end of the log.
+    func read(
+        from offset: Offset, upTo end: Offset? = nil, maxBytes: Int
+    ) throws(QuorumError) -> [UInt8] {
         let read: LogRead
         do throws(LogError) {
             read = try log.read(
-                from: offset, maxBytes: maxBytes, upTo: log.logEndOffset, atLeastOneBatch: true)
+                from: offset, maxBytes: maxBytes, upTo: end ?? endOffset, atLeastOneBatch: true)
         } catch {
             throw .log(error)
         }
@@ -187,6 +192,7 @@ final class MetadataLog {
     /// one. The newest two are kept regardless of size, because a follower may be fetching the
     /// older one.
     func clean(now: Int64) throws(QuorumError) {
+        if hasUnflushedRecords { try flush() }
         while snapshots.count > 2,
             try onDisk({ () throws(FileError) in try isOverdue(snapshots[0], now: now) })
         {
@@ -268,5 +274,8 @@ final class MetadataLog {
             ? lastEpoch : log.latestEpoch
     }
 
-    func close() throws(LogError) { try log.close() }
+    func close() throws(LogError) {
+        if hasUnflushedRecords { try log.flush() }
+        try log.close()
+    }
 }

@@ -4,6 +4,8 @@ import KafkaWire
 /// A fetch that the leader delays because it has no new data.
 struct ParkedFetch {
     var ticket: QuorumTicket
+    /// The sender; its id is negative if it is not a replica.
+    var replica: MemberKey
     var version: Int16
     var partition: FetchRequest.FetchPartition
     var maxBytes: Int32
@@ -12,11 +14,34 @@ struct ParkedFetch {
     var highWatermark: Offset?
 }
 
+/// The log reads for a set of responses. Fetches of the same range share one read.
+private struct SharedReads {
+    private struct Key: Hashable {
+        let start: Offset
+        let end: Offset
+        let maxBytes: Int
+    }
+    private var reads: [Key: [UInt8]] = [:]
+
+    mutating func read(
+        _ log: MetadataLog, from start: Offset, upTo end: Offset, maxBytes: Int
+    ) throws(QuorumError) -> [UInt8] {
+        let key = Key(start: start, end: end, maxBytes: maxBytes)
+        if let bytes = reads[key] { return bytes }
+        let bytes = try log.read(from: start, upTo: end, maxBytes: maxBytes)
+        reads[key] = bytes
+        return bytes
+    }
+}
+
 /// The leader's handling of Fetch (KIP-595). The request's offset and epoch report the follower's
 /// durable log end. The response carries records, a diverging epoch or a snapshot id.
+///
+/// Observers are sent only committed records, so that one response carries both the records and the
+/// high watermark that allows applying them.
 extension QuorumReplica {
     /// The maximum number of parked fetches. Further ones get an immediate response.
-    static let parkedLimit = 4096
+    static let parkedLimit = 16_384
     /// The maximum time that a fetch is parked.
     private static let waitLimitMs: Int32 = 60_000
 
@@ -40,22 +65,29 @@ extension QuorumReplica {
         guard let role = role.leader else { return fetchResponse(.notLeaderOrFollower, version) }
         let position = log.position(
             of: Offset(requested.fetchOffset), LeaderEpoch(requested.lastFetchedEpoch))
+        let key = MemberKey(BrokerID(replica), requested.replicaDirectoryID)
+        let offset = Offset(requested.fetchOffset)
+        let isVoter = role.isVoter(key)
         if position == .valid, replica >= 0 {
-            let key = MemberKey(BrokerID(replica), requested.replicaDirectoryID)
-            role.recordFetch(
-                key, Offset(requested.fetchOffset), leaderEnd: endOffset, now: now.monotonic)
+            role.recordFetch(key, offset, leaderEnd: endOffset, now: now.monotonic)
             recordContact(key, role)
-            try advance(role)
+            if isVoter { try advance(role) }
         }
         let parked = ParkedFetch(
-            ticket: ticket, version: version, partition: requested, maxBytes: request.maxBytes,
+            ticket: ticket, replica: key, version: version, partition: requested,
+            maxBytes: request.maxBytes,
             deadline: now.monotonic + Int64(min(request.maxWaitMs, Self.waitLimitMs)),
             highWatermark: role.highWatermark)
-        if let answer = try news(for: parked, role) { return answer }
-        guard request.maxWaitMs > 0, role.parked.count < Self.parkedLimit else {
-            return nothing(for: parked, role)
-        }
-        role.parked.append(parked)
+        let mayWait =
+            request.maxWaitMs > 0
+            && (isVoter ? role.parked.count : role.observerFetches.count) < Self.parkedLimit
+        let awaitsRound =
+            mayWait && !isVoter && position == .valid && offset >= role.observerFetches.released
+            && offset < (role.highWatermark ?? .zero)
+        var reads = SharedReads()
+        if !awaitsRound, let answer = try news(for: parked, role, &reads) { return answer }
+        guard mayWait else { return nothing(for: parked, role) }
+        if isVoter { role.parked.append(parked) } else { role.observerFetches.park(parked) }
         return nil
     }
 
@@ -65,10 +97,21 @@ extension QuorumReplica {
 
     /// Responds to the parked fetches that have new data or have timed out.
     func serveParked(_ role: LeaderRole) throws(QuorumError) {
-        guard !role.parked.isEmpty else { return }
+        // Voters wait for the end of a group, so that they too flush it as a whole.
+        if !log.hasUnflushedRecords { role.parked = try serve(role.parked, role) }
+        let due = role.observerFetches.takeDue(
+            role.highWatermark, observers: role.observers.count, now: now.monotonic)
+        for fetch in try serve(due, role) { role.observerFetches.park(fetch) }
+    }
+
+    /// Responds to the `fetches` that have new data or have timed out, and returns the others.
+    private func serve(
+        _ fetches: [ParkedFetch], _ role: LeaderRole
+    ) throws(QuorumError) -> [ParkedFetch] {
         var held: [ParkedFetch] = []
-        for fetch in role.parked {
-            if let answer = try news(for: fetch, role) {
+        var reads = SharedReads()
+        for fetch in fetches {
+            if let answer = try news(for: fetch, role, &reads) {
                 emit(.answer(fetch.ticket, answer))
             } else if now.monotonic >= fetch.deadline {
                 emit(.answer(fetch.ticket, nothing(for: fetch, role)))
@@ -76,16 +119,19 @@ extension QuorumReplica {
                 held.append(fetch)
             }
         }
-        role.parked = held
+        return held
     }
 
     /// Returns the response to a fetch, or `nil` if there is nothing new.
     private func news(
-        for fetch: ParkedFetch, _ role: LeaderRole
+        for fetch: ParkedFetch, _ role: LeaderRole, _ reads: inout SharedReads
     ) throws(QuorumError) -> FetchResponse? {
         let offset = Offset(fetch.partition.fetchOffset)
+        let end = role.isVoter(fetch.replica) ? endOffset : role.highWatermark ?? .zero
+        let position = log.position(of: offset, LeaderEpoch(fetch.partition.lastFetchedEpoch))
+        if position == .valid, offset >= end, !hasStaleHighWatermark(fetch, role) { return nil }
         var answer = nothing(for: fetch, role)
-        switch log.position(of: offset, LeaderEpoch(fetch.partition.lastFetchedEpoch)) {
+        switch position {
         case .diverging(let epoch, let end):
             sometimes(.quorumDivergenceTold)
             answer.responses[0].partitions[0].divergingEpoch = .init(
@@ -94,12 +140,11 @@ extension QuorumReplica {
             sometimes(.snapshotOffered)
             answer.responses[0].partitions[0].snapshotID = .init(
                 endOffset: id.endOffset.rawValue, epoch: id.epoch.rawValue)
-        case .valid where offset < endOffset:
+        case .valid where offset < end:
             let limit = min(Int(max(0, fetch.maxBytes)), MetadataLog.readLimit)
             answer.responses[0].partitions[0].records = .bytes(
-                try log.read(from: offset, maxBytes: limit))
-        case .valid:
-            guard hasStaleHighWatermark(fetch, role) else { return nil }
+                try reads.read(log, from: offset, upTo: end, maxBytes: limit))
+        case .valid: break
         }
         return answer
     }

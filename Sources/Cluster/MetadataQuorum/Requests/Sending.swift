@@ -9,7 +9,7 @@ extension QuorumReplica {
     func send(
         _ message: any KafkaRequest, to endpoint: QuorumEndpoint, _ node: BrokerID,
         for purpose: RequestPurpose, versions: ClosedRange<Int16>? = nil,
-        lane: QuorumLane = .control
+        lane: QuorumLane = .control, timeoutMs: Int64? = nil
     ) -> Bool {
         let target = OutgoingRequests.Target(endpoint: endpoint, lane: lane)
         guard requests.isReady(target, now: now.monotonic) else { return false }
@@ -19,7 +19,7 @@ extension QuorumReplica {
                 QuorumRequest(
                     id: id, endpoint: endpoint, node: node, lane: lane, message: message,
                     versions: versions ?? type(of: message).validVersions,
-                    timeoutMs: settings.requestTimeoutMs)))
+                    timeoutMs: timeoutMs ?? settings.requestTimeoutMs)))
         return true
     }
 
@@ -29,6 +29,8 @@ extension QuorumReplica {
     ) throws(QuorumError) {
         let before = transitions
         var isGood = false
+        let fetcher = ended.target.lane == .fetch ? role.follower : nil
+        fetcher?.isLongPolling = false
         switch outcome {
         case .answered(let version, let body):
             isGood = try handleResponse(body, version, of: ended)
@@ -41,12 +43,14 @@ extension QuorumReplica {
         case .failed: break
         }
         guard !isGood else { return }
+        fetcher?.isFetching = false
+        fetcher?.mayLongPoll = false
         if case .apiVersions(let key) = ended.purpose { newVoterDidNotRespond(key) }
         // Put the endpoint into backoff only if the role is unchanged: a new role starts without
         // any.
         guard transitions == before else { return }
-        requests.pause(
-            ended.target.endpoint, until: now.monotonic + settings.retryBackoffMs)
+        let backoff = retryBackoff()
+        requests.pause(ended.target.endpoint, until: now.monotonic + backoff)
     }
 
     /// Decodes and handles a response. Returns `false` if the endpoint should go into backoff.
@@ -75,6 +79,9 @@ extension QuorumReplica {
         case .fetch:
             guard let response = decoded(FetchResponse.self) else { return false }
             return try take(response, in: body)
+        case .leaderCheck:
+            guard let response = decoded(FetchResponse.self) else { return false }
+            return try takeLeaderCheck(response)
         case .fetchSnapshot:
             guard let response = decoded(FetchSnapshotResponse.self) else { return false }
             return try take(response, in: body)
@@ -169,12 +176,10 @@ extension QuorumReplica {
             case .prospective(let role), .candidate(let role): role.electionDeadline
             case .resigned(let role): role.electionDeadline
             case .follower(let role):
-                min(role.voterUpdateDue, mayStartElection ? role.fetchDeadline : .max)
-            case .leader(let role):
-                role.parked.lazy.map(\.deadline).reduce(
-                    min(
-                        role.announcementDue, role.isOnlyVoter ? .max : role.quorumDeadline,
-                        role.change?.deadline ?? .max), min)
+                min(
+                    role.voterUpdateDue, leaderCheckDue(role),
+                    mayStartElection ? role.fetchDeadline : .max)
+            case .leader(let role): role.nextDeadline
             }
         let next = min(roleDeadline, requests.nextPauseEnd(after: now.monotonic) ?? .max)
         return next == .max ? nil : next

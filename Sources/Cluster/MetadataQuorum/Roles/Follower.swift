@@ -17,6 +17,14 @@ final class FollowerRole {
     /// Whether this voter has reported its listeners and supported versions to the leader with
     /// UpdateRaftVoter. Used only at `kraft.version` 0.
     var hasUpdatedLeader = false
+    /// Whether the last fetch succeeded, and whether it left no committed record to fetch.
+    var isFetching = false
+    var isCaughtUp = false
+    /// Whether the next fetch may be a long poll, and whether the one in flight is.
+    var mayLongPoll = false
+    var isLongPolling = false
+    /// The earliest time of the next leader check; `.max` while no heartbeat is unanswered.
+    var nextLeaderCheck = QuorumInstant.max
 
     init(leader: BrokerID, fetchDeadline: QuorumInstant, voterUpdateDue: QuorumInstant) {
         self.leader = leader
@@ -42,7 +50,7 @@ extension QuorumReplica {
             .follower(
                 FollowerRole(
                     leader: leader, fetchDeadline: now.monotonic + timeout,
-                    voterUpdateDue: now.monotonic + timeout)))
+                    voterUpdateDue: settings.mayVote ? now.monotonic + timeout : .max)))
     }
 
     func poll(_ role: FollowerRole) throws(QuorumError) {
@@ -50,6 +58,7 @@ extension QuorumReplica {
             sometimes(.followerLosesLeader)
             return try becomeProspective()
         }
+        if now.monotonic >= leaderCheckDue(role) { checkLeader(role) }
         guard let leaderEndpoint else { return fetchFromRandomEndpoint() }
         if now.monotonic >= role.voterUpdateDue { maintainOwnVoterEntry(role, leaderEndpoint) }
         if requests.isPausing(leaderEndpoint, now: now.monotonic) {
@@ -63,7 +72,12 @@ extension QuorumReplica {
                 fetchSnapshotRequest(snapshot), to: leaderEndpoint, role.leader,
                 for: .fetchSnapshot, lane: .fetch)
         } else {
-            send(fetchRequest(), to: leaderEndpoint, role.leader, for: .fetch, lane: .fetch)
+            let isLong = role.mayLongPoll && settings.longPollMs > settings.fetchMaxWaitMs
+            role.isLongPolling = isLong
+            send(
+                fetchRequest(waitMs: isLong ? settings.longPollMs : nil), to: leaderEndpoint,
+                role.leader, for: .fetch, lane: .fetch,
+                timeoutMs: isLong ? settings.longPollTimeoutMs : nil)
         }
     }
 
@@ -81,7 +95,7 @@ extension QuorumReplica {
     }
 
     /// The bootstrap servers and voters, excluding this member.
-    private var discoveryEndpoints: [(node: BrokerID, endpoint: QuorumEndpoint)] {
+    var discoveryEndpoints: [(node: BrokerID, endpoint: QuorumEndpoint)] {
         var found: [(node: BrokerID, endpoint: QuorumEndpoint)] = []
         for (index, endpoint) in settings.bootstrap.enumerated() {
             // As in Kafka, nodes known only by address get negative ids.
@@ -98,7 +112,7 @@ extension QuorumReplica {
         }
     }
 
-    private func fetchRequest() -> FetchRequest {
+    func fetchRequest(waitMs: Int32? = nil) -> FetchRequest {
         let partition = FetchRequest.FetchPartition(
             partition: Self.topicPartition.partition, currentLeaderEpoch: epoch.rawValue,
             fetchOffset: endOffset.rawValue, lastFetchedEpoch: log.lastEpoch.rawValue,
@@ -107,7 +121,7 @@ extension QuorumReplica {
         var request = FetchRequest()
         request.clusterID = clusterID
         request.replicaState.replicaID = nodeID.rawValue
-        request.maxWaitMs = settings.fetchMaxWaitMs
+        request.maxWaitMs = waitMs ?? settings.fetchMaxWaitMs
         request.maxBytes = settings.fetchMaxBytes
         request.topics = [
             .init(
@@ -151,6 +165,7 @@ extension QuorumReplica {
 
     func recordSuccessfulFetch(_ role: FollowerRole) {
         role.hasFetched = true
+        role.isFetching = true
         lastLeaderContact = now.monotonic
         role.fetchDeadline = now.monotonic + settings.fetchTimeoutMs
     }
@@ -159,6 +174,7 @@ extension QuorumReplica {
         _ reply: FetchResponse.PartitionData, in body: [UInt8],
         _ role: FollowerRole
     ) throws(QuorumError) -> Bool {
+        role.isCaughtUp = false
         let diverging = reply.divergingEpoch
         if diverging.epoch >= 0 || diverging.endOffset >= 0 {
             let cut = log.divergence(
@@ -188,6 +204,8 @@ extension QuorumReplica {
             return false
         }
         commit(upTo: min(Offset(reply.highWatermark), endOffset))
+        role.isCaughtUp = reply.highWatermark >= 0 && highWatermark >= Offset(reply.highWatermark)
+        if role.isCaughtUp { caughtUpMs = now.wall }
         return true
     }
 

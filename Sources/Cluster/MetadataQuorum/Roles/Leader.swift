@@ -38,7 +38,11 @@ final class LeaderRole {
     private var fetched: Set<BrokerID> = []
     var quorumDeadline: QuorumInstant
     var announcementDue: QuorumInstant
+    /// The delayed fetches of voters.
     var parked: [ParkedFetch] = []
+    var observerFetches = ObserverFetches()
+    /// When to next remove the observers that have stopped fetching.
+    private var observerSweepDue: QuorumInstant
     var change: VoterChange?
     /// The voters as they have reported themselves, for when the log cannot store them
     /// (`kraft.version` 0).
@@ -47,7 +51,7 @@ final class LeaderRole {
     fileprivate(set) var mustResign = false
 
     /// The maximum number of tracked observers. Further ones are served but not tracked.
-    static let observerLimit = 4096
+    static let observerLimit = 16_384
     /// The time without a fetch after which an observer is no longer tracked.
     static let observerSessionMs: Int64 = 300_000
     /// An observer that has fetched within this time may become a voter.
@@ -61,11 +65,22 @@ final class LeaderRole {
         self.epochStart = epochStart
         self.quorumDeadline = quorumDeadline
         announcementDue = now
+        observerSweepDue = now + Self.observerSessionMs
         describedVoters = voters
         adopt(voters)
     }
 
     var isOnlyVoter: Bool { voters.count == 1 && voters[own.id]?.key.matches(own) == true }
+
+    /// The next time that the leader has work to do. A sole voter sends no announcements.
+    var nextDeadline: QuorumInstant {
+        var next = min(observerFetches.nextDeadline(highWatermark), change?.deadline ?? .max)
+        if !isOnlyVoter { next = min(next, announcementDue, quorumDeadline) }
+        for fetch in parked { next = min(next, fetch.deadline) }
+        return next
+    }
+
+    func isVoter(_ key: MemberKey) -> Bool { voters[key.id]?.key.matches(key) == true }
 
     /// Replaces the voters with `next`, keeping each replica's progress.
     func adopt(_ next: VoterSet) {
@@ -96,13 +111,18 @@ final class LeaderRole {
     }
 
     func recordFetch(_ key: MemberKey, _ offset: Offset, leaderEnd: Offset, now: QuorumInstant) {
-        if voters[key.id]?.key.matches(key) == true {
+        if isVoter(key) {
             voters[key.id]?.fetched(offset, leaderEnd: leaderEnd, now: now)
             return
         }
+        if now >= observerSweepDue {
+            observerSweepDue = now + Self.observerSessionMs
+            forgetObservers(before: now - Self.observerSessionMs)
+        }
         guard observers[key] != nil || observers.count < Self.observerLimit else { return }
-        observers[key, default: ReplicaProgress(key)].fetched(
-            offset, leaderEnd: leaderEnd, now: now)
+        // An observer is sent only committed records, so it has caught up at the high watermark.
+        let end = highWatermark ?? leaderEnd
+        observers[key, default: ReplicaProgress(key)].fetched(offset, leaderEnd: end, now: now)
     }
 
     /// Records contact from a voter. Returns whether a majority has made contact since this last
@@ -213,6 +233,16 @@ extension QuorumReplica {
         // Restart the check-quorum timer if the leader was the only voter until now, because it
         // needed no fetches from others.
         if wasAlone { role.quorumDeadline = now.monotonic + checkQuorumMs }
+        if batches.contains(where: { !$0.controls.isEmpty }) {
+            // A new voter needs uncommitted records, starting with the one that adds it.
+            let voters = self.voters
+            role.parked += role.observerFetches.take { voters.contains($0.replica) }
+        }
+        if !isGrouping { try recordFlush(role) }
+    }
+
+    /// Counts the leader's own log, which is on disk, toward the majority and replicates it.
+    func recordFlush(_ role: LeaderRole) throws(QuorumError) {
         role.recordOwnLogEnd(endOffset)
         try advance(role)
         try serveParked(role)
@@ -278,7 +308,7 @@ extension QuorumReplica {
     /// Fails all delayed requests with NOT_LEADER_OR_FOLLOWER. Called just before leaving the
     /// leader role.
     func leave(_ role: LeaderRole) {
-        let parked = role.parked
+        let parked = role.parked + role.observerFetches.take { _ in true }
         role.parked = []
         for fetch in parked {
             emit(.answer(fetch.ticket, fetchResponse(.notLeaderOrFollower, fetch.version)))

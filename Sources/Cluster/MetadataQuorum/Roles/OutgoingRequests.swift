@@ -6,6 +6,8 @@ enum RequestPurpose: Equatable {
     case beginQuorumEpoch(BrokerID)
     case endQuorumEpoch(BrokerID)
     case fetch
+    /// A fetch from another voter, only to find out whether the leader has been replaced.
+    case leaderCheck
     case fetchSnapshot
     case apiVersions(MemberKey)
     case addVoter
@@ -58,6 +60,12 @@ struct OutgoingRequests {
 
     mutating func pause(_ endpoint: QuorumEndpoint, until: QuorumInstant) {
         pauses[endpoint] = until
+    }
+
+    /// Stops waiting for the requests on `lane`.
+    mutating func forget(_ lane: QuorumLane) {
+        pending = pending.filter { $0.value.target.lane != lane }
+        busy = busy.filter { $0.lane != lane }
     }
 
     mutating func forgetAll() {

@@ -5,15 +5,19 @@ import KafkaWire
 /// their timeouts, and keeps this role for one election timeout. It grants no votes in the epoch.
 final class ResignedRole {
     let electionDeadline: QuorumInstant
-    /// The other voters, in descending order of log end offset.
+    /// The other voters, in descending order of log end offset if that is known.
     let successors: [MemberKey]
+    /// Whether this process was the leader, as opposed to its predecessor before a restart.
+    let isHandover: Bool
     var unacknowledged: Set<BrokerID>
 
     init(
-        electionDeadline: QuorumInstant, successors: [MemberKey], unacknowledged: Set<BrokerID>
+        electionDeadline: QuorumInstant, successors: [MemberKey], isHandover: Bool,
+        unacknowledged: Set<BrokerID>
     ) {
         self.electionDeadline = electionDeadline
         self.successors = successors
+        self.isHandover = isHandover
         self.unacknowledged = unacknowledged
     }
 }
@@ -21,22 +25,25 @@ final class ResignedRole {
 extension QuorumReplica {
     /// Whether this member has resigned and no other voter has acknowledged that yet.
     public var isResigning: Bool {
-        guard case .resigned(let role) = role, !role.successors.isEmpty else { return false }
+        guard case .resigned(let role) = role, role.isHandover, !role.successors.isEmpty else {
+            return false
+        }
         return role.unacknowledged.count == role.successors.count
     }
 
     func becomeResigned(from leader: LeaderRole) {
         let successors = leader.votersByProgress.map(\.key).filter { $0.id != nodeID }
         emit(.report(.lostLeadership(epoch)))
-        enterResigned(successors: successors)
+        enterResigned(successors: successors, isHandover: true)
     }
 
-    func enterResigned(successors: [MemberKey]) {
+    func enterResigned(successors: [MemberKey], isHandover: Bool) {
         leaderEndpoint = settings.listeners.first?.endpoint
         enter(
             .resigned(
                 ResignedRole(
                     electionDeadline: electionDeadline(), successors: successors,
+                    isHandover: isHandover,
                     unacknowledged: Set(voters.ids.filter { $0 != nodeID }))))
     }
 

@@ -13,7 +13,10 @@ extension QuorumReplica {
         if isVoter, voters.count == 1 { return try becomeProspective() }
         if state.leader == nodeID {
             sometimes(.restartedAsLeader)
-            return enterResigned(successors: [])
+            // Name successors, although their logs are unknown. Otherwise all voters would wait for
+            // the maximum backoff, and then start their elections at the same time.
+            let others = voters.voters.map(\.key).filter { $0.id != nodeID }
+            return enterResigned(successors: others, isHandover: false)
         }
         if let leader = state.leader, let endpoint = voters[leader]?.endpoint(settings.listenerName)
         {

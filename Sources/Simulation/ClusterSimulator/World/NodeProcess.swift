@@ -26,6 +26,8 @@ final class NodeProcess {
     /// The scheduled time of the last task posted to each event loop, and to the controller thread.
     private var lastPosts: [Int64]
     private var lastControllerPost: Int64 = 0
+    /// The jobs that wait for the controller thread, which runs them as a group.
+    private var controllerJobs: [ControllerJob] = []
     private let controllerTimer = NodeTimer()
     /// The pending flushes, and whether the flush thread is busy.
     private var schedule = FlushSchedule(pace: FlushPace())
@@ -228,7 +230,10 @@ final class NodeProcess {
             loops[index].woken(tickets, now: node.now)
             wake(tickets, except: index)
         case .controller(let job):
-            onController { $0.submit(job) }
+            controllerJobs.append(job)
+            onController { [self] controller in
+                controller.submit(taking: { controllerJobs.isEmpty ? nil : controllerJobs.removeFirst() })
+            }
         case .background(let job):
             after(us: 1...5000) { [self] in
                 // A job that changes a tiered log takes the flush lock.

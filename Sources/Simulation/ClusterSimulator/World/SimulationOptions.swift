@@ -273,7 +273,8 @@ public struct SimulationOptions: Sendable {
         configs["broker.session.timeout.ms"] = "\(pick([3000, 9000]))"
         configs["broker.heartbeat.interval.ms"] = "\(pick([500, 2000]))"
         configs["replica.lag.time.max.ms"] = "\(pick([1000, 5000, 30_000]))"
-        configs["metadata.max.idle.interval.ms"] = "\(pick([500, 5000]))"
+        // Unless the key is set, no-op records back off.
+        if pick([true, false]) { configs["metadata.max.idle.interval.ms"] = "500" }
         configs["leader.imbalance.check.interval.seconds"] = "\(pick([3, 300]))"
         if partitionMs + crashMs + haltMs + resetMs == 0 { crashMs = 5000 }
     }

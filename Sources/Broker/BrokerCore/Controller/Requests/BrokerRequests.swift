@@ -7,10 +7,7 @@ extension API {
         decided: BrokerRegistrationRequest.self, needsOfCluster: .clusterAction)
     static let brokerHeartbeat = API(
         BrokerHeartbeatRequest.self, needsOfCluster: .clusterAction, isDecidedByController: true
-    ) { loop, request, context in
-        loop.connections[context.connection]?.broker = (request.brokerID, request.brokerEpoch)
-        loop.toController(request, context)
-    }
+    ) { $0.receiveHeartbeat($1, $2) }
     static let unregisterBroker = API(
         decided: UnregisterBrokerRequest.self, needsOfCluster: .alter)
     static let unregisterController = API(
@@ -26,26 +23,33 @@ extension API {
 /// (70).
 extension BrokerRegistrationRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
-        let now = active.clock().monotonicMs
-        return active.decide { controller, _ in
-            let known = controller.image.brokers[brokerID]
-            return controller.registerBroker(
-                self, context: context, newEpoch: active.endOffset.rawValue,
-                hasValidSession: known.map {
-                    // A broker in controlled shutdown may be replaced before it finishes.
-                    !$0.inControlledShutdown
-                        && active.sessions.isValid(brokerID, epoch: $0.epoch, now: now)
-                } ?? false)
+        active.collectHeartbeats()
+        // A broker in controlled shutdown may be replaced before it finishes.
+        let holder = active.image.brokers[brokerID].flatMap {
+            !$0.inControlledShutdown && active.sessions.contains($0.id, epoch: $0.epoch) ? $0 : nil
         }
+        let result = active.decide { controller, _ in
+            controller.registerBroker(
+                self, context: context, newEpoch: active.endOffset.rawValue,
+                hasValidSession: holder != nil)
+        }
+        if let holder, result.errorCode == KafkaError.duplicateBrokerRegistration.rawValue {
+            active.suspect(holder, replacedBy: self)
+        }
+        return result
     }
 }
 extension BrokerRegistrationResponse: TopLevelErrorResponse {}
 
 extension BrokerHeartbeatRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
+        active.collectHeartbeats()
         if active.image.brokers[brokerID]?.epoch == brokerEpoch {
-            active.heard(from: brokerID, epoch: brokerEpoch, metadataOffset: currentMetadataOffset)
+            active.heard(
+                from: brokerID, epoch: brokerEpoch, metadataOffset: currentMetadataOffset,
+                now: active.clock().monotonicMs)
             active.sessions.recordFailed(offlineLogDirs, of: brokerID)
+            active.sessions.trackShutdown(of: brokerID, in: active.image)
         }
         let result = active.decide { controller, _ in
             controller.heartbeat(self, sessions: active.sessions)
@@ -89,12 +93,3 @@ extension ControllerRegistrationRequest: ControllerRequest {
     }
 }
 extension ControllerRegistrationResponse: ExplainedErrorResponse {}
-
-extension ActiveController {
-    /// Renews the session of a broker that has made contact.
-    func heard(from broker: Int32, epoch: Int64, metadataOffset: Int64) {
-        timers.recordHeartbeat(broker)
-        sessions.touch(
-            broker, epoch: epoch, metadataOffset: metadataOffset, now: clock().monotonicMs)
-    }
-}

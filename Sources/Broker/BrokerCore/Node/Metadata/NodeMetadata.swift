@@ -106,7 +106,7 @@ extension NodeController {
         lingering.note(
             run.delta.brokers, before: before, after: controller.image, now: clock().monotonicMs)
         apply(run.delta, local: local, since: before)
-        recordShutdownProgress(run.delta)
+        sendHeartbeatIfAwaited(after: run.delta)
     }
 
     /// Reports broker configs that are stored but that this node does not apply.
@@ -192,8 +192,8 @@ extension NodeController {
         controller.image.indexReplicas()
         let active = ActiveController(
             committed: controller, quorum: quorum, random: SplitMix64(seed: random.next()),
-            restarted: lifecycle.epoch < 0 ? options.nodeID.rawValue : nil, clock: clock,
-            report: environment.report)
+            restarted: lifecycle.epoch < 0 ? options.nodeID.rawValue : nil,
+            snapshotMs: options.snapshotMs, clock: clock, environment: environment)
         self.active = active
         // A disk failure surfaces through `ActiveController.fault`. Without its bootstrap records,
         // a restored node would set all its replicas aside.

@@ -33,7 +33,8 @@ extension NodeController {
     /// Sends a request to the local or remote active controller. `then` receives the response or an
     /// error, always in a later step of `settle`.
     func sendRequest<Request: ControllerRequest>(
-        _ request: Request, then: @escaping (Result<Request.Response, KafkaError>) -> Void
+        _ request: Request, lane: PeerLane = .control,
+        then: @escaping (Result<Request.Response, KafkaError>) -> Void
     ) {
         switch controllerLocation {
         case .unknown: localResponses.append { then(.failure(.notController)) }
@@ -52,7 +53,7 @@ extension NodeController {
                 })
         case .at(let node, let endpoint):
             sendRequest(
-                node, at: endpoint, request,
+                node, at: endpoint, lane: lane, request,
                 timeoutMs: controller.settings.brokerSessionTimeoutMs / 2
             ) { outcome in
                 then(

@@ -1,5 +1,6 @@
 import ClusterController
 import KafkaConfig
+import KafkaConnection
 import KafkaProtocol
 import KafkaWire
 import LogStorage
@@ -31,6 +32,14 @@ struct BrokerLifecycle {
     var hasServed = false
     /// Whether a request to the active controller is in flight.
     var isAsking = false
+    /// The destination of the heartbeat in flight, if any.
+    var heartbeatTarget: ControllerLocation?
+    /// The number of heartbeats sent. Only the outcome of the latest one counts.
+    var heartbeats = 0
+    /// Whether the next heartbeat must follow the one in flight immediately.
+    var isHeartbeatUrgent = false
+    /// The number of consecutive failed requests.
+    var failures = 0
     /// When to send the next registration request or heartbeat, in monotonic ms.
     var nextAttempt: Int64
     /// The deadline for registration, after which the node fails.
@@ -40,10 +49,14 @@ struct BrokerLifecycle {
     /// The error of the last heartbeat, kept so that it is reported only once.
     var refusal = KafkaError.none
 
-    /// The backoff after a failed request.
+    /// The backoff after a failed request. For registrations and heartbeats it doubles with each
+    /// further failure, up to `maxRetryMs`.
     static let retryMs: Int64 = 100
-    /// The heartbeat interval during controlled shutdown.
-    static let leavingMs: Int64 = 50
+    static let maxRetryMs: Int64 = 1000
+
+    /// Returns the heartbeat interval during controlled shutdown. It grows with the number of
+    /// brokers, as does the time until all of them know the new leaders.
+    static func leavingMs(brokers: Int) -> Int64 { min(max(50, Int64(brokers / 2)), 500) }
 
     init(
         incarnationID: KafkaUUID, plans: [LogDirectoryPlan], configuredDirectories: Int,
@@ -66,25 +79,31 @@ struct BrokerLifecycle {
     /// in flight or after shutdown.
     var nextAction: Int64 { isAsking || stage == .gone ? .max : nextAttempt }
 
-    mutating func retry(after ms: Int64 = retryMs, now: Int64) {
-        nextAttempt = now + ms
+    /// Schedules the retry of a failed request.
+    mutating func backOff(now: Int64, using random: inout SplitMix64) {
+        failures += 1
+        let longest = min(max(heartbeatMs, Self.retryMs), Self.maxRetryMs)
+        let backoff = Backoff(first: Self.retryMs, longest: longest)
+        nextAttempt = now + backoff.pause(after: failures, using: &random)
     }
 }
 
 extension NodeController {
     /// Runs the next step of this broker's lifecycle, if one is due.
     func stepLifecycle(now: Int64) -> Bool {
+        if let target = lifecycle.heartbeatTarget, knowsController, controllerLocation != target {
+            // Do not wait for a controller that has been replaced, because it may be hung.
+            lifecycle.heartbeats += 1
+            lifecycle.heartbeatTarget = nil
+            lifecycle.isAsking = false
+        }
         guard options.isBroker, !lifecycle.isAsking else { return false }
         switch lifecycle.stage {
         case .gone: return false
         case .registered where stepOpening(now: now): return true
         case .unregistered, .registered, .serving, .leaving: break
         }
-        guard now >= lifecycle.nextAttempt else { return false }
-        guard knowsController else {
-            lifecycle.retry(now: now)
-            return false
-        }
+        guard now >= lifecycle.nextAttempt, knowsController else { return false }
         lifecycle.isAsking = true
         if lifecycle.stage == .unregistered { register() } else { sendHeartbeat() }
         return true
@@ -130,13 +149,14 @@ extension NodeController {
         request.rack = options.rack
         request.logDirs = directories.online.compactMap(\.id).sorted()
         request.previousBrokerEpoch = lifecycle.previousEpoch
-        sendRequest(request) { [unowned self] result in
+        sendRequest(request, lane: .heartbeat) { [unowned self] result in
             lifecycle.isAsking = false
             let now = clock().monotonicMs
             switch result {
             case .success(let response) where response.errorCode == 0:
                 lifecycle.epoch = response.brokerEpoch
                 lifecycle.stage = .registered
+                lifecycle.failures = 0
                 lifecycle.nextAttempt = now
             case .success(let response):
                 registrationFailed(KafkaError(code: response.errorCode), now)
@@ -155,7 +175,7 @@ extension NodeController {
             }
         sometimes(.registrationRetried, when: !isFinal)
         if isFinal { return end("could not register the broker: \(error.name)") }
-        lifecycle.retry(now: now)
+        lifecycle.backOff(now: now, using: &random)
     }
 
     // MARK: Heartbeats
@@ -176,32 +196,51 @@ extension NodeController {
             request.cordonedLogDirs =
                 directories.all.filter(\.isCordoned).compactMap(\.id).sorted()
         }
+        send(request, repeatsImmediately: isFirstReport)
+    }
+
+    private func send(_ request: BrokerHeartbeatRequest, repeatsImmediately: Bool) {
         let reported = controllerUpdates.directoryChanges
-        sendRequest(request) { [unowned self] result in
+        let target = controllerLocation
+        lifecycle.heartbeats += 1
+        lifecycle.heartbeatTarget = target
+        lifecycle.isHeartbeatUrgent = repeatsImmediately
+        let number = lifecycle.heartbeats
+        quorum.brokerCount = controller.image.brokers.count
+        quorum.heartbeatSent(now: quorumTime)
+        sendRequest(request, lane: .heartbeat) { [unowned self] result in
+            guard number == lifecycle.heartbeats else { return }
             lifecycle.isAsking = false
+            lifecycle.heartbeatTarget = nil
             let now = clock().monotonicMs
             switch result {
             case .success(let response) where response.errorCode == 0:
-                lifecycle.refusal = .none
-                lifecycle.heardMs = now
                 controllerUpdates.reportedDirectoryChanges = reported
-                heartbeatCompleted(response, now)
-                if isFirstReport { lifecycle.nextAttempt = now }
+                return heartbeatCompleted(response, by: target, now)
             case .success(let response): heartbeatRefused(KafkaError(code: response.errorCode), now)
-            case .failure: lifecycle.retry(now: now)
+            case .failure: lifecycle.backOff(now: now, using: &random)
             }
+            quorum.heartbeatFailed(now: quorumTime)
         }
     }
 
-    private func heartbeatCompleted(_ response: BrokerHeartbeatResponse, _ now: Int64) {
-        guard lifecycle.stage == .leaving else {
-            return lifecycle.retry(after: lifecycle.heartbeatMs, now: now)
+    private func heartbeatCompleted(
+        _ response: BrokerHeartbeatResponse, by target: ControllerLocation, _ now: Int64
+    ) {
+        lifecycle.refusal = .none
+        lifecycle.failures = 0
+        lifecycle.heardMs = now
+        if case .at(let leader, _) = target {
+            let isSupported = controller.image.supportsLongPolls(controller: leader.rawValue)
+            quorum.heartbeatAccepted(
+                by: leader, intervalMs: isSupported ? lifecycle.heartbeatMs : nil, now: quorumTime)
         }
-        if response.shouldShutDown {
-            hasHandedOver()
-        } else {
-            lifecycle.retry(after: BrokerLifecycle.leavingMs, now: now)
+        var interval = lifecycle.heartbeatMs
+        if lifecycle.stage == .leaving {
+            if response.shouldShutDown { return hasHandedOver() }
+            interval = BrokerLifecycle.leavingMs(brokers: controller.image.brokers.count)
         }
+        lifecycle.nextAttempt = lifecycle.isHeartbeatUrgent ? now : now + interval
     }
 
     private func heartbeatRefused(_ error: KafkaError, _ now: Int64) {
@@ -211,7 +250,9 @@ extension NodeController {
         }
         sometimes(.heartbeatRefused)
         lifecycle.refusal = error
-        lifecycle.retry(after: lifecycle.heartbeatMs, now: now)
+        // A newly elected leader becomes the active controller within a round trip.
+        if error == .notController { return lifecycle.backOff(now: now, using: &random) }
+        lifecycle.nextAttempt = now + lifecycle.heartbeatMs
     }
 
     /// Whether the metadata contains a later registration from another process.
@@ -264,14 +305,20 @@ extension NodeController {
         if quorum.voters.count > 1 { quorum.resign(now: quorumTime) }
     }
 
-    /// Sends a heartbeat immediately when a broker enters controlled shutdown. That broker may stop
-    /// only after all others have confirmed that they know it leads nothing.
-    func recordShutdownProgress(_ delta: MetadataDelta) {
-        let isLeaving = delta.brokers.contains {
-            controller.image.brokers[$0]?.inControlledShutdown == true
+    /// Sends a heartbeat immediately if the controller is waiting for one after a metadata change.
+    ///
+    /// A broker in controlled shutdown may stop only after all others have confirmed that they know
+    /// it leads nothing. And this broker, if it has been fenced, is unfenced by its next heartbeat.
+    func sendHeartbeatIfAwaited(after delta: MetadataDelta) {
+        guard lifecycle.stage == .serving else { return }
+        let isAwaited = delta.brokers.contains { id in
+            guard let broker = controller.image.brokers[id] else { return false }
+            let isOwn = id == options.nodeID.rawValue && broker.epoch == lifecycle.epoch
+            return broker.isFenced ? isOwn : broker.inControlledShutdown
         }
-        guard isLeaving, lifecycle.stage == .serving else { return }
+        guard isAwaited else { return }
         lifecycle.nextAttempt = clock().monotonicMs
+        lifecycle.isHeartbeatUrgent = true
     }
 
     /// Whether this broker leads nothing and another controller has been notified that it may take
