@@ -68,7 +68,7 @@ let swiftTargets: [Target] = [
         ]),
     core(
         "Cluster/MetadataQuorum",
-        ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
+        ["DequeModule", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
     core(
         "Cluster/Replication",
         ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),

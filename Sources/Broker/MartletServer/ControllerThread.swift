@@ -126,7 +126,9 @@ final class ControllerThread: @unchecked Sendable {
     private func perform(_ round: [Work]) {
         var rest = round[...]
         func nextJob() -> ControllerJob? {
-            if let job = condition.withLock({ urgent.isEmpty ? nil : urgent.removeFirst() }) { return job }
+            if let job = condition.withLock({ urgent.isEmpty ? nil : urgent.removeFirst() }) {
+                return job
+            }
             guard case .job(let job)? = rest.first else { return nil }
             rest.removeFirst()
             return job

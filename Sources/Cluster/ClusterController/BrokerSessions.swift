@@ -93,7 +93,9 @@ public struct BrokerSessions: Sendable {
 
     /// Returns the brokers whose heartbeats are overdue. Visits every session.
     public func silentBrokers(now: Int64) -> Set<Int32> {
-        Set(sessions.lazy.filter { [overdueMs] in now - $0.value.lastContact >= overdueMs }.map(\.key))
+        Set(
+            sessions.lazy.filter { [overdueMs] in now - $0.value.lastContact >= overdueMs }.map(
+                \.key))
     }
 
     /// Ends the expired sessions and returns their brokers, sorted. Visits every session, unless it

@@ -34,7 +34,9 @@ struct BrokerSuspects {
 
         /// The reason to fence the broker, or `nil` to leave it to the session timeout.
         var reason: String? {
-            if isDead { return "it is not connected to the controller and its port refuses connections" }
+            if isDead {
+                return "it is not connected to the controller and its port refuses connections"
+            }
             switch cause {
             case .disconnected:
                 return "its connection to the controller was lost and it did not reconnect"

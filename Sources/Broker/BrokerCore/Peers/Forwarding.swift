@@ -35,7 +35,8 @@ extension BrokerLoop {
         case .removeRaftVoter(let request):
             toController(request, context, here: here) { request.errorResponse($0) }
         case .fetch(let request):
-            let sender = context.apiVersion >= 15 ? request.replicaState.replicaID : request.replicaID
+            let sender =
+                context.apiVersion >= 15 ? request.replicaState.replicaID : request.replicaID
             onController(context, here(context), isUrgent: view.image.controllers[sender] != nil)
         case .fetchSnapshot(let request):
             let isController = view.image.controllers[request.replicaID] != nil

@@ -36,7 +36,9 @@ extension Controller {
     }
 
     /// Returns the changes that remove `brokers` from every ISR, without electing any of them.
-    func partitionChanges(afterLeaving brokers: Set<Int32>, avoiding avoided: Set<Int32> = []) -> [MetadataRecord] {
+    func partitionChanges(afterLeaving brokers: Set<Int32>, avoiding avoided: Set<Int32> = [])
+        -> [MetadataRecord]
+    {
         var rules = ElectionRules(self, excluding: brokers)
         rules.avoided = avoided
         let isInSync = { (partition: PartitionImage) in

@@ -53,7 +53,8 @@ extension QuorumReplica {
         role.nextLeaderCheck = now.monotonic + Self.leaderCheckMs
         let others = discoveryEndpoints.filter {
             $0.endpoint != leaderEndpoint
-                && requests.isReady(.init(endpoint: $0.endpoint, lane: .control), now: now.monotonic)
+                && requests.isReady(
+                    .init(endpoint: $0.endpoint, lane: .control), now: now.monotonic)
         }
         guard !others.isEmpty else { return }
         let (node, endpoint) = others[Int.random(in: 0..<others.count, using: &random)]

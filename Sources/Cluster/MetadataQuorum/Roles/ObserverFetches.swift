@@ -31,7 +31,11 @@ struct ObserverFetches {
         var (low, high) = (0, waiting.count)
         while low < high {
             let middle = (low + high) / 2
-            if waiting[middle].deadline <= fetch.deadline { low = middle + 1 } else { high = middle }
+            if waiting[middle].deadline <= fetch.deadline {
+                low = middle + 1
+            } else {
+                high = middle
+            }
         }
         waiting.insert(fetch, at: low)
     }

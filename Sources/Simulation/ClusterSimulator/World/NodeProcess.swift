@@ -232,7 +232,9 @@ final class NodeProcess {
         case .controller(let job):
             controllerJobs.append(job)
             onController { [self] controller in
-                controller.submit(taking: { controllerJobs.isEmpty ? nil : controllerJobs.removeFirst() })
+                controller.submit(taking: {
+                    controllerJobs.isEmpty ? nil : controllerJobs.removeFirst()
+                })
             }
         case .background(let job):
             after(us: 1...5000) { [self] in

@@ -306,7 +306,9 @@ import Testing
 
     @Test(arguments: [(nodes: Int32(1), records: 0...0), (nodes: 2, records: 8...10)])
     func singleVoterWritesNoOpsOnlyForObservers(nodes: Int32, records: ClosedRange<Int>) throws {
-        let cluster = try TestCluster(nodes: nodes, voters: 1)
+        let cluster = try TestCluster(nodes: nodes, voters: 1) { _, options in
+            options.staticConfigs["metadata.max.idle.interval.ms"] = "500"
+        }
         try cluster.runUntilServing()
         let quorum = cluster[1].controller.quorum
         let end = quorum.endOffset

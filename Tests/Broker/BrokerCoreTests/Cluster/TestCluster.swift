@@ -21,6 +21,10 @@ final class TestCluster {
     private(set) var firstRequests: [(name: String, version: Int16, bytes: [UInt8])] = []
     /// Nodes that can neither send requests to other nodes nor receive any.
     var isolated: Set<Int32> = []
+    /// Nodes that run no timers and never respond, although their connections stay open.
+    var hung: Set<Int32> = []
+    /// The number of requests that each node has sent, by API.
+    private(set) var requestCounts: [Int32: [APIKey: Int]] = [:]
 
     fileprivate struct LineID: Hashable {
         let from: Int32
@@ -124,12 +128,18 @@ final class TestCluster {
             guard passed < limit else { break }
             clock.advance(ms: 5)
             passed += 5
-            for id in nodes.keys.sorted() { nodes[id]?.runTimers() }
+            for id in nodes.keys.sorted() where !hung.contains(id) { nodes[id]?.runTimers() }
         }
         let reported = nodes.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value.reports.all)" }
         Issue.record(
             "condition not met within \(limit) ms: \(reported)", sourceLocation: sourceLocation)
         throw Unmet()
+    }
+
+    /// Runs the cluster for `ms` milliseconds.
+    func run(for ms: Int64) throws {
+        let end = clock.now.monotonicMs + ms
+        try run(ms: ms + 5) { clock.now.monotonicMs >= end }
     }
 
     private struct Unmet: Error {}
@@ -154,11 +164,14 @@ final class TestCluster {
     private func carry(_ sent: (loop: Int32?, request: PeerRequest), from id: Int32) throws {
         let request = sent.request
         let target = Int32(request.to.host.dropFirst(5)) ?? 0
+        requestCounts[id, default: [:]][request.apiKey, default: 0] += 1
+        if hung.contains(id) || hung.contains(target) { return }
         guard !isolated.contains(id), !isolated.contains(target) else {
             nodes[id]?.respondAsPeer(sent, .failed(.unreachable("cut off")))
             return
         }
-        guard let node = nodes[target] else {
+        // A broker listens only once it serves.
+        guard let node = nodes[target], node.serves || request.to.isController else {
             nodes[id]?.respondAsPeer(sent, .failed(.refused("down")))
             return
         }
@@ -193,7 +206,7 @@ final class TestCluster {
     }
 
     private func answer(_ key: LineID) throws -> Bool {
-        guard let line = lines[key], let node = nodes[line.target],
+        guard let line = lines[key], let node = nodes[line.target], !hung.contains(key.from),
             let frame = node.takeAnswer(line.client.id)
         else { return false }
         guard let sent = lines[key]?.sent.removeFirst() else { return false }

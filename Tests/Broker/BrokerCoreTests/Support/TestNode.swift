@@ -64,6 +64,9 @@ final class TestNode {
     private var unwarmed: [(slices: [FileSlice], ticket: WaitTicket)] = []
     /// While true, jobs for I/O threads wait for `runJobs`.
     var holdsJobs: Bool
+    /// While true, requests for the controller thread wait for `runControllerJobs`.
+    var holdsControllerJobs = false
+    private(set) var controllerJobs: [ControllerJob] = []
     /// Whether the node accepts clients.
     private(set) var serves = false
     private(set) var jobs: [DiskJob] = []
@@ -277,6 +280,21 @@ final class TestNode {
         settle()
     }
 
+    /// Runs the controller's timers while the event loops are stalled.
+    func runControllerTimers() {
+        controller.timersDue()
+        carryOut(controller.takeEffects())
+    }
+
+    /// Runs the requests that `holdsControllerJobs` deferred, as one group.
+    func runControllerJobs() {
+        var jobs = controllerJobs[...]
+        controllerJobs = []
+        controller.submit(taking: { jobs.popFirst() })
+        carryOut(controller.takeEffects())
+        settle()
+    }
+
     /// Requests a controlled shutdown, as on SIGTERM.
     func leave() {
         controller.leave()
@@ -385,6 +403,7 @@ final class TestNode {
         case .flush(let cell, _):
             if holdsFlushes { unflushed.append(cell) } else { sync(cell) }
         case .wake(let tickets): wake(tickets)
+        case .controller(let job) where holdsControllerJobs: controllerJobs.append(job)
         case .controller(let job):
             controller.submit(job)
             carryOut(controller.takeEffects())
