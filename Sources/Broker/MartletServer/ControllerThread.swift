@@ -8,8 +8,8 @@ import Replication
 
 /// Runs the node's controller and its timers serially on one thread.
 final class ControllerThread: @unchecked Sendable {
-    // Sendable: `queue`, `urgent` and `stopping` are guarded by `condition`; the other mutable state
-    // is used only on this thread.
+    // Sendable: `queue`, `urgent` and `stopping` are guarded by `condition`; the other mutable
+    // state is used only on this thread.
     private enum Work: Sendable {
         case job(ControllerJob)
         case call(@Sendable (NodeController) -> Void)
@@ -170,8 +170,8 @@ final class ControllerThread: @unchecked Sendable {
         return next == .max ? nil : next
     }
 
-    /// Waits for submitted work. Returns an empty array at `deadline` (monotonic ms) or if there are
-    /// only urgent jobs, and `nil` when the thread must stop.
+    /// Waits for submitted work. Returns an empty array at `deadline` (monotonic ms) or if there
+    /// are only urgent jobs, and `nil` when the thread must stop.
     private func nextRound(until deadline: Int64?) -> [Work]? {
         condition.lock()
         defer { condition.unlock() }

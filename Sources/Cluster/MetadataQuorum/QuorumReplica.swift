@@ -339,8 +339,8 @@ extension QuorumReplica {
 
     /// Appends batches, given both as bytes and decoded, and flushes them unless a group is open.
     ///
-    /// A broker that is not a voter does not flush: no commit depends on its copy, and after a power
-    /// failure it fetches the lost records before it opens its partitions.
+    /// A broker that is not a voter does not flush: no commit depends on its copy, and after a
+    /// power failure it fetches the lost records before it opens its partitions.
     func append(_ bytes: [UInt8], _ batches: [MetadataBatch]) throws(QuorumError) {
         try log.append(bytes)
         for batch in batches { take(batch) }

@@ -156,8 +156,8 @@ final class ActiveController {
         return .none
     }
 
-    /// Returns whether a change may let internal topics grow. ISR changes of other topics, which are
-    /// the most frequent records, do not.
+    /// Returns whether a change may let internal topics grow. ISR changes of other topics, which
+    /// are the most frequent records, do not.
     private func affectsInternalTopics(_ delta: MetadataDelta) -> Bool {
         if !delta.brokers.isEmpty || !delta.configs.isEmpty { return true }
         if delta.features || !delta.deletedTopics.isEmpty { return true }

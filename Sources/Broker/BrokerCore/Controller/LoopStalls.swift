@@ -1,7 +1,7 @@
 /// The recent periods in which an event loop that receives heartbeats was not running, because it
 /// was busy or the process was paused. Heartbeats may then have waited in a socket.
 ///
-/// Each such loop runs a periodic timer, and a late timer marks a stall. All times are monotonic ms.
+/// Each such loop runs a periodic timer, and a late timer marks a stall. Times are monotonic ms.
 struct LoopStalls {
     /// When the next tick of each loop is due.
     private var due: [Int32: Int64] = [:]

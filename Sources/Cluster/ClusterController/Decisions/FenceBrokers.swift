@@ -7,8 +7,8 @@ extension Controller {
     /// Each affected partition changes once, and no member of the set is elected. The fencing
     /// records follow the partition changes, in order of broker id.
     ///
-    /// - Parameter avoided: Brokers that may be fenced soon. One of them is elected only if no other
-    ///   in-sync replica can lead.
+    /// - Parameter avoided: Brokers that may be fenced soon. One of them is elected only if no
+    ///   other in-sync replica can lead.
     public func fenceBrokers(_ ids: [Int32], avoiding avoided: Set<Int32> = []) -> Decision<Void> {
         let brokers = Set(ids).sorted().compactMap { image.brokers[$0] }.filter { !$0.isFenced }
         guard !brokers.isEmpty else { return Decision(()) }
