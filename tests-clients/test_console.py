@@ -302,6 +302,22 @@ def test_brokers_show_disks_and_take_settings(user, admin, tmp_path):
         expect(page.get_by_role("table", name="Configuration")).to_contain_text(str(value))
 
 
+def test_a_thousand_brokers_are_paged_and_searched(user):
+    rows = [
+        {"id": number, "host": "host", "port": 9092, "rack": f"rack-{number % 10}",
+         "isFenced": number % 10 == 0, "leaders": 1, "replicas": 3, "bytes": 0, "disks": []}
+        for number in range(1000)
+    ]
+    user.page.route("**/console/api/brokers*", lambda route: route.fulfill(json={"rows": rows}))
+    page = user.open("brokers", "Brokers")
+    ids = page.get_by_role("table", name="Brokers").get_by_role("link")
+    expect(ids).to_have_text([str(number) for number in range(25)])
+    user.fill("Search brokers", "offline")
+    user.button("Next")
+    expect(page.get_by_text("26–50 of 100", exact=True)).to_be_visible()
+    expect(ids).to_have_text([str(number) for number in range(250, 500, 10)])
+
+
 def test_a_broker_is_drained_after_a_preview(browser, new_cluster, tmp_path):
     cluster = new_cluster()
     cluster.start()
