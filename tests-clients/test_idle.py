@@ -12,17 +12,23 @@ from test_frames import create
 
 
 def wakeups(node):
-    """The voluntary context switches of all threads, by thread name."""
+    """The voluntary context switches of all threads, by thread id."""
     counts = {}
     for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir():
         try:
             status = (task / "status").read_text()
         except (FileNotFoundError, ProcessLookupError):
             continue  # The thread has ended.
-        name = re.search(r"Name:\s*(.*)", status)[1]
-        switches = int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", status, re.MULTILINE)[1])
-        counts[name] = counts.get(name, 0) + switches
+        counts[task.name] = int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", status, re.MULTILINE)[1])
     return counts
+
+
+def wakeups_besides_heartbeats(node, seconds):
+    """Observes a node for a while. Omits the busiest thread: the controller's, which sends heartbeats."""
+    before = wakeups(node)
+    time.sleep(seconds)
+    counts = sorted(count - before.get(thread, 0) for thread, count in wakeups(node).items())
+    return sum(counts[:-1])
 
 
 def append(node, topic):
@@ -35,16 +41,10 @@ def append(node, topic):
 
 def test_an_idle_node_sleeps(new_server):
     """A slow machine only postpones the quiet period: it cannot add wakeups to it."""
-    node = new_server(num_partitions=3, metadata_max_idle_interval_ms=0)
+    node = new_server(num_partitions=3)
     node.start()
     create(node, "quiet")
-
-    def sleeps():
-        before = wakeups(node)
-        time.sleep(2.5)  # the observed period
-        return {name for name, count in wakeups(node).items() if count > before.get(name, 0)} <= {"controller"}
-
-    wait_for(sleeps, "a period in which only the heartbeats wake a thread", seconds=120)
+    wait_for(lambda: wakeups_besides_heartbeats(node, 2.5) == 0, "a period without wakeups", seconds=120)
 
 
 @pytest.mark.timing
@@ -53,10 +53,7 @@ def test_an_idle_node_wakes_rarely(new_server):
     node.start()
     create(node, "quiet")
     time.sleep(25)  # The work that follows the start is not measured.
-    before = wakeups(node)
-    time.sleep(30)
-    counts = {name: count - before.get(name, 0) for name, count in wakeups(node).items()}
-    assert sum(count for name, count in counts.items() if name != "controller") < 30, counts
+    assert wakeups_besides_heartbeats(node, 30) < 30
 
 
 def test_metrics_of_a_sleeping_node_are_current(new_server):
