@@ -1,4 +1,4 @@
-"""An idle node sleeps, and still has current metrics and checkpoints."""
+"""An idle node sleeps, and still has current metrics."""
 
 import pathlib
 import re
@@ -71,14 +71,3 @@ def test_metrics_of_a_sleeping_node_are_current(new_server):
     for _ in range(3):
         count = append(node, "counted") + 1
         wait_for(lambda count=count: records_in() == count, f"{count} records in the metrics", seconds=60)
-
-
-def test_the_high_watermark_is_checkpointed_after_an_append(new_server):
-    node = new_server(num_partitions=1)
-    node.start()
-    create(node, "marked")
-    end = append(node, "marked") + 1
-    checkpoint = node.folder / "data/replication-offset-checkpoint"
-    wait_for(
-        lambda: checkpoint.exists() and f"marked 0 {end}\n" in checkpoint.read_text(),
-        "the checkpoint", seconds=120, interval=0.1)

@@ -74,6 +74,8 @@ final class Acceptor: @unchecked Sendable {
         self.group = group
         self.frameLimit = frameLimit
         self.logins = logins
+        // All brokers connect to a new controller at once, and it has no clients to protect.
+        guard !brokerListeners.isEmpty else { return }
         acceptGroup.next().requestScheduling(nicerBy: Self.niceness, log: log)
     }
 

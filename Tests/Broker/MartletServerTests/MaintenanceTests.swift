@@ -1,5 +1,6 @@
 import Foundation
 import KafkaProtocol
+import KafkaRecords
 import NIOCore
 import Synchronization
 import TestSupport
@@ -85,6 +86,42 @@ import Testing
         }
         thread.stop()
         pool.stop()
+    }
+
+    @Test(arguments: [Int16(1), -1])
+    func appendRequestsAHighWatermarkCheckpoint(acks: Int16) throws {
+        let running = try RunningServer {
+            $0.intervals.highWatermarks = .milliseconds(10)
+            $0.intervals.idle = .hours(24)
+        }
+        let client = try running.connect()
+        let topic = CreateTopicsRequest.CreatableTopic(
+            name: "marked", numPartitions: 1, replicationFactor: 1)
+        _ = try client.call(CreateTopicsRequest(topics: [topic], timeoutMs: 60_000), version: 7)
+        let checkpoint = running.directory.appendingPathComponent("replication-offset-checkpoint")
+        func awaitCheckpoint(_ offset: Int) throws {
+            try blockUntil("the checkpoint has offset \(offset)") {
+                let text = try? String(contentsOf: checkpoint, encoding: .utf8)
+                return text?.contains("marked 0 \(offset)\n") == true
+            }
+        }
+        try awaitCheckpoint(0)
+        var builder = RecordBatchBuilder(.init())
+        builder.append(timestamp: 1, key: nil, value: [7])
+        let records = try builder.finish()
+        let request = ProduceRequest(
+            acks: acks, timeoutMs: 60_000,
+            topicData: [
+                .init(name: "marked", partitionData: [.init(index: 0, records: .bytes(records))])
+            ])
+        for offset in 1...3 {
+            try blockUntil("the record is accepted") {
+                let response = try client.call(request, version: 9)
+                return response.responses.first?.partitionResponses.first?.errorCode == 0
+            }
+            try awaitCheckpoint(offset)
+        }
+        try running.stop()
     }
 
     @Test func deletedTopicIsRemovedFromTheDisk() throws {
