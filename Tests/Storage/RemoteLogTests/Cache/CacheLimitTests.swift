@@ -16,7 +16,9 @@ import Testing
         var read: Int?
         partition.consume(from: .zero, as: "a") { read = $0 }
         partition.run { read != nil }
-        #expect(read == size && partition.downloadedBytes == size)
+        // Each block includes the base offset of the next, but no batch is downloaded twice.
+        let extra = partition.downloadedBytes - size
+        #expect(read == size && (0...8 * partition.requestCount).contains(extra))
         #expect(partition.peak.downloads == 10)
         let parallelMs = Int64(size / (8 << 10) / 10 * 100)
         #expect(partition.scheduler.monotonicMs * 8 <= parallelMs * 10)
