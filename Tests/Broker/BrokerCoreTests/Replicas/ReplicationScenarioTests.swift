@@ -68,8 +68,8 @@ import Testing
 
     @Test func failedFollowerLeavesAndRejoinsISR() throws {
         try cluster.kill(3, powerCut: false)
-        try cluster.run(until: { [cluster] in try cluster.partition("words").isr == [1, 2] })
         try history.produce()
+        try cluster.run(until: { [cluster] in try cluster.partition("words").isr == [1, 2] })
         try cluster.run(until: { [history] in history.acknowledged.count == 1 })
         try cluster.start(3)
         try settle()
@@ -265,7 +265,7 @@ import Testing
 
     @Test func laggingFollowerRestartsAtLeaderLogStart() throws {
         try cluster.kill(3, powerCut: false)
-        try cluster.run(until: { [cluster] in try cluster.partition("words").isr == [1, 2] })
+        try cluster.fence(3)
         for _ in 0..<10 { try history.produce() }
         try cluster.run(until: { [history] in history.acknowledged.count == 10 })
         try cluster.withReplica(1, "words") { replica in
@@ -359,7 +359,7 @@ import Testing
     @Test(arguments: [true, false])
     func aThrottledReplicaCatchesUpAtTheRate(atLeader: Bool) throws {
         try cluster.kill(3, powerCut: false)
-        try cluster.run(until: { [cluster] in try cluster.partition("words").isr == [1, 2] })
+        try cluster.fence(3)
         for _ in 0..<40 { try history.produce() }
         try cluster.run(until: { [history] in history.acknowledged.count == 40 })
         let bytes = try cluster.withReplica(1, "words") { $0.log.sizeInBytes }
@@ -383,7 +383,7 @@ import Testing
 
     @Test func liftedThrottleStopsDelaying() throws {
         try cluster.kill(3, powerCut: false)
-        try cluster.run(until: { [cluster] in try cluster.partition("words").isr == [1, 2] })
+        try cluster.fence(3)
         for _ in 0..<40 { try history.produce() }
         try cluster.run(until: { [history] in history.acknowledged.count == 40 })
         cluster.adjust = { $0.followerThrottledRate = 1 }
