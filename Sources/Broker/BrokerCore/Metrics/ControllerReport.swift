@@ -43,24 +43,20 @@ struct ControllerCounts: Sendable {
     /// records.
     var uncleanElections = 0
 
-    /// Updates the counters from the partitions that a metadata change added or modified. Returns
-    /// the events for the ISR changes of the partitions that `node` leads, in partition order.
+    /// Updates the ISR counters from the partitions of `node` that a metadata change modified.
+    /// Returns the events for the ISR changes of those that it leads, in partition order.
     mutating func note(
-        _ delta: MetadataDelta, before: MetadataImage, after: MetadataImage, node: Int32
+        _ local: [(topic: TopicImage, partitions: [Int32])], before: MetadataImage,
+        after: MetadataImage, node: Int32
     ) -> [ReplicationEvent] {
         var changes: [(name: TopicPartition, was: PartitionImage, now: PartitionImage)] = []
-        for (topic, partitions) in delta.changedPartitions {
-            guard let old = before.topics[topic], let new = after.topics[topic] else { continue }
+        for (topic, partitions) in local {
+            guard let old = before.topics[topic.id] else { continue }
             for number in partitions {
-                guard let was = old[number], let now = new[number] else { continue }
-                if now.leader == node, now.isr != was.isr {
-                    changes.append((TopicPartition(topic: new.name, partition: number), was, now))
-                }
-                if now.leader != was.leader, now.leader != PartitionImage.noLeader,
-                    !was.isr.contains(now.leader), !was.eligibleLeaderReplicas.contains(now.leader)
-                {
-                    uncleanElections += 1
-                }
+                guard let was = old[number], let now = topic[number], now.leader == node,
+                    now.isr != was.isr
+                else { continue }
+                changes.append((TopicPartition(topic: topic.name, partition: number), was, now))
             }
         }
         return changes.sorted { $0.name < $1.name }.flatMap {

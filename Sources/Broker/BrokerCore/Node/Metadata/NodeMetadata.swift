@@ -101,7 +101,8 @@ extension NodeController {
         guard !run.delta.isEmpty else { return }
         let node = options.nodeID.rawValue
         let local = run.delta.changedPartitions(on: node, before: before, after: controller.image)
-        let isrChanges = counts.note(run.delta, before: before, after: controller.image, node: node)
+        counts.uncleanElections += run.delta.uncleanElections
+        let isrChanges = counts.note(local, before: before, after: controller.image, node: node)
         for change in isrChanges { environment.report(.replication(change)) }
         lingering.note(
             run.delta.brokers, before: before, after: controller.image, now: clock().monotonicMs)
