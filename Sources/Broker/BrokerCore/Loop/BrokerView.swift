@@ -27,9 +27,6 @@ public final class BrokerView: Sendable {
     /// The minimum levels at which this node's events are logged.
     let logLevels: LogLevels
     private let byID: [KafkaUUID: TopicCells]
-    /// Changes with this node's replicas, their roles and configs, and the set of partitions in the
-    /// cluster, so that a view with the same version needs no reconciliation. 0 means unknown.
-    let replicasVersion: UInt64
     /// The encoded parts of Metadata responses; `nil` if they are not cached.
     let metadataCache: MetadataCache?
     /// Recently fenced brokers that Metadata responses still list.
@@ -73,7 +70,7 @@ public final class BrokerView: Sendable {
         shares: ShareRegistry? = nil,
         tieringMetrics: TieringMetrics? = nil,
         topicChanges: GroupTopicChanges = GroupTopicChanges(since: .max),
-        replicasVersion: UInt64 = 0, metadataCache: MetadataCache? = nil,
+        metadataCache: MetadataCache? = nil,
         coordination: CoordinationSettings? = nil
     ) {
         self.controller = controller
@@ -85,7 +82,6 @@ public final class BrokerView: Sendable {
         self.logLevels = logLevels
         self.byID = topics
         self.idsByName = idsByName
-        self.replicasVersion = replicasVersion
         self.metadataCache = metadataCache
         self.lingeringBrokers = lingeringBrokers
         self.hasOfflineDirectories = hasOfflineDirectories

@@ -328,7 +328,7 @@ public final class NodeController {
             fetchers: table.fetchers, quotas: table.quotas, clientQuotas: clientQuotas,
             authorizer: currentAuthorizer(), audit: environment.audit,
             coordinators: coordinators.cells, shares: shares, tieringMetrics: table.tieringMetrics,
-            topicChanges: topicChanges, replicasVersion: table.version,
+            topicChanges: topicChanges,
             metadataCache: MetadataCache(lock: environment.makeLock()),
             coordination: settings.coordination)
     }

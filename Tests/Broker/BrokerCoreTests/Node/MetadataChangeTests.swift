@@ -22,7 +22,7 @@ import Testing
         return .registerBrokerRecord(record)
     }
 
-    @Test func onlyRelevantChangesReachReplicasAndGroups() throws {
+    @Test func groupsSeeChangesOfReplicasAndRacksButNotOfLeaders() throws {
         let node = try TestNode()
         let own = try node.connect().createTopic("own")
         let other = KafkaUUID(high: 5, low: 5)
@@ -32,27 +32,20 @@ import Testing
         var view = try commit(
             [.topicRecord(.init(name: "other", topicID: other)), .partitionRecord(partition)],
             on: node)
-        /// Returns whether the records concern this node's replicas, and the topics that groups
-        /// must examine again; `nil` for all.
-        func effect(of records: MetadataRecord...) throws -> (replicas: Bool, topics: [String]?) {
-            let before = view
+        /// Returns the topics that groups must examine again after `records`; `nil` for all.
+        func changedTopics(after records: MetadataRecord...) throws -> [String]? {
+            let version = view.imageOffset.rawValue
             view = try commit(records, on: node)
-            let changes = view.groupEnvironment.metadata.topicChanges(
-                since: before.imageOffset.rawValue)
-            return (view.replicasVersion != before.replicasVersion, changes?.map(\.topic))
+            return view.groupEnvironment.metadata.topicChanges(since: version)?.map(\.topic)
         }
         let election = PartitionChangeRecord(partitionID: 0, topicID: other, isr: [3], leader: 3)
-        #expect(try effect(of: .partitionChangeRecord(election), registration(2)) == (false, []))
-        let throttle = ConfigRecord(
-            resourceType: ConfigResourceType.broker.rawValue, resourceName: "2",
-            name: "leader.replication.throttled.rate", value: "1000")
-        #expect(try effect(of: .configRecord(throttle)) == (false, []))
+        #expect(try changedTopics(after: .partitionChangeRecord(election), registration(2)) == [])
         let bump = PartitionChangeRecord(partitionID: 0, topicID: own, leader: 1)
-        #expect(try effect(of: .partitionChangeRecord(bump)) == (true, []))
+        #expect(try changedTopics(after: .partitionChangeRecord(bump)) == [])
         let move = PartitionChangeRecord(partitionID: 0, topicID: other, replicas: [3])
-        #expect(try effect(of: .partitionChangeRecord(move)) == (true, ["other"]))
-        #expect(try effect(of: registration(3, rack: "r")).topics == nil)
-        #expect(try effect(of: .removeTopicRecord(.init(topicID: other))) == (true, ["other"]))
+        #expect(try changedTopics(after: .partitionChangeRecord(move)) == ["other"])
+        #expect(try changedTopics(after: registration(3, rack: "r")) == nil)
+        #expect(try changedTopics(after: .removeTopicRecord(.init(topicID: other))) == ["other"])
     }
 
     @Test func metadataIsEncodedOnceForEachViewAndVersion() throws {

@@ -17,9 +17,6 @@ extension NodeController {
         _ delta: MetadataDelta, local: [(topic: TopicImage, partitions: [Int32])],
         since before: MetadataImage
     ) {
-        if !delta.reassignedTopics.isEmpty || !delta.deletedTopics.isEmpty {
-            table.recordAssignmentChange()
-        }
         guard holdsPartitions else { return publish() }
         knownConfigs = [:]
         for topic in delta.sortedDeletedTopics { remove(topic) }

@@ -13,8 +13,6 @@ final class PartitionTable {
     private(set) var idsByName: UTF8Dictionary<KafkaUUID> = [:]
     /// The partitions that this node follows.
     private(set) var fetchers: FetcherPlans
-    /// The value of `BrokerView.replicasVersion`.
-    private(set) var version: UInt64 = 1
     let quotas: ReplicationQuotas
     /// `nil` if the node has no remote store.
     let tieringMetrics: TieringMetrics?
@@ -50,9 +48,6 @@ final class PartitionTable {
 
     // MARK: Changes
 
-    /// Records that the cluster has gained or lost partitions, or that their replicas have changed.
-    func recordAssignmentChange() { version += 1 }
-
     /// Adds a log that was opened or created.
     func adopt(_ opened: OpenedPartition, of topic: TopicImage) {
         let replica = PartitionReplica(
@@ -68,7 +63,6 @@ final class PartitionTable {
         topics[topic.id, default: TopicCells(name: topic.name, id: topic.id, partitions: [])]
             .set(cell, at: partition)
         if idsByName[topic.name] != topic.id { idsByName[topic.name] = topic.id }
-        version += 1
     }
 
     /// Assigns a replica its role from the image. Returns the requests to wake.
@@ -77,7 +71,6 @@ final class PartitionTable {
             return []
         }
         guard !failedDirectories.contains(cell.logDirectory) else { return [] }
-        version += 1
         let leader = BrokerID(image.leader)
         let wakes = cell.locked {
             $0.adopt(
@@ -94,7 +87,6 @@ final class PartitionTable {
     /// Applies changed configuration to a topic's logs.
     func setConfig(_ config: LogConfig, of topic: String) {
         guard let cells = idsByName[topic].flatMap({ topics[$0] }) else { return }
-        version += 1
         for cell in cells.partitions.compactMap({ $0 }) {
             cell.locked { $0.log.config = config }
         }
@@ -128,7 +120,6 @@ final class PartitionTable {
 
     /// Takes a replica out of service permanently. Returns the requests to wake.
     private func retire(_ cell: PartitionCell) -> [WaitTicket] {
-        version += 1
         fetchers.unfollow(ReplicaKey(cell))
         return cell.locked { $0.becomeFollower(of: .none, epoch: .none) }
     }
@@ -136,13 +127,11 @@ final class PartitionTable {
     /// Takes the replicas in `directory` offline. Returns the requests to wake.
     func fail(directory: String, reason: String) -> [WaitTicket] {
         failedDirectories.insert(directory)
-        version += 1
         return cells(in: directory).flatMap { takeOffline($0, reason: reason) }
     }
 
     /// Takes one replica offline until its role is next updated. Returns the requests to wake.
     func takeOffline(_ cell: PartitionCell, reason: String) -> [WaitTicket] {
-        version += 1
         fetchers.unfollow(ReplicaKey(cell))
         return cell.locked { $0.goOffline(reason: reason) }
     }
