@@ -93,12 +93,33 @@ public struct MetadataBatch: Sendable {
         epoch = header.partitionLeaderEpoch
         timestamp = header.maxTimestamp
         byteCount = bytes.byteCount
+        guard header.isControl else {
+            records = try Self.records(in: bytes, header).get()
+            return
+        }
         for record in try BatchReader.records(bytes, limit: Self.decompressedLimit) {
-            if header.isControl {
-                if let control = try QuorumControlRecord(record) { controls.append(control) }
-            } else if let value = record.value {
-                records.append(try MetadataRecord(decoding: value))
+            if let control = try QuorumControlRecord(record) { controls.append(control) }
+        }
+    }
+
+    /// Decodes the values of a data batch in place, since every broker decodes every record.
+    private static func records(
+        in bytes: RawSpan, _ header: RecordBatchHeader
+    ) throws(BatchError) -> Result<[MetadataRecord], WireError> {
+        try BatchReader.withPayload(bytes, header: header, limit: decompressedLimit) {
+            (payload) throws(BatchError) -> Result<[MetadataRecord], WireError> in
+            var cursor = try RecordCursor(payload, header: header)
+            var records: [MetadataRecord] = []
+            records.reserveCapacity(cursor.remainingCount)
+            while let fields = try cursor.next() {
+                guard let value = fields.value else { continue }
+                do throws(WireError) {
+                    records.append(try MetadataRecord(decoding: payload.extracting(value)))
+                } catch {
+                    return .failure(error)
+                }
             }
+            return .success(records)
         }
     }
 }

@@ -42,11 +42,11 @@ extension PartitionLog {
         do throws(FileError) {
             isNew = try fileSystem.status(directory) == nil
             if isNew { try fileSystem.createDirectory(directory) }
-            gapLimit = try GapLimit.read(in: directory, fileSystem)
+            gapLimit = try isNew ? nil : GapLimit.read(in: directory, fileSystem)
         } catch {
             throw .io(error)
         }
-        found = try PartitionMetadataFile.read(directory, fileSystem)
+        found = try isNew ? nil : PartitionMetadataFile.read(directory, fileSystem)
         if let topicID, let found, topicID != found {
             throw .corrupt(
                 "\(directory) belongs to topic ID \(found), but \(topicID) is expected")
@@ -55,8 +55,8 @@ extension PartitionLog {
             directory: directory, config: config, fileSystem: fileSystem,
             recoveryPoint: recoveryPoint, logStartOffset: logStartOffset,
             cleanedOffset: cleanedOffset, gapLimit: gapLimit, cleanShutdown: cleanShutdown,
-            epochs: try LeaderEpochCache.read(directory, fileSystem), now: now)
-        let names = try loader.prepare()
+            epochs: try isNew ? LeaderEpochCache() : .read(directory, fileSystem), now: now)
+        let names = try isNew ? [] : loader.prepare()
         do throws(FileError) {
             var loaded = try loader.load(names)
             if isNew || !cleanShutdown || loaded.logEndOffset == .zero {
