@@ -270,7 +270,10 @@ private final class QuietTopic {
         try topic.cluster.run(forMs: writeAfterMs)
         #expect(try topic.cluster.partition("words").isr == [1, 2, 3])
         let remainingMs = max(0, 30_000 - writeAfterMs)
-        let waitedMs = try topic.write()
+        let start = topic.cluster.nowMs
+        try topic.history.produce()
+        try topic.cluster.run(until: { try topic.cluster.partition("words").isr.count < 3 })
+        let waitedMs = topic.cluster.nowMs - start
         #expect(waitedMs > remainingMs - 200 && waitedMs < remainingMs + LagChecks.intervalMs + 100)
         #expect(try topic.cluster.partition("words").isr == [1, 3])
     }
