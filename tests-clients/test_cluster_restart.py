@@ -76,9 +76,9 @@ def test_a_clone_of_a_live_broker_is_rejected_by_a_new_controller(new_cluster):
     clone.write_config({"node.id": original.number, "initial.broker.registration.timeout.ms": 2000})
     # The paused broker keeps its port and its session, but cannot contact the new controller.
     original.pause()
-    shutil.copytree(original.folder / "data", clone.folder / "data")
     controller.kill()
     controller.start(120)
+    shutil.copytree(original.folder / "data", clone.folder / "data")
     clone.spawn()
     assert clone.process.wait(120) != 0
     assert "DUPLICATE_BROKER_REGISTRATION" in clone.tail()
