@@ -1,5 +1,5 @@
 /// Brokers sorted by a key, and by index among equal keys. Finding the most or least loaded broker
-/// after a move therefore needs no pass over all brokers.
+/// after a move therefore needs no scan of all brokers.
 struct BrokerOrder {
     /// A broker with its sort key.
     struct Entry {

@@ -13,7 +13,7 @@ struct LoadPass {
     private var worst: BrokerOrder
     /// The brokers that may receive replicas, least loaded first.
     private var lightest: BrokerOrder
-    /// The brokers that may give up replicas, most loaded first.
+    /// The brokers that may lose replicas, most loaded first.
     private var heaviest: BrokerOrder
     /// For each source, the brokers to which no move helped; empty if there are none.
     private var failedTargets: [[Bool]]
