@@ -48,11 +48,13 @@ package struct UncatalogedSegments {
         let end = manifest.segment.offsets.upperBound
         guard !isExpired(manifest.segment, manifest.writtenMs) else { return false }
         guard end <= lineage.endOffset else { return true }
-        guard let ours = lineage.epochs.last(where: { $0.startOffset < end })?.epoch,
-            let theirs = manifest.epochs.last?.epoch
+        let history = lineage.epochs.prefix { $0.startOffset < end }
+        guard let first = history.first, let last = history.last,
+            let uploaded = manifest.epochs.last
         else { return false }
-        // A replica that has copied a compacted log lacks the epochs of the removed records.
-        return isBackup ? ours > theirs : ours != theirs
+        // A replica that has copied a compacted log lacks the epochs of the removed records, so
+        // for a backup only a log that started again proves a difference.
+        return isBackup ? first.epoch > uploaded.epoch : last.epoch != uploaded.epoch
     }
 }
 
