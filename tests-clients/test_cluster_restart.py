@@ -12,6 +12,7 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
 import wire
+from cluster import KAFKA_HOME
 from martlet_server import wait_for
 
 NO_EXPIRY = {"broker_session_timeout_ms": 3_600_000}
@@ -85,3 +86,17 @@ def test_a_clone_of_a_live_broker_is_rejected_by_a_new_controller(new_cluster):
     original.resume()
     [(number, _, port, _)] = wire.metadata(original.port, timeout=120)[0]
     assert (number, port) == (original.number, original.port)
+
+
+@pytest.mark.skipif(KAFKA_HOME is None, reason="KAFKA_HOME is not set")
+def test_an_apache_broker_follows_a_restarted_controller(new_cluster):
+    cluster = new_cluster(roles=["controller", "broker", "broker"], apache=(3,), **NO_EXPIRY)
+    cluster.start(240)
+    for node in cluster.nodes[:2]:
+        node.kill()
+    for node in cluster.nodes[:2]:
+        node.spawn()
+    wait_for(lambda: cluster.brokers() == 2, "both brokers", 120, interval=0.02)
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+    admin.create_topics([NewTopic("after", 1, replica_assignment=[[3, 2]])])["after"].result(120)
+    assert write(cluster, "after") == 0

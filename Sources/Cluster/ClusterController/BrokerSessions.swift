@@ -9,7 +9,7 @@ public struct BrokerSessions: Sendable {
     private struct Session {
         var epoch: Int64
         var lastContact: Int64
-        /// Whether the session comes from the image, and the broker has not made contact yet.
+        /// Whether the session was created from the image, and the broker has not made contact yet.
         var isInherited = false
         /// When a contact last ended a silence of at least `overdueMs`.
         var resumed: Int64?

@@ -52,7 +52,7 @@ extension ActiveController {
     /// Probes a broker whose id another process has tried to register, if the broker has never
     /// contacted this controller. Its process may have died together with the previous controller.
     ///
-    /// A new process does not listen until it has registered, so it cannot answer the probe.
+    /// A new process does not listen until it has registered, so it cannot respond to probes.
     func suspect(_ known: BrokerRegistration, replacedBy request: BrokerRegistrationRequest) {
         guard sessions.isInherited(known.id) else { return }
         let endpoints = request.listeners.map {
