@@ -68,8 +68,10 @@ import Testing
 
     @Test func failedFollowerLeavesAndRejoinsISR() throws {
         try cluster.kill(3, powerCut: false)
-        try history.produce()
+        // A follower that has the whole log is not late.
+        try history.produce(acks: 1)
         try cluster.run(until: { [cluster] in try cluster.partition("words").isr == [1, 2] })
+        try history.produce()
         try cluster.run(until: { [history] in history.acknowledged.count == 1 })
         try cluster.start(3)
         try settle()
