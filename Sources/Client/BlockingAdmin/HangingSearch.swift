@@ -15,7 +15,7 @@ package struct HangingSearch {
     package let age: Int64
     /// The broker whose replicas are queried; `nil` to query each partition's leader.
     package var broker: BrokerID?
-    /// The maximum number of partitions per request.
+    /// The maximum number of partitions per request to one given broker.
     private static let batch = 500
 
     /// Creates a search on the leaders, or on the replicas of `broker`.
@@ -38,9 +38,11 @@ package struct HangingSearch {
     ) throws -> [HangingTransaction] {
         var rest = partitions[...]
         var candidates: [HangingTransaction] = []
+        // The client sends each leader only its own partitions.
+        let size = broker == nil ? partitions.count : Self.batch
         while !rest.isEmpty {
-            let some = Array(rest.prefix(Self.batch))
-            rest = rest.dropFirst(Self.batch)
+            let some = Array(rest.prefix(size))
+            rest = rest.dropFirst(size)
             let place = broker.map { "broker \($0)" } ?? "their leaders"
             let what = "Failed to describe producers for \(some.count) partitions on \(place)"
             let broker = broker

@@ -19,9 +19,13 @@ extension Admin {
         } catch { return ([:], error) }
         var statuses: [TopicPartition: SharePartitionStatus] = [:]
         var failure: ClientError?
-        for leader in Set(partitions.compactMap { known[$0]?.leader }).sorted() {
-            do {
-                for status in try await shareStatus(group, at: leader) {
+        let leaders = Set(partitions.compactMap { known[$0]?.leader }).sorted()
+        let results = await each(leaders) { leader throws(ClientError) in
+            try await self.shareStatus(group, at: leader)
+        }
+        for leader in leaders {
+            do throws(ClientError) {
+                for status in try results[leader]?.get() ?? [] {
                     let id = TopicPartition(topic: status.topic, partition: status.partition)
                     if known[id]?.leader == leader { statuses[id] = status }
                 }

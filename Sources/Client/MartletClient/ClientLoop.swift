@@ -30,6 +30,8 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     private var hosts: [ConnectionID: String] = [:]
     /// The connection attempts in progress that the client has not abandoned.
     private var connecting: Set<ConnectionID> = []
+    /// The connection events that wait for the end of the event loop's current iteration.
+    private var queuedEvents: [ConnectionEvent] = []
     private var timer: Scheduled<Void>?
     private var timerAt: ClientInstant?
     private var isStopped = false
@@ -101,12 +103,23 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
 
     // MARK: On the event loop
 
+    /// Passes connection events to the state machine. Advancing it visits every node and pending
+    /// call, so a client with many connections advances once for all events of an iteration.
+    private func deliver(_ events: [ConnectionEvent]) {
+        guard channels.count + connecting.count > 32 else { return pump(events) }
+        if queuedEvents.isEmpty { eventLoop.execute { self.pump() } }
+        queuedEvents += events
+    }
+
     /// Passes `events` to the client's state machine, advances it, and performs the resulting I/O.
     private func pump(_ events: [ConnectionEvent] = []) {
         guard !isStopped else { return deliverLateOutputs() }
         let now = Self.now
+        let queued = queuedEvents
+        queuedEvents = []
         let work = lock.withLock { _ in
             isPumpDue = false
+            for event in queued { machine.handle(event, now: now) }
             for event in events { machine.handle(event, now: now) }
             return UncheckedBox(machine.takeWork(now: now))
         }.value
@@ -220,7 +233,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
             case .success(let channel): self.connected(id, channel, to: address.host)
             case .failure(let error):
                 self.connecting.remove(id)
-                self.pump([.closed(id, reason: "cannot connect to \(address): \(error.reason)")])
+                self.deliver([.closed(id, reason: "cannot connect to \(address): \(error.reason)")])
             }
         }
     }
@@ -232,13 +245,13 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         channels[id] = channel
         hosts[id] = host
         channel.closeFuture.whenComplete { _ in self.hosts[id] = nil }
-        if tls == nil { pump([.connected(id)]) }
+        if tls == nil { deliver([.connected(id)]) }
     }
 
     private func received(_ event: FrameHandler.Event, on id: ConnectionID) {
         switch event {
-        case .frames(let frames): pump(frames.map { .received(id, $0) })
-        case .encrypted: pump([.connected(id)])
+        case .frames(let frames): deliver(frames.map { .received(id, $0) })
+        case .encrypted: deliver([.connected(id)])
         case .closed(let reason):
             channels[id] = nil
             log.debug("connection closed", metadata: ["reason": "\(reason)"])

@@ -140,7 +140,7 @@ public final class Admin: Sendable {
     }
 
     /// Makes one call for each of `keys` concurrently.
-    func each<Key: Hashable & Sendable, Value: Sendable>(
+    package func each<Key: Hashable & Sendable, Value: Sendable>(
         _ keys: [Key], _ call: @escaping @Sendable (Key) async throws(ClientError) -> Value
     ) async -> [Key: Result<Value, ClientError>] {
         await withTaskGroup(of: (Key, Result<Value, ClientError>).self) { group in

@@ -58,7 +58,7 @@ extension Admin {
     public func listGroups(
         states: [String] = [], types: [String] = []
     ) async throws(ClientError) -> [GroupListing] {
-        let brokers = try await describeCluster().nodes.map(\.id)
+        let brokers = try await possibleGroupCoordinators()
         let found = await each(brokers) { broker throws(ClientError) in
             try await self.call(
                 .broker(broker),
@@ -80,6 +80,18 @@ extension Admin {
         var all: Set<GroupListing> = []
         for broker in brokers { all.formUnion(try found.one(broker) as [GroupListing]) }
         return all.sorted { UTF8Key($0.id) < UTF8Key($1.id) }
+    }
+
+    /// Returns the brokers that may coordinate a group. In a large cluster, those are only the
+    /// replicas of `__consumer_offsets`, provided that the user may describe that topic.
+    private func possibleGroupCoordinators() async throws(ClientError) -> [BrokerID] {
+        let brokers = try await describeCluster().nodes.map(\.id)
+        let name = "__consumer_offsets"
+        guard brokers.count > 200,
+            case .success(let topic)? = try await describeTopics([name])[name]
+        else { return brokers }
+        let replicas = Set(topic.partitions.flatMap(\.replicas))
+        return brokers.filter { replicas.contains($0) }
     }
 
     /// Describes consumer-protocol and classic groups, with their members.

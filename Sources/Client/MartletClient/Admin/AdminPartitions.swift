@@ -233,7 +233,7 @@ extension Admin {
         for id in partitions.sorted() {
             switch topics[id.topic] {
             case .success(let topic)?:
-                let known = topic.partitions.first { $0.partition == id.partition }
+                let known = topic.partition(numbered: id.partition)
                 if let leader = known?.leader {
                     leaders[leader, default: []].append(id)
                 } else {
@@ -246,6 +246,17 @@ extension Admin {
             }
         }
         return (leaders, failures)
+    }
+}
+
+extension TopicDescription {
+    /// Returns a partition, which is at the index of its number unless the broker omitted some.
+    fileprivate func partition(numbered number: Int32) -> Partition? {
+        let index = Int(number)
+        if partitions.indices.contains(index), partitions[index].partition == number {
+            return partitions[index]
+        }
+        return partitions.first { $0.partition == number }
     }
 }
 
