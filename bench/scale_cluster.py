@@ -38,7 +38,7 @@ class NiceMartlet(Martlet):
     """Runs a node with a lower scheduling priority."""
 
     def server(self, config: pathlib.Path) -> list[str]:
-        return ["nice", "-n", str(BROKER_NICENESS), *super().server(config)]
+        return ["nice", "-n", str(BROKER_NICENESS), *Martlet().server(config)]
 
 
 class LargeCluster:
