@@ -202,6 +202,7 @@ bench: programs all-libraries clients
 	$(VENV)/bin/python bench/bench.py
 ifndef ONLY
 	$(VENV)/bin/python bench/instructions.py
+	$(VENV)/bin/python bench/speed_comparison.py
 	$(VENV)/bin/python bench/share_comparison.py
 	$(VENV)/bin/python bench/change_capture.py
 	$(MAKE) .build/minio
@@ -273,7 +274,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	    tests-clients/test_compaction_kill.py || exit 1; done
 	KILLS=60 $(VENV)/bin/python -m pytest tests-clients/test_add_ons.py
 	FRAMES=20000 EXAMPLES=10 $(VENV)/bin/python -m pytest tests-clients/test_{frames,rest}.py
-	$(VENV)/bin/python -m pytest -m slow tests-clients/test_console.py
+	$(VENV)/bin/python -m pytest -m slow tests-clients/test_{console,tls_records,cluster_restart}.py
 	$(MAKE) simulate-seeds TIMES=5
 	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...20000
 	.build/release/simulate --shares --jobs $(JOBS) --seeds 1...20000

@@ -6,7 +6,7 @@ package struct RequestWindow: Sendable {
         case served
         /// The store responded with status 503 or 429.
         case throttled
-        /// There was no response, which says nothing about the store's load.
+        /// There was no response, so the store's load is unknown.
         case failed
     }
 

@@ -130,7 +130,7 @@ extension BrokerConfigs {
         implemented(
             "metadata.max.idle.interval.ms", .int, "500", .atLeast(0), .low, .readOnly,
             "Milliseconds between the no-op records that an idle controller writes; 0 disables "
-                + "them."),
+                + "them. If it is not set and all nodes are Martlet, they are a minute apart."),
         irrelevant(
             "internal.metadata.log.segment.bytes", .int, nil, .any, .low, .readOnly,
             "Segment size of the metadata log for tests."
@@ -166,10 +166,12 @@ extension BrokerConfigs {
             "Milliseconds that the leader accumulates metadata writes before syncing them."),
         implemented(
             "controller.quorum.request.timeout.ms", .int, "2000", .atLeast(0), .medium, .readOnly,
-            "Milliseconds that a quorum request waits for its response."),
+            "Milliseconds that a quorum request waits for its response. If it is not set, a "
+                + "broker's idle metadata fetch waits up to 10 seconds longer."),
         implemented(
             "controller.quorum.retry.backoff.ms", .int, "20", .atLeast(0), .low, .readOnly,
-            "Milliseconds before a failed quorum request is retried."),
+            "Milliseconds before a failed quorum request is retried. If it is not set, a broker's "
+                + "backoff grows to at most a second in large clusters and long outages."),
         implemented(
             "controller.quorum.auto.join.enable", .boolean, "false", .any, .low, .readOnly,
             "Lets a controller add itself to the quorum's voters automatically."),

@@ -22,7 +22,8 @@ extension BrokerConfigs {
             "Maximum bytes per partition in a follower's fetch."),
         implemented(
             "replica.fetch.wait.max.ms", .int, "500", .any, .high, .readOnly,
-            "Maximum milliseconds that a follower's fetch waits at the leader for new data."),
+            "Maximum milliseconds that a follower's fetch waits at the leader for new data. If it "
+                + "is not set, followers of quiet partitions wait longer."),
         implemented(
             "replica.fetch.backoff.ms", .int, "1000", .atLeast(0), .medium, .readOnly,
             "Milliseconds that a follower backs off after a fetch error."),
@@ -37,7 +38,8 @@ extension BrokerConfigs {
             "Number of replica fetchers per source broker."),
         implemented(
             "replica.high.watermark.checkpoint.interval.ms", .long, "5000", .any, .high, .readOnly,
-            "Milliseconds between updates of the high watermark checkpoint."),
+            "Milliseconds between updates of the high watermark checkpoint. If it is not set, an "
+                + "idle node checks the file only once a minute."),
         irrelevant(
             "fetch.purgatory.purge.interval.requests", .int, "1000", .any, .medium, .readOnly,
             "Number of completed requests after which the fetch purgatory is purged."),
