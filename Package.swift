@@ -98,7 +98,6 @@ let swiftTargets: [Target] = [
     shell(
         "Client/BlockingAdmin",
         ["KafkaProtocol", "KafkaTLS", "KafkaWire", "MartletClient", "ShareStatus"]),
-    shell("Client/BulkRequests", ["MartletClient"]),
     core(
         "Client/ClientCore",
         [
@@ -108,9 +107,9 @@ let swiftTargets: [Target] = [
     shell(
         "Client/ClusterDiagnosis",
         [
-            "BlockingAdmin", "BulkRequests", "KafkaConfig", "KafkaProtocol", "KafkaTLS",
-            "KafkaText", "KafkaWire", "MartletClient", "NIOCore", "NIOPosix", "NIOSSL",
-            "ShareStatus", "SimpleHTTP", "TierQueries", "TierStatus",
+            "BlockingAdmin", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
+            "MartletClient", "NIOCore", "NIOPosix", "NIOSSL", "ShareStatus", "SimpleHTTP",
+            "TierQueries", "TierStatus",
         ]),
     shell(
         "Client/MartletClient",
@@ -208,9 +207,9 @@ let swiftTargets: [Target] = [
     shell(
         "Gateway/MartletConsole",
         [
-            "BlockingAdmin", "BulkRequests", "CConsolePage", "ClusterDiagnosis", "ConsoleCore",
-            "Hummingbird", "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire",
-            "Logging", "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "RecordDecoding",
+            "BlockingAdmin", "CConsolePage", "ClusterDiagnosis", "ConsoleCore", "Hummingbird",
+            "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
+            "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "RecordDecoding",
             "RegistryService", "SchemaLanguages", "SchemaRegistry", "ShareStatus", "SharedFetching",
             "SimpleHTTP", "TierQueries",
         ]),
@@ -252,7 +251,7 @@ let swiftTargets: [Target] = [
     shell(
         "Tools/AdminTools",
         [
-            "BulkRequests", "ClusterController", "Coordinators", "KafkaProtocol", "KafkaSecurity",
+            "BlockingAdmin", "ClusterController", "Coordinators", "KafkaProtocol", "KafkaSecurity",
             "KafkaText", "KafkaWire", "LogStorage", "MartletClient", "PosixFiles", "Rebalancing",
             "ShareStatus", "TierQueries", "ToolSupport",
         ]),
@@ -415,7 +414,6 @@ let testTargets: [Target] = [
             "Replication", "TestSupport",
         ], data: ["Golden"]),
     tests("Broker/MartletTesting", ["MartletClient", "MartletTesting"]),
-    tests("Client/BulkRequests", ["BulkRequests"]),
     tests(
         "Client/ClientCore",
         ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire"]),

@@ -1,4 +1,3 @@
-import BulkRequests
 import BlockingAdmin
 import KafkaTLS
 import MartletClient

@@ -1,4 +1,3 @@
-import BulkRequests
 import MartletClient
 import BlockingAdmin
 

@@ -1,4 +1,4 @@
-import BulkRequests
+import BlockingAdmin
 import KafkaText
 import Hummingbird
 import MartletClient

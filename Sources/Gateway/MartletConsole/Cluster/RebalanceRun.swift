@@ -1,4 +1,4 @@
-import BulkRequests
+import BlockingAdmin
 import MartletClient
 
 /// Runs a rebalance plan a few partitions at a time, whether or not the page stays open.

@@ -1,4 +1,4 @@
-import BulkRequests
+import BlockingAdmin
 import ConsoleCore
 import Foundation
 import KafkaText
