@@ -50,8 +50,9 @@ public class EveryPartition {
             var words = List.of(line.split(" "));
             switch (words.get(0)) {
                 case "connect" -> client.connect();
-                case "create" -> client.create(words.subList(2, words.size()), Integer.parseInt(words.get(1)));
-                case "write" -> client.write(client.counts.keySet());
+                case "create" -> client.create(words.get(1), Integer.parseInt(words.get(2)));
+                case "write" -> client.write(
+                    client.counts.keySet().stream().filter(one -> one.topic().equals(words.get(1))).toList());
                 case "load" -> client.startLoad(words.subList(1, words.size()));
                 case "write-moved" -> client.write(client.moved);
                 case "read" -> client.read();
@@ -72,12 +73,10 @@ public class EveryPartition {
             new StringSerializer(), new StringSerializer());
     }
 
-    void create(List<String> names, int partitions) throws Exception {
-        admin.createTopics(names.stream().map(name -> new NewTopic(name, partitions, (short) 3)).toList()).all().get();
-        topics.addAll(names);
-        for (var name : names) {
-            for (int index = 0; index < partitions; index++) counts.put(new TopicPartition(name, index), 0);
-        }
+    void create(String topic, int partitions) throws Exception {
+        admin.createTopics(List.of(new NewTopic(topic, partitions, (short) 3))).all().get();
+        topics.add(topic);
+        for (int index = 0; index < partitions; index++) counts.put(new TopicPartition(topic, index), 0);
     }
 
     void send(TopicPartition partition) {
@@ -91,7 +90,6 @@ public class EveryPartition {
     void write(Collection<TopicPartition> partitions) throws Exception {
         isLoading = false;
         if (load != null) load.join();
-        for (var topic : topics) producer.partitionsFor(topic);
         for (var partition : partitions) send(partition);
         producer.flush();
         if (failure.get() != null) throw failure.get();

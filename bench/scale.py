@@ -25,11 +25,11 @@ from martlet_server import BINARY  # noqa: E402
 from scale_cluster import LargeCluster, cpu_seconds, status  # noqa: E402
 
 SIZES = ["10x100", "100x1000", "1000x10000", "100x100000"]
-TOPIC_PARTITIONS = 1000
-# A controller creates at most 10 000 partitions for one request.
-TOPICS_PER_REQUEST = 10
+# Topics are created and written one at a time. All brokers share this machine, so a larger burst of work would keep
+# some from the CPU for longer than their sessions.
+TOPICS = 25
 # The time for followers to back off after the last write.
-SETTLE_SECONDS = 30
+SETTLE_SECONDS = 20
 MAX_IDLE_PERCENT = 0.1
 MAX_FAILOVER_SECONDS = 10
 
@@ -40,7 +40,8 @@ class Client:
     def __init__(self, bootstrap: str) -> None:
         program = ["-cp", f"{ROOT}/.build/java/*", str(ROOT / "bench/EveryPartition.java"), bootstrap]
         self.process = subprocess.Popen(
-            ["java", "-XX:+UseSerialGC", "-Xmx2g", "-Dslf4j.internal.verbosity=ERROR", *program],
+            ["nice", "-n", "15", "java", "-XX:+UseSerialGC", "-Xmx2g", "-Dslf4j.internal.verbosity=ERROR",
+             *program],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def __call__(self, *command: object) -> None:
@@ -58,8 +59,8 @@ class Run:
 
     def __init__(self, cluster: LargeCluster, client: Client, partitions: int) -> None:
         self.cluster, self.client = cluster, client
-        self.topic_partitions = min(partitions, TOPIC_PARTITIONS)
-        self.topics = [f"scale-{index}" for index in range(partitions // self.topic_partitions)]
+        self.topic_partitions = partitions // TOPICS
+        self.topics = [f"scale-{index}" for index in range(TOPICS)]
         self.figures: dict[str, str] = {}
         self.misses: list[str] = []
 
@@ -79,11 +80,10 @@ class Run:
             self.cluster.start(self.cluster.brokers)
         self.client("connect")
         with self.timed("all partitions are created and written to"):
-            for first in range(0, len(self.topics), TOPICS_PER_REQUEST):
-                topics = self.topics[first:first + TOPICS_PER_REQUEST]
-                self.client("create", self.topic_partitions, *topics)
-                self.cluster.await_leaders(topics, set())
-            self.client("write")
+            for topic in self.topics:
+                self.client("create", topic, self.topic_partitions)
+                self.cluster.await_leaders([topic], set())
+                self.client("write", topic)
         with self.timed("all are read back"):
             self.client("read")
         self.cluster.await_in_sync(self.topics)
@@ -123,13 +123,16 @@ class Run:
         self.note("a rack is killed: all partitions have leaders", f"{seconds:.1f} s")
         self.client("write-moved")
         self.note("each moved partition has acknowledged a record", f"{time.monotonic() - begun:.1f} s")
-        self.client("write")
+        for topic in self.topics:
+            self.client("write", topic)
         self.client("read")
         with self.timed("the rack is restarted and in sync"):
             self.cluster.start(self.cluster.rack)
             self.cluster.await_in_sync(self.topics)
         self.client("read")
-        others = [number for number in self.cluster.fenced() if number not in dead]
+        fenced = self.cluster.fenced()
+        assert dead <= set(fenced), "the metadata log lacks the fencing of a killed broker"
+        others = [number for number in fenced if number not in dead]
         self.note("live brokers that were fenced", str(len(others)))
         if seconds > MAX_FAILOVER_SECONDS:
             self.misses.append(f"the failover took {seconds:.1f} s")

@@ -4,19 +4,23 @@ import pathlib
 import re
 import signal
 import struct
+import subprocess
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 import wire
 from cluster import Cluster, Martlet
-from martlet_server import wait_for
+from martlet_server import BINARY, free_port, wait_for
 
 CONTROLLERS = 3
 RACKS = 10
-# The controllers and the client would have their own machines. At equal priority, each would get a thousandth of this
-# one while all brokers are busy.
-BROKER_NICENESS = 10
+REPLICAS = 3
+# Starting more at once would keep each from the CPU for longer than its registration timeout.
+STARTED_TOGETHER = 100
+# When all brokers are busy at once, they wait for the CPU for longer than the default 9 s, and are rightly fenced. The
+# failover does not depend on this value, because a killed broker's port refuses connections.
+SESSION_MS = 60_000
 TIMEOUT_SECONDS = 900
 
 Partitions = dict[tuple[str, int], tuple[int, list[int], list[int]]]
@@ -34,28 +38,37 @@ def status(node: Any, key: str) -> int:
     return int(found[1])
 
 
-class NiceMartlet(Martlet):
-    """Runs a node with a lower scheduling priority."""
+class YieldingMartlet(Martlet):
+    """Runs a broker at idle priority.
+
+    The controllers would have their own machines. At equal priority, each would get a thousandth of this one while all
+    brokers are busy, and their quorum would time out.
+    """
 
     def server(self, config: pathlib.Path) -> list[str]:
-        return ["nice", "-n", str(BROKER_NICENESS), *Martlet().server(config)]
+        return ["chrt", "--idle", "0", *Martlet().server(config)]
 
 
 class LargeCluster:
-    """Brokers with default settings, spread over the racks in turn."""
+    """Brokers with default settings apart from their sessions, spread over the racks in turn."""
 
     def __init__(self, folder: pathlib.Path, brokers: int) -> None:
         roles = ["controller"] * CONTROLLERS + ["broker"] * brokers
-        self.cluster = Cluster(folder, roles=roles)
+        self.cluster = Cluster(folder, roles=roles, broker_session_timeout_ms=SESSION_MS)
         self.controllers: list[Any] = self.cluster.nodes[:CONTROLLERS]
         self.brokers: list[Any] = self.cluster.nodes[CONTROLLERS:]
         # The rack that fails. The observer and the bootstrap servers are in others.
         self.rack = self.brokers[RACKS - 1::RACKS]
+        # The broker whose Metadata responses are polled. It runs at normal priority, as if on its own machine.
         self.observer = self.brokers[0]
         self.bootstrap = ",".join(node.bootstrap for node in self.brokers[:3])
+        for node in self.controllers:
+            node.write_config({"martlet.admin.listener": f"127.0.0.1:{free_port()}"})
         for index, node in enumerate(self.brokers):
-            node.software = NiceMartlet()
-            node.write_config({"broker.rack": f"rack-{index % RACKS}"})
+            if node is not self.observer:
+                node.software = YieldingMartlet()
+            node.write_config(
+                {"martlet.admin.listener": f"127.0.0.1:{free_port()}", "broker.rack": f"rack-{index % RACKS}"})
         for node in self.cluster.nodes:
             node.format()
 
@@ -65,16 +78,24 @@ class LargeCluster:
         wait_for(self.cluster.controller, "active controller")
 
     def start(self, brokers: list[Any]) -> None:
-        """Starts the brokers at once, and waits until all of the cluster's are unfenced."""
-        for node in brokers:
-            node.spawn()
-        wait_for(lambda: self.listed_brokers() == len(self.brokers), "registration", TIMEOUT_SECONDS, 0.05)
+        """Starts the brokers in groups, and waits until each group is unfenced."""
+        for first in range(0, len(brokers), STARTED_TOGETHER):
+            for node in brokers[first:first + STARTED_TOGETHER]:
+                node.spawn()
+            wait_for(self.lists_running_brokers, "registration", TIMEOUT_SECONDS, 0.05)
+
+    def lists_running_brokers(self) -> bool:
+        started = [node for node in self.brokers if node.process is not None]
+        for node in started:
+            assert node.is_up(), f"broker {node.number} has exited:\n{node.tail()}"
+        return self.listed_brokers() == len(started)
 
     def kill(self, brokers: list[Any]) -> None:
         for node in brokers:
             node.process.send_signal(signal.SIGKILL)
         for node in brokers:
             node.process.wait()
+            node.process = None
 
     def listed_brokers(self) -> int:
         """Returns the number of brokers in the observer's Metadata response, or 0 until it accepts clients."""
@@ -85,28 +106,36 @@ class LargeCluster:
         except ConnectionRefusedError:
             return 0
 
-    def partitions(self, topic: str) -> Partitions:
-        found: Partitions = wire.metadata(self.observer.port, TIMEOUT_SECONDS, [topic])[1]
+    def partitions(self, topics: list[str]) -> Partitions:
+        found: Partitions = wire.metadata(self.observer.port, TIMEOUT_SECONDS, topics)[1]
         return found
 
+    def await_partitions(self, topics: list[str], what: str, holds: Callable[[int, list[int]], bool]) -> None:
+        """Waits until the leader and the ISR of every partition satisfy `holds`."""
+        def holds_for_all() -> bool:
+            partitions = self.partitions(topics)
+            done = {topic for topic, _ in partitions} - {
+                topic for (topic, _), (leader, _, isr) in partitions.items() if not holds(leader, isr)}
+            topics[:] = [topic for topic in topics if topic not in done]
+            return not topics
+        topics = topics.copy()
+        wait_for(holds_for_all, what, TIMEOUT_SECONDS, 0.25)
+
     def await_leaders(self, topics: list[str], dead: set[int]) -> None:
-        """Waits until every partition has a live leader. Polls one topic at a time, which takes little CPU."""
-        for topic in topics:
-            def has_leaders(topic: str = topic) -> bool:
-                leaders = {leader for leader, _, _ in self.partitions(topic).values()}
-                return bool(leaders) and leaders.isdisjoint({-1, *dead})
-            wait_for(has_leaders, f"leaders of {topic}", TIMEOUT_SECONDS, 0.05)
+        self.await_partitions(topics, "live leaders", lambda leader, _: leader >= 0 and leader not in dead)
 
     def await_in_sync(self, topics: list[str]) -> None:
-        for topic in topics:
-            def is_in_sync(topic: str = topic) -> bool:
-                return all(len(replicas) == len(isr) for _, replicas, isr in self.partitions(topic).values())
-            wait_for(is_in_sync, f"full ISRs in {topic}", TIMEOUT_SECONDS, 0.1)
+        self.await_partitions(topics, "full ISRs", lambda _, isr: len(isr) == REPLICAS)
 
     def fenced(self) -> list[int]:
-        """Returns the id of the broker for each fencing that a controller has logged."""
-        logs = "".join(node.output.read_text() for node in self.controllers)
-        return [int(number) for number in re.findall(r"fenced broker (\d+) and", logs)]
+        """Returns the id of the broker for each fencing in the metadata log."""
+        logs = ",".join(map(str, sorted(self.controllers[0].folder.glob("data/__cluster_metadata-0/*.log"))))
+        with subprocess.Popen([BINARY, "dump-log", "--cluster-metadata-decoder", "--files", logs],
+                              stdout=subprocess.PIPE, text=True) as dump:
+            assert dump.stdout
+            found = [re.search(r'"brokerId":(\d+),"brokerEpoch":\d+,"fenced":1\b', line) for line in dump.stdout]
+        assert dump.returncode == 0
+        return [int(match[1]) for match in found if match]
 
     def close(self) -> None:
         self.kill([node for node in self.cluster.nodes if node.is_up()])
