@@ -94,6 +94,20 @@ private final class ObservedLeader {
         #expect(leader.isReplicated)
     }
 
+    @Test func largeRoundIsSpreadOverTime() throws {
+        let leader = try ObservedLeader(observers: 20)
+        let name = String(repeating: "x", count: 30_000)
+        let records = [MetadataRecord](repeating: .topicRecord(.init(name: name)), count: 34)
+        _ = try leader.member.append(records, now: leader.now) { _ in 0 }
+        try leader.deliver()
+        #expect(leader.responses == 9, "eight responses are just below the bytes of a period")
+        #expect(leader.member.nextDeadline == ObserverFetches.periodMs)
+        try leader.advance(ms: ObserverFetches.periodMs)
+        #expect(leader.responses == 18)
+        try leader.advance(ms: ObserverFetches.periodMs)
+        #expect(leader.isReplicated && leader.responses == 20)
+    }
+
     @Test func idleFetchesExpireAtTheirDeadline() throws {
         let leader = try ObservedLeader(observers: 20)
         try leader.advance(ms: 9999)

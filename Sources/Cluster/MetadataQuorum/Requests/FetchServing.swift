@@ -97,29 +97,39 @@ extension QuorumReplica {
 
     /// Responds to the parked fetches that have new data or have timed out.
     func serveParked(_ role: LeaderRole) throws(QuorumError) {
-        // Voters wait for the end of a group, so that they too flush it as a whole.
-        if !log.hasUnflushedRecords { role.parked = try serve(role.parked, role) }
-        let due = role.observerFetches.takeDue(
-            role.highWatermark, observers: role.observers.count, now: now.monotonic)
-        for fetch in try serve(due, role) { role.observerFetches.park(fetch) }
-    }
-
-    /// Responds to the `fetches` that have new data or have timed out, and returns the others.
-    private func serve(
-        _ fetches: [ParkedFetch], _ role: LeaderRole
-    ) throws(QuorumError) -> [ParkedFetch] {
-        var held: [ParkedFetch] = []
         var reads = SharedReads()
-        for fetch in fetches {
-            if let answer = try news(for: fetch, role, &reads) {
-                emit(.answer(fetch.ticket, answer))
-            } else if now.monotonic >= fetch.deadline {
-                emit(.answer(fetch.ticket, nothing(for: fetch, role)))
-            } else {
+        // Voters wait for the end of a group, so that they too flush it as a whole.
+        if !log.hasUnflushedRecords {
+            var held: [ParkedFetch] = []
+            for fetch in role.parked where try serve(fetch, role, &reads) == nil {
                 held.append(fetch)
             }
+            role.parked = held
         }
-        return held
+        role.observerFetches.release(
+            role.highWatermark, observers: role.observers.count, now: now.monotonic)
+        while let fetch = role.observerFetches.takeDue(now: now.monotonic) {
+            if let bytes = try serve(fetch, role, &reads) {
+                role.observerFetches.sent(bytes: bytes)
+            } else {
+                role.observerFetches.park(fetch)
+            }
+        }
+    }
+
+    /// Responds to a fetch if it has new data or has timed out. Returns the bytes of records in
+    /// the response, or `nil` if the fetch keeps waiting.
+    private func serve(
+        _ fetch: ParkedFetch, _ role: LeaderRole, _ reads: inout SharedReads
+    ) throws(QuorumError) -> Int? {
+        guard let answer = try news(for: fetch, role, &reads) else {
+            guard now.monotonic >= fetch.deadline else { return nil }
+            emit(.answer(fetch.ticket, nothing(for: fetch, role)))
+            return 0
+        }
+        emit(.answer(fetch.ticket, answer))
+        guard case .bytes(let bytes) = answer.responses[0].partitions[0].records else { return 0 }
+        return bytes.count
     }
 
     /// Returns the response to a fetch, or `nil` if there is nothing new.
