@@ -49,9 +49,15 @@ public enum ReplicationEvent: Sendable {
         _ name: String, _ level: EventLevel, _ partition: TopicPartition, _ verb: String,
         _ old: [Int32], _ new: [Int32], _ cause: String
     ) -> EventMessage {
-        EventMessage(
+        // An array's own description uses reflection, which is slow for a failover's many events.
+        let (from, to) = (list(old), list(new))
+        return EventMessage(
             name, .replication, level,
-            "the ISR of \(partition) \(verb) from \(old) to \(new)\(cause)",
-            [("partition", "\(partition)"), ("from", "\(old)"), ("to", "\(new)")])
+            "the ISR of \(partition) \(verb) from \(from) to \(to)\(cause)",
+            [("partition", "\(partition)"), ("from", from), ("to", to)])
+    }
+
+    private static func list(_ brokers: [Int32]) -> String {
+        "[" + brokers.map { String($0) }.joined(separator: ", ") + "]"
     }
 }
