@@ -148,6 +148,37 @@ import Testing
         }
     }
 
+    @Test(arguments: 1...20 as ClosedRange<UInt64>)
+    func replayingABatchEqualsReplayingEachRecord(seed: UInt64) throws {
+        var random = SplitMix64(seed: seed)
+        var cluster = try cluster(brokers: 5, racks: 1)
+        let ids = [
+            try cluster.create("a", partitions: 40, replicas: 3).topicID,
+            try cluster.create("b", partitions: 3, replicas: 4).topicID,
+        ]
+        var (single, expected) = (cluster.image, MetadataDelta())
+        var records: [MetadataRecord] = []
+        for _ in 0..<100 {
+            let id = ids[Int.random(in: 0..<10, using: &random) / 9]
+            let topic = try #require(single.topics[id])
+            let partition = topic.partitions[
+                Int.random(in: 0..<topic.partitions.count, using: &random)]
+            let replicas = partition.replicas.shuffled(using: &random)
+            var change = PartitionChangeRecord(partitionID: partition.id, topicID: id)
+            change.isr = Array(replicas.prefix(Int.random(in: 0...3, using: &random)))
+            change.leader = [-2, -1, replicas[0]][Int.random(in: 0..<3, using: &random)]
+            if Int.random(in: 0..<10, using: &random) == 0 { change.replicas = replicas }
+            records.append(.partitionChangeRecord(change))
+            try single.replay(.partitionChangeRecord(change), noting: &expected)
+        }
+        var (batched, delta) = (cluster.image, MetadataDelta())
+        try batched.replay(records, noting: &delta)
+        #expect(batched == single)
+        #expect(delta == expected)
+        let unknown = PartitionChangeRecord(partitionID: 40, topicID: ids[0])
+        #expect(throws: ReplayError.self) { try batched.replay([.partitionChangeRecord(unknown)]) }
+    }
+
     @Test func deltaSelectsThePartitionsOfOneBroker() throws {
         var cluster = try cluster(brokers: 4, racks: 1)
         let id = try cluster.create(

@@ -57,8 +57,8 @@ public struct MetadataDelta: Equatable, Sendable {
             let earlier = reassignedTopics.contains(id) ? before.topics[id] : nil
             var local: [Int32] = []
             for number in numbers
-            where topic[number]?.hasReplica(on: broker) == true
-                || earlier?[number]?.hasReplica(on: broker) == true
+            where topic.partitions.hasReplica(of: number, on: broker)
+                || earlier?.partitions.hasReplica(of: number, on: broker) == true
             {
                 local.append(number)
             }
@@ -71,6 +71,14 @@ public struct MetadataDelta: Equatable, Sendable {
         changedPartitions[topicID, default: []].insert(transition.new.id)
         if transition.changesReplicas { reassignedTopics.insert(topicID) }
         if transition.isUncleanElection, !createdTopics.contains(topicID) { uncleanElections += 1 }
+    }
+
+    /// Records clean changes of leaders and ISRs.
+    mutating func record(changed numbers: [Int32], topicID: KafkaUUID) {
+        guard changedPartitions[topicID] != nil else {
+            return changedPartitions[topicID] = Set(numbers)
+        }
+        changedPartitions[topicID]?.formUnion(numbers)
     }
 
     mutating func recordRemoval(of topic: TopicImage) {

@@ -40,7 +40,7 @@ public struct PartitionImage: Equatable, Sendable {
     static let noLeaderChange: Int32 = -2
 
     /// The first replica, to which leader balancing restores leadership.
-    public var preferredLeader: Int32 { lists.replicas.first ?? Self.noLeader }
+    public var preferredLeader: Int32 { lists.firstReplica ?? Self.noLeader }
     /// Whether a reassignment is in progress.
     public var isReassigning: Bool { !addingReplicas.isEmpty || !removingReplicas.isEmpty }
     /// Whether the partition has eligible or last known leaders.
@@ -105,7 +105,27 @@ extension PartitionImage {
     /// Applies a change record. Every change bumps the partition epoch. A record that names a
     /// leader also bumps the leader epoch, even if the leader is the same broker.
     mutating func apply(_ change: PartitionChangeRecord) throws(ReplayError) {
-        if !lists.applyInline(change) { lists = ReplicaLists(try arrays(after: change)) }
+        if applyInline(change) { return }
+        lists = ReplicaLists(try arrays(after: change))
+        applyLeader(of: change)
+    }
+
+    /// Applies a change record if it needs no allocation and keeps the replicas, as those of a
+    /// failover do. Returns `false` for any other record, which then has no effect.
+    mutating func applyInline(_ change: PartitionChangeRecord) -> Bool {
+        guard lists.applyInline(change) else { return false }
+        applyLeader(of: change)
+        return true
+    }
+
+    /// Returns whether `broker` would be a new leader that is not known to have all committed
+    /// records. A negative id elects no leader.
+    func isUncleanElection(of broker: Int32) -> Bool {
+        broker >= 0 && broker != leader && !lists.isr.contains(broker)
+            && !lists.eligible.contains(broker)
+    }
+
+    private mutating func applyLeader(of change: PartitionChangeRecord) {
         if change.leader != Self.noLeaderChange {
             leader = change.leader
             if !PlantedBug.keptLeaderEpoch.isPlanted { leaderEpoch &+= 1 }

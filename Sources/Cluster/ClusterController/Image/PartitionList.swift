@@ -35,6 +35,14 @@ public struct PartitionList: Equatable, Sendable {
             return old
         }
 
+        mutating func update(
+            at index: Int, shift: Int, _ change: (inout PartitionImage) -> Bool
+        ) -> Bool {
+            let slot = Self.slot(index, shift)
+            guard shift > 0 else { return change(&partitions[slot]) }
+            return children[slot].update(at: index, shift: shift - bits, change)
+        }
+
         mutating func append(_ partition: PartitionImage, at index: Int, shift: Int) {
             guard shift > 0 else {
                 // The first leaf grows gradually, because most topics are small.
@@ -71,6 +79,23 @@ public struct PartitionList: Equatable, Sendable {
         guard index < count else { return nil }
         let found = self[index]
         return found.id == number ? found : nil
+    }
+
+    /// Changes the partition with this number in place. Returns the result of `change`, or `false`
+    /// if there is no such partition.
+    mutating func update(_ number: Int32, _ change: (inout PartitionImage) -> Bool) -> Bool {
+        let index = position(of: number)
+        guard index < count else { return false }
+        return root.update(at: index, shift: shift) { $0.id == number && change(&$0) }
+    }
+
+    /// Returns whether the partition with this number has a replica on `broker`, without copying
+    /// the partition.
+    func hasReplica(of number: Int32, on broker: Int32) -> Bool {
+        let index = position(of: number)
+        guard index < count else { return false }
+        let (leaf, slot) = (leaf(at: index), index % Self.nodeSize)
+        return leaf[slot].id == number && leaf[slot].hasReplica(on: broker)
     }
 
     /// Adds a partition, or replaces the one with its number.

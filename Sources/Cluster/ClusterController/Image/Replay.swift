@@ -43,10 +43,30 @@ extension MetadataImage {
         }
     }
 
+    /// Applies records in order. Consecutive changes to one topic share a lookup and are applied in
+    /// place, because every broker replays every change of a failover.
+    public mutating func replay(
+        _ records: [MetadataRecord], noting delta: inout MetadataDelta
+    ) throws(ReplayError) {
+        var next = 0
+        while next < records.count {
+            if case .partitionChangeRecord(let change) = records[next] {
+                let numbers = topics.applyInline(records[next...], of: change.topicID)
+                if !numbers.isEmpty {
+                    delta.record(changed: numbers, topicID: change.topicID)
+                    next += numbers.count
+                    continue
+                }
+            }
+            try replay(records[next], noting: &delta)
+            next += 1
+        }
+    }
+
     /// Applies records without tracking a delta.
     public mutating func replay(_ records: [MetadataRecord]) throws(ReplayError) {
         var delta = MetadataDelta()
-        for record in records { try replay(record, noting: &delta) }
+        try replay(records, noting: &delta)
     }
 
     private mutating func replay(_ record: ProducerIDsRecord) throws(ReplayError) {

@@ -122,6 +122,9 @@ struct ReplicaLists: Equatable, Sendable {
         }
         return list
     }
+    var firstReplica: Int32? {
+        brokers.first == Self.unused ? overflow?.arrays.replicas.first : brokers.first
+    }
     var isr: BrokerList { overflow.map { BrokerList($0.arrays.isr) } ?? members(of: inSync) }
     var eligible: BrokerList {
         overflow.map { BrokerList($0.arrays.eligible) } ?? members(of: eligibleLeaders)

@@ -1,3 +1,4 @@
+import KafkaProtocol
 import KafkaWire
 
 /// One topic with its partitions.
@@ -23,6 +24,30 @@ public struct TopicImage: Equatable, Sendable {
         leaders.apply(transition)
         return transition
     }
+
+    /// Applies the leading records in place, as long as they change only the leaders and ISRs of
+    /// this topic's partitions and elect no unclean leader.
+    ///
+    /// - Returns: The partition number of each record that was applied.
+    mutating func applyInline(_ records: ArraySlice<MetadataRecord>) -> [Int32] {
+        var numbers: [Int32] = []
+        var counts = leaders
+        for index in records.indices {
+            guard case .partitionChangeRecord(let change) = records[index], change.topicID == id
+            else { break }
+            let isApplied = partitions.update(change.partitionID) { partition in
+                guard !partition.isUncleanElection(of: change.leader) else { return false }
+                counts.count(partition, as: -1)
+                let isApplied = partition.applyInline(change)
+                counts.count(partition, as: 1)
+                return isApplied
+            }
+            guard isApplied else { break }
+            numbers.append(change.partitionID)
+        }
+        leaders = counts
+        return numbers
+    }
 }
 
 /// The state of a partition before and after a record.
@@ -35,12 +60,7 @@ struct PartitionTransition {
     var changesReplicas: Bool { old?.lists.hasSameReplicas(as: new.lists) != true }
 
     /// Whether a leader was elected that is not known to have all committed records.
-    var isUncleanElection: Bool {
-        guard let old, new.leader != old.leader, new.leader != PartitionImage.noLeader else {
-            return false
-        }
-        return !old.lists.isr.contains(new.leader) && !old.lists.eligible.contains(new.leader)
-    }
+    var isUncleanElection: Bool { old?.isUncleanElection(of: new.leader) == true }
 }
 
 /// The numbers of partitions that may need an election.
@@ -55,12 +75,17 @@ public struct LeaderCounts: Equatable, Sendable {
         count(transition.new, as: 1)
     }
 
+    mutating func add(_ other: LeaderCounts) {
+        leaderless += other.leaderless
+        imbalanced += other.imbalanced
+    }
+
     mutating func subtract(_ other: LeaderCounts) {
         leaderless -= other.leaderless
         imbalanced -= other.imbalanced
     }
 
-    private mutating func count(_ partition: PartitionImage, as step: Int) {
+    fileprivate mutating func count(_ partition: PartitionImage, as step: Int) {
         if partition.leader == PartitionImage.noLeader { leaderless += step }
         if partition.leader != partition.preferredLeader { imbalanced += step }
     }

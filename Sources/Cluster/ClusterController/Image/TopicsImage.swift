@@ -129,6 +129,19 @@ extension TopicsImage {
         }
     }
 
+    /// Applies the leading records of topic `id` as `TopicImage.applyInline` does. They keep the
+    /// replicas, so the index stays valid.
+    mutating func applyInline(_ records: ArraySlice<MetadataRecord>, of id: KafkaUUID) -> [Int32] {
+        var counts = leaders
+        let numbers = byID.update(id) { (topic) throws(Never) -> [Int32] in
+            counts.subtract(topic.leaders)
+            defer { counts.add(topic.leaders) }
+            return topic.applyInline(records)
+        }
+        leaders = counts
+        return numbers ?? []
+    }
+
     /// Stores the partition that `make` derives from the topic.
     private mutating func put(
         in id: KafkaUUID, _ make: (TopicImage) throws(ReplayError) -> PartitionImage

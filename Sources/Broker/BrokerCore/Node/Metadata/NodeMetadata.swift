@@ -63,7 +63,7 @@ extension NodeController {
                 continue
             }
             do throws(ReplayError) {
-                for record in batch.records { try run.image.replay(record, noting: &run.delta) }
+                try run.image.replay(batch.records, noting: &run.delta)
             } catch {
                 return end(
                     "the metadata log is inconsistent: cannot apply the batch at offset "
