@@ -22,6 +22,8 @@ final class RecordBuffers: @unchecked Sendable {
         capacity: RecordWriter.keyUpdateBytes + batchBytes)
     /// The parts of `outgoing` that one read or copy fills.
     let parts = UnsafeMutablePointer<iovec>.allocate(capacity: batchRecords)
+    /// Whether a connection's read is using `incoming` and `plaintext`.
+    var isReading = false
 
     /// The buffers of the calling thread, which are allocated on first use.
     static var current: RecordBuffers {

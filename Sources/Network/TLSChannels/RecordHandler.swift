@@ -71,14 +71,18 @@ final class RecordHandler: ChannelDuplexHandler {
     // MARK: Inbound
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard isOpen else { return }
+        // After a failed write, NIO reads the rest of a socket and closes it. If another read has
+        // caused that write, the bytes are dropped, because they would overwrite that read's data.
+        guard isOpen, !reader.buffers.isReading else { return }
         let bytes = unwrapInboundIn(data)
+        reader.buffers.isReading = true
         receiver.readBegan()
         bytes.withUnsafeReadableBytes { reader.read($0, to: receiver) }
         // A read that filled its buffer probably left more data in the socket.
         if bytes.writableBytes == 0, isOpen, let socket {
             reader.readMessage(from: socket, to: receiver)
         }
+        reader.buffers.isReading = false
         receiver.readEnded()
         guard let ending = reader.ending else { return }
         // Let the receiver respond to the data that preceded the end.

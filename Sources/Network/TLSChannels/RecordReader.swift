@@ -16,7 +16,8 @@ final class RecordReader {
 
     private let keys: TrafficKeys
     private let writer: RecordWriter
-    private let buffers: RecordBuffers
+    /// The working memory of the connection's event loop.
+    let buffers: RecordBuffers
     private var splitter = RecordSplitter()
     private var contents: RecordContents
     private(set) var ending: Ending?
