@@ -106,6 +106,8 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler, Pl
 
     /// Receives the bytes of a plaintext connection, or those that NIOSSL has decrypted.
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        // After a failed write, NIO reads the rest of the socket and closes it, even during a read.
+        guard !isReading else { return }
         let bytes = unwrapInboundIn(data)
         readBegan()
         bytes.withUnsafeReadableBytes {
