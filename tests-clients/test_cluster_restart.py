@@ -80,9 +80,14 @@ def test_a_clone_of_a_live_broker_is_rejected_by_a_new_controller(new_cluster):
     controller.kill()
     controller.start(120)
     shutil.copytree(original.folder / "data", clone.folder / "data")
-    clone.spawn()
-    assert clone.process.wait(120) != 0
-    assert "DUPLICATE_BROKER_REGISTRATION" in clone.tail()
+
+    def is_rejected():
+        """On a slow machine, the registration may time out with another error."""
+        clone.spawn()
+        assert clone.process.wait(120) != 0
+        return "DUPLICATE_BROKER_REGISTRATION" in clone.tail()
+
+    wait_for(is_rejected, "rejection of the clone", 120)
     original.resume()
     [(number, _, port, _)] = wire.metadata(original.port, timeout=120)[0]
     assert (number, port) == (original.number, original.port)
