@@ -88,6 +88,8 @@ class Feed:
 
     def delivered(self, error, message):
         assert error is None, error
+        if message.offset() is None:
+            return  # Inferred from a later batch's success, which reports a higher offset.
         self.ends[message.partition()] = max(
             self.ends[message.partition()], message.offset() + 1)
 
