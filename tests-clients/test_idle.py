@@ -66,7 +66,7 @@ def test_metrics_of_a_sleeping_node_are_current(new_server):
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=60) as response:
             text = response.read().decode()
         found = re.search(r"^kafka_server_brokertopicmetrics_messagesin_total (\d+)", text, re.MULTILINE)
-        return int(found[1])
+        return found and int(found[1])  # A stalled event loop may not have reported yet.
 
     for _ in range(3):
         count = append(node, "counted") + 1

@@ -87,7 +87,7 @@ def test_formats_and_names(watched):
     status, kind, text = get(port, "/metrics")
     assert (status, kind) == (200, "text/plain; version=0.0.4; charset=utf-8")
     wait_for(
-        lambda: samples(get(port, "/metrics")[2])["kafka_controller_kafkacontroller_activecontrollercount"] == 1,
+        lambda: samples(get(port, "/metrics")[2]).get("kafka_controller_kafkacontroller_activecontrollercount") == 1,
         "an active controller")
     status, kind, text = get(port, "/metrics", OPEN_METRICS)
     assert (status, kind) == (
