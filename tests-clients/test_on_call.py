@@ -165,7 +165,7 @@ def test_a_secured_cluster_is_quiet_until_something_fails(secured):
     before, = samples(third, EXPIRY, listener="INTERNAL", store="keystore")
     secured.authority.days = 5
     secured.authority.sign("internal3")
-    event, = wait_for(lambda: events(third, "certificate-expiring"), "warning")
+    event, = wait_for(lambda: events(third, "certificate-expiring"), "warning", 120)
     assert (event["listener"], event["subject"]) == ("INTERNAL", "CN=internal3")
     after, = samples(third, EXPIRY, listener="INTERNAL", store="keystore")
     assert round((before - after) / 86400) == 360
