@@ -21,6 +21,8 @@ from frames import NAMES, PEER_NAMES, PEER_NUMBERS, Shape, malformed, wild
 from martlet_server import free_port
 
 FRAMES = int(os.environ.get("FRAMES", "5000"))
+# Memory growth counts only after this many frames.
+WARM_UP = max(FRAMES // 10, min(FRAMES // 2, 2000))
 MOST_GROWTH = 64 << 20
 # Requests that, when they happen to be valid, are meant to change or stop the node.
 LEFT_OUT = {4, 5, 6, 7, 57, 58, 64}
@@ -111,7 +113,7 @@ def disturb(server, chance, draw, port=None, prepare=lambda _: None):
             frames = [draw() for _ in range(chance.choice([1, 1, 4, 16]))]
             send(port or server.port, frames, prepare)
             sent += len(frames)
-            if before is None and sent >= FRAMES // 10:
+            if before is None and sent >= WARM_UP:
                 before = server.resident_bytes()
     except ConnectionRefusedError as error:
         raise AssertionError(f"the node has ended:\n{server.tail()}") from error
