@@ -316,7 +316,8 @@ def test_readers_of_a_quiet_topic_share_one_fetch(new_server, tmp_path):
         return [record["value"] for record in gateway.ask("GET", f"{path}/records?timeout={timeout}")[1]]
 
     def waiting_fetches():
-        return int(re.search(r'purgatorysize\{.*"Fetch"\} (\d+)', get(metrics, "/metrics")[2])[1])
+        found = re.search(r'purgatorysize\{.*"Fetch"\} (\d+)', get(metrics, "/metrics")[2])
+        return found and int(found[1])
 
     for number, path in enumerate(instances):
         gateway.ask("POST", "/consumers/readers", {
@@ -397,7 +398,7 @@ def test_assigned_instances_of_a_group_commit_together(new_server, tmp_path):
     by_hand = {"offsets": [{"topic": "shared", "partition": 0, "offset": 0}]}
     assert gateway.ask("POST", f"{paths[0]}/offsets", by_hand, Content_Type=V2)[0] == 200
     wait_for(lambda: committed() == {**dict.fromkeys(partitions, 3), 0: 1}, "offsets of all")
-    # Metrics are up to a second old: once they have a later request, they have the commits.
+    # Metrics may be stale: once they have a later request, they have the commits.
     assert gateway.ask("GET", f"{gateway.cluster()}/consumer-groups")[0] == 200
     wait_for(lambda: requests("ListGroups"), "metrics of the last request", interval=0.05)
     # A stall of the machine may split them, but not into one each.
