@@ -34,7 +34,7 @@ extension FetchHandler {
         guard state.isQuietPoll else {
             return now.deadline(afterMs: min(maxWaitMs, QuietPoll.normalWaitMs))
         }
-        return QuietPoll.deadline(within: waitMs, at: settings.nodeID, now: now)
+        return QuietPoll.deadline(within: waitMs, now: now)
     }
 
     /// Returns whether the last pass has left all partitions of the fetch's session quiet.

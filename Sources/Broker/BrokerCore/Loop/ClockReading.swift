@@ -3,7 +3,7 @@ import MetadataQuorum
 
 /// The shell's clock readings at the time of an event. Cores have no clock of their own.
 public struct ClockReading: Equatable, Sendable {
-    /// Milliseconds since 1970; may jump. For record timestamps only.
+    /// Milliseconds since 1970; may jump. For timestamps, and never for the length of a timeout.
     public var wallMs: Int64
     /// Nanoseconds since an arbitrary origin; never decreases. For timeouts.
     public var monotonicNs: Int64

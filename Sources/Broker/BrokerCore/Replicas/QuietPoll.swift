@@ -27,14 +27,13 @@ enum QuietPoll {
         return min(max(waitMs, normalWaitMs), maxWaitMs)
     }
 
-    /// Returns the next multiple of `waitMs` after `now` (monotonic, ns), shifted by an amount that
-    /// depends on `leader`. All quiet polls at one leader then expire in one wakeup, and those at
-    /// different leaders at different times.
+    /// Returns the monotonic instant, in ns, at which the wall clock next shows a multiple of
+    /// `waitMs`. The quiet polls of all leaders then expire together, so leaders and followers
+    /// handle many in one wakeup. A wrong clock costs only that saving.
     ///
     /// - Parameter waitMs: must be positive.
-    static func deadline(within waitMs: Int64, at leader: BrokerID, now: ClockReading) -> Int64 {
-        let shifted = now.monotonicMs + Int64(leader.rawValue) * 7919
-        let elapsedMs = (shifted % waitMs + waitMs) % waitMs
+    static func deadline(within waitMs: Int64, now: ClockReading) -> Int64 {
+        let elapsedMs = (now.wallMs % waitMs + waitMs) % waitMs
         return (now.monotonicMs + waitMs - elapsedMs).saturatingProduct(1_000_000)
     }
 }
