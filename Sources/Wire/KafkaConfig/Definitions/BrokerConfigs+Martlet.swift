@@ -27,7 +27,7 @@ extension BrokerConfigs {
         implemented(
             "martlet.fast.failover.ms", .long, "500", .between(0, 60_000), .medium, .readOnly,
             "Milliseconds after which the active controller fences a broker that lost its "
-                + "connection and has neither reconnected nor answered a probe; 0 waits for "
+                + "connection and has neither reconnected nor responded to a probe; 0 waits for "
                 + "`broker.session.timeout.ms` instead."),
         implemented(
             "martlet.flush.interval.ms", .long, "50", .between(1, 60_000), .medium, .readOnly,
