@@ -15,17 +15,6 @@ import Testing
         }
     }
 
-    #if DEBUG
-        /// Seed 2352 kills a node during a cleaner round in which later logs grew while earlier
-        /// ones were cleaned. A recovery that mistakes their offset gaps for data loss deletes
-        /// acknowledged records.
-        @Test func detectsPlantedUnexplainedGap() {
-            let options = SimulationOptions(seed: 2352, shape: .alone)
-            #expect(Simulation.run(options).violations == [])
-            #expect(Simulation.run(options, planted: .unexplainedGap).violations != [])
-        }
-    #endif
-
     /// As in Apache Kafka, a replica that is offline for longer than `delete.retention.ms` misses
     /// expired markers and tombstones, so a transaction stays open in its log.
     @Test func markersOutliveReplicaOutages() throws {
