@@ -90,7 +90,8 @@ extension BrokerLoop {
 /// response arrives or `request.timeout.ms` expires.
 ///
 /// If there is no active controller, or the previous one has lost its leadership or its connection,
-/// the request waits for the next active controller.
+/// the request waits for the next active controller. If a controller hangs, the request is sent
+/// again as soon as its successor is known.
 ///
 /// After a broken connection it is unknown whether the request was executed, so a change may be
 /// attempted twice, as with Apache Kafka or with a client that retries. No change is applied twice:
@@ -107,8 +108,15 @@ private final class Forwarding: Resumable {
     /// The time at which the client's request times out (monotonic ns).
     private let deadline: Int64
 
+    /// The controller whose response to the latest attempt is awaited.
+    private var target: BrokerID?
+    private var attempts = 0
+    private var check: WaitTicket?
+
     /// The backoff before a retry.
     private static let retryMs: Int64 = 50
+    /// How often a request in flight checks whether its controller has been replaced.
+    private static let checkMs: Int64 = 1000
 
     init(
         _ envelope: EnvelopeRequest, _ context: RequestContext, _ ticket: WaitTicket,
@@ -132,7 +140,10 @@ private final class Forwarding: Resumable {
             return loop.completed(ticket, message: errorResponse(.requestTimedOut), now: now)
         }
         switch loop.view.activeController {
+        case .at(let node, _) where node == target: checkLater(on: loop, now)
+        case .unknown where target != nil: checkLater(on: loop, now)
         case .here:
+            target = nil
             loop.delayed.remove(ticket)
             if let error = loop.clusterAuthorizationError(context) {
                 return loop.respond(errorResponse(error), to: context)
@@ -140,11 +151,21 @@ private final class Forwarding: Resumable {
             loop.onController(context, here(context.at(now)))
         case .unknown: later(on: loop, now)
         case .at(let node, let endpoint):
+            target = node
+            attempts += 1
+            checkLater(on: loop, now)
             loop.sendRequest(node, at: endpoint, envelope, timeoutMs: leftMs) {
-                [self, unowned loop] outcome, now in
+                [self, attempt = attempts, unowned loop] outcome, now in
+                guard attempt == attempts, target != nil else { return }
+                target = nil
+                if let check { loop.delayed.removeOperation(check) }
                 take(outcome, on: loop, now)
             }
         }
+    }
+
+    private func checkLater(on loop: BrokerLoop, _ now: ClockReading) {
+        check = loop.delayed.resume(self, at: now.deadline(afterMs: Self.checkMs))
     }
 
     private func later(on loop: BrokerLoop, _ now: ClockReading) {

@@ -84,6 +84,25 @@ import Testing
         _ = correlation
     }
 
+    @Test func resendsToTheSuccessorOfAHungController() throws {
+        show(.at(BrokerID(2), other))
+        let correlation = try client.send(request, version: 7)
+        let first = try takeOne()
+        node.advance(ms: 1000)
+        show(.unknown)
+        node.advance(ms: 1000)
+        #expect(node.takePeerRequests().isEmpty)
+        show(.at(BrokerID(3), other))
+        node.advance(ms: 1000)
+        let second = try takeOne()
+        #expect(second.request.node == BrokerID(3))
+        node.respondAsPeer(first, .failed(.timedOut))
+        node.respondAsPeer(second, try enclosed(correlation))
+        let response = try #require(
+            try client.receive(CreateTopicsResponse.self, version: 7, correlation: correlation))
+        #expect(response.message.topics.first?.numPartitions == 7)
+    }
+
     /// The controller does not know this node's static configuration.
     @Test func validatesOwnConfigsBeforeForwarding() throws {
         show(.at(BrokerID(2), other))
