@@ -174,7 +174,13 @@ extension NodeController {
             default: now >= lifecycle.registrationDeadline
             }
         sometimes(.registrationRetried, when: !isFinal)
-        if isFinal { return end("could not register the broker: \(error.name)") }
+        if isFinal {
+            let remedy =
+                error == .duplicateBrokerRegistration
+                ? ". Another running broker has node.id \(options.nodeID.rawValue); give each "
+                    + "node a unique one" : ""
+            return end("could not register the broker: \(error.name)\(remedy)")
+        }
         lifecycle.backOff(now: now, using: &random)
     }
 
