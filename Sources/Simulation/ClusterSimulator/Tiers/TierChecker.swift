@@ -28,6 +28,11 @@ final class TierChecker {
     /// The metadata offset that every node must reach before the switched topic is tiered on all of
     /// them; `nil` if it is.
     private var untieredUntil: Int64?
+    /// Whether the newest view shows that topic as not tiered.
+    private var isDisabled = false
+    /// The requests to turn its tiering off that are in flight or have an unknown outcome. Such a
+    /// request can be committed together with a later one, so that no view shows its effect.
+    var unconfirmedDisables = 0
 
     /// The interval between checks of the replicas, in ns.
     private static let intervalNs: Int64 = 200_000_000
@@ -67,10 +72,11 @@ final class TierChecker {
         }
         let name = TierPlan.Topic.switched.rawValue
         if view.image.configs[.topic(name)].value("remote.storage.enable") == .boolean(false) {
-            if untieredUntil != .max { world.tierCounts.count(.disabledTiering) }
-            untieredUntil = .max
-        } else if untieredUntil == .max {
-            untieredUntil = imageOffset
+            if !isDisabled { world.tierCounts.count(.disabledTiering) }
+            (isDisabled, untieredUntil) = (true, .max)
+        } else {
+            isDisabled = false
+            if untieredUntil == .max { untieredUntil = imageOffset }
         }
     }
 
@@ -87,6 +93,7 @@ final class TierChecker {
 
     /// Lets the switched topic lose the records that it has while any node sees it as not tiered.
     private func allowSwitching() {
+        if unconfirmedDisables > 0 { untieredUntil = .max }
         guard let offset = untieredUntil,
             let partition = allPartitions.first(where: { $0.topic == .switched })
         else { return }

@@ -96,9 +96,11 @@ final class TierScenario: Scenario {
         let resource = IncrementalAlterConfigsRequest.AlterConfigsResource(
             resourceType: 2, resourceName: TierPlan.Topic.switched.rawValue,
             configs: configs.map { .init(name: $0.0, configOperation: 0, value: $0.1) })
+        if !isTiered { checker.unconfirmedDisables += 1 }
         client.call(IncrementalAlterConfigsRequest(resources: [resource]), version: 1) {
             [self] response in
             let result = response?.message.responses.first
+            if !isTiered, result?.errorCode == 0 { checker.unconfirmedDisables -= 1 }
             guard result?.errorCode == KafkaError.invalidConfig.rawValue else { return }
             world.violation("switched-0: \(configs) is rejected: \(result?.errorMessage ?? "")")
         }
