@@ -28,7 +28,12 @@ import Testing
         (join.groupID, join.protocolType) = ("count", "stream")
         (join.sessionTimeoutMs, join.rebalanceTimeoutMs) = (600_000, 600_000)
         join.protocols = [.init(name: "stream")]
-        let member = try await admin.send(join, to: .group("count"), versions: 3...3).response
+        var member = JoinGroupResponse()
+        try await eventually("the coordinator has loaded") {
+            member = try await admin.send(join, to: .group("count"), versions: 3...3).response
+            return member.errorCode != KafkaError.coordinatorLoadInProgress.rawValue
+                && member.errorCode != KafkaError.notCoordinator.rawValue
+        }
         try #require(member.errorCode == 0)
 
         let error = await #expect(throws: TopologyError.self) {
