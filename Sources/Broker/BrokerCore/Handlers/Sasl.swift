@@ -21,6 +21,7 @@ struct SaslHandler {
             return loop.respond(
                 SaslHandshakeResponse(errorCode: KafkaError.illegalSaslState.rawValue), to: context)
         }
+        endQuietPolls(before: context)
         var response = SaslHandshakeResponse(mechanisms: login.rules.mechanisms.map(\.rawValue))
         do throws(AuthenticationFailure) {
             try loop.connections.startExchange(
@@ -29,6 +30,19 @@ struct SaslHandler {
         } catch {
             response.errorCode = KafkaError.unsupportedSaslMechanism.rawValue
             reject(login, error, response, context)
+        }
+    }
+
+    /// Responds to a follower's quiet poll (ADR 48) when it re-authenticates. Responses leave in
+    /// order, and the follower sends no fetch until it has authenticated.
+    private func endQuietPolls(before context: RequestContext) {
+        guard let connection = loop.connections[context.connection], connection.outstanding > 1
+        else { return }
+        for ticket in loop.delayed.tickets(of: context.connection) {
+            guard let waiting = loop.delayed[ticket], case .fetch(let state) = waiting.kind,
+                state.isQuietPoll
+            else { continue }
+            FetchHandler(loop: loop).retry(state, waiting.context, ticket: ticket, expired: true)
         }
     }
 
