@@ -60,10 +60,10 @@ extension NodeController {
 
     private func applyConfig(_ resource: ConfigResource) {
         if resource.type == .topic, table.idsByName[resource.name] != nil {
-            table.setConfig(config(of: resource.name), of: resource.name)
+            effects.wakes += table.setConfig(config(of: resource.name), of: resource.name)
         } else if appliesToThisBroker(resource) {
             for name in table.idsByName.keys.sorted() {
-                table.setConfig(config(of: name), of: name)
+                effects.wakes += table.setConfig(config(of: name), of: name)
             }
             cordonDirectories()
         }

@@ -84,12 +84,19 @@ final class PartitionTable {
         return wakes
     }
 
-    /// Applies changed configuration to a topic's logs.
-    func setConfig(_ config: LogConfig, of topic: String) {
-        guard let cells = idsByName[topic].flatMap({ topics[$0] }) else { return }
+    /// Applies changed configuration to a topic's logs. Returns the followers' fetches to wake,
+    /// because turning tiering off raises the log start offset.
+    func setConfig(_ config: LogConfig, of topic: String) -> [WaitTicket] {
+        guard let cells = idsByName[topic].flatMap({ topics[$0] }) else { return [] }
+        var wakes: [WaitTicket] = []
         for cell in cells.partitions.compactMap({ $0 }) {
-            cell.locked { $0.log.config = config }
+            let replica = cell.enter()
+            defer { cell.leave() }
+            let start = replica.log.logStartOffset
+            replica.log.config = config
+            if replica.log.logStartOffset > start { wakes += replica.takeFollowerFetches() }
         }
+        return wakes
     }
 
     /// Removes a deleted topic. Returns its local replicas, now out of service, and the requests to
