@@ -135,6 +135,7 @@ final class TierScenario: Scenario {
         checker.auditStore()
         for partition in checker.partitions where !partition.isCompacted && partition.topic != .txn
         {
+            if mirrorsNothing(partition) { continue }
             readers += 1
             let client = SimulatedClient(world, "final-tiered-\(partition.key)")
             TierReader(partition, client, isFinal: true) { [self] reader in
@@ -144,6 +145,15 @@ final class TierScenario: Scenario {
                 for fault in faults.prefix(3) { world.violation(fault) }
             }.poll()
         }
+    }
+
+    /// Returns whether a read-only partition's source has expired completely before its first
+    /// upload, so that the store does not even show its offsets.
+    private func mirrorsNothing(_ partition: StoredPartition) -> Bool {
+        let key = world.history.source(of: partition.key)
+        guard partition.topic == .mirror, let source = checker.partition(key) else { return false }
+        return source.catalog == nil
+            && world.history.mayBeDeleted(before: world.history.end(of: key), of: key)
     }
 
     var isChecked: Bool { readers == 0 }
