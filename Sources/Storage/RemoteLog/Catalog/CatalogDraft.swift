@@ -198,6 +198,11 @@ extension Lineage {
             while let last = theirs.last, last.startOffset >= end { theirs.removeLast() }
             if ours.last?.epoch == theirs.last?.epoch { return end }
             if acceptsUnknown, ours.isEmpty || theirs.isEmpty { return end }
+            // This log has a later part of the same epoch, whose first records were compacted away.
+            let isContinued = epochs.contains {
+                $0.epoch == theirs.last?.epoch && $0.startOffset >= end
+            }
+            if acceptsUnknown, isContinued { return end }
             end = max(ours.last?.startOffset ?? low, theirs.last?.startOffset ?? low)
         }
         return nil

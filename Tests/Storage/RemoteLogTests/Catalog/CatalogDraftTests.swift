@@ -108,6 +108,13 @@ import Testing
         #expect(!draft.isChanged && draft.cut == nil)
     }
 
+    @Test func backupSurvivesALeaderThatSawAnEpochStartLate() {
+        let segments = Samples.segments(0..<50)
+        let backup = Samples.catalog(segments, epochs: [0: 0, 2: 20], isBackup: true)
+        let log = Samples.log(end: 80, epochs: [0: 0, 2: 60])
+        #expect(CatalogDraft(backup, for: log, nowMs: 0).cut == nil)
+    }
+
     @Test func cutBackupMustBeReplaced() {
         var segments = Samples.segments(0..<50)
         for index in segments.indices { segments[index].fingerprint = 1 }
