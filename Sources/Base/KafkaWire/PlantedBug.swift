@@ -156,6 +156,19 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case tierUnlistedAbort = "tier-unlisted-abort"
     /// A replica that starts after the uploaded segments has no producer state.
     case tierLostProducers = "tier-lost-producers"
+    /// A leader that finds no catalog in the store concludes that the remote records are gone.
+    case tierTrustedAbsence = "tier-trusted-absence"
+    /// A node uses a store that is ahead of its own metadata.
+    case tierIgnoredRollback = "tier-ignored-rollback"
+    // Damage on one node
+    /// A read treats a damaged batch header or missing records as a gap left by compaction.
+    case skippedDamage = "skipped-damage"
+    /// A follower deletes committed records that its leader lacks.
+    case deletedCommitted = "deleted-committed"
+    /// A replica that has lost its oldest segments raises the log start offset.
+    case inferredStart = "inferred-start"
+    /// Time-based retention trusts one node's wall clock.
+    case trustedClock = "trusted-clock"
     // Connections
     /// Responses are sent in completion order instead of request order.
     case hurriedAnswers = "hurried-answers"
