@@ -18,6 +18,8 @@ import Foundation
 ///     simulate --streams …              run only a stream-processing application
 ///     simulate --shares …               run only a share group, on three brokers
 ///     simulate --tiers …                run only tiered topics, with a faulty remote store
+///     simulate --damage …               damage the disk or the clock of one broker in three
+///     simulate --tiers --damage …       give a node a wrong view of the remote store
 ///     simulate --marks --seeds 1...500  report coverage of rare paths; fail if one is never taken
 ///     simulate --planted unsynced-ack --seeds 1...100 --times 3
 ///                                       run until a planted bug is found 3 times (make planted)
@@ -99,6 +101,7 @@ struct Way: Sendable {
     var faults: Set<Int>?
     var hasOperators = false
     var hasSwiftClients = false
+    var hasDamage = false
     var isTraced = false
     var isVerbose = false
     var dump: String?
@@ -107,7 +110,7 @@ struct Way: Sendable {
     func options(_ seed: UInt64) -> SimulationOptions {
         var options = SimulationOptions(
             seed: seed, shape: shape, hasOperators: hasOperators,
-            hasSwiftClients: hasSwiftClients)
+            hasSwiftClients: hasSwiftClients, hasDamage: hasDamage)
         for part in without { options.exclude(part) }
         options.faults = faults
         return options
@@ -264,6 +267,7 @@ private struct Arguments {
             case "--verbose": way.isVerbose = true
             case "--operators": way.hasOperators = true
             case "--swift-clients": way.hasSwiftClients = true
+            case "--damage": way.hasDamage = true
             case "--alone": way.shape = .alone
             case "--streams": way.shape = .streams
             case "--shares": way.shape = .shares

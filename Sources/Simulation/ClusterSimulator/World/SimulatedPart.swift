@@ -80,6 +80,7 @@ extension SimulationOptions {
         }
         if hasOperators { words += " --operators" }
         if hasSwiftClients { words += " --swift-clients" }
+        if hasDamage { words += " --damage" }
         if !excluded.isEmpty {
             words += " --without " + excluded.map(\.rawValue).joined(separator: ",")
         }
@@ -97,6 +98,7 @@ extension SimulationOptions {
         var shape = SimulatedShape.any
         var hasOperators = false
         var hasSwiftClients = false
+        var hasDamage = false
         var seed: UInt64?
         var without: [SimulatedPart] = []
         var faults: Set<Int>?
@@ -110,6 +112,7 @@ extension SimulationOptions {
             case "--alone": shape = .alone
             case "--operators": hasOperators = true
             case "--swift-clients": hasSwiftClients = true
+            case "--damage": hasDamage = true
             case "--seed": seed = words.popFirst().flatMap { UInt64($0) }
             case "--without":
                 guard let parts = words.popFirst().flatMap(SimulatedPart.list) else { return nil }
@@ -122,7 +125,8 @@ extension SimulationOptions {
         }
         guard let seed else { return nil }
         self.init(
-            seed: seed, shape: shape, hasOperators: hasOperators, hasSwiftClients: hasSwiftClients)
+            seed: seed, shape: shape, hasOperators: hasOperators, hasSwiftClients: hasSwiftClients,
+            hasDamage: hasDamage)
         for part in without { exclude(part) }
         self.faults = faults
     }

@@ -98,6 +98,8 @@ public struct SimulationOptions: Sendable {
     /// Whether workloads with the production client are enabled, and their plan.
     public private(set) var hasSwiftClients = false
     var clients = ClientPlan()
+    /// Whether one node's disk, clock or view of the store is wrong.
+    public private(set) var hasDamage = false
     /// The share group of a `shares` simulation.
     var shares: SharePlan?
     /// The store and the topics of a `tiers` simulation.
@@ -110,14 +112,16 @@ public struct SimulationOptions: Sendable {
     /// - Parameters:
     ///   - hasOperators: Whether to enable administrative changes; everything else stays the same.
     ///   - hasSwiftClients: Whether workloads with the production client generate most of the load.
+    ///   - hasDamage: Whether one node's disk, clock or view of the store is wrong.
     public init(
         seed: UInt64, shape: SimulatedShape = .any, hasOperators: Bool = false,
-        hasSwiftClients: Bool = false
+        hasSwiftClients: Bool = false, hasDamage: Bool = false
     ) {
         self.seed = seed
         self.shape = shape
         self.hasOperators = hasOperators
         self.hasSwiftClients = hasSwiftClients
+        self.hasDamage = hasDamage
         // Use a random stream separate from the run's own.
         var random = SplitMix64(seed: seed ^ 0x5EED)
         func pick<T>(_ values: [T]) -> T {
