@@ -19,6 +19,8 @@ public struct Simulation {
         public var options: SimulationOptions
         /// The events of tiered storage that occurred.
         public var tierCounts: TierCounts
+        /// The faults of the damaged node, and their outcomes.
+        public var damageCounts: DamageCounts
         /// Lines that describe the tiered partitions at the first violation.
         public var details: [String]
         /// How often each instrumented rare code path was taken; empty in builds that do not count
@@ -112,6 +114,7 @@ public struct Simulation {
             operations: world.history.operations, faults: world.faults,
             dueFaults: world.dueFaults,
             events: world.scheduler.count, virtualTime: world.scheduler.now, options: options,
-            tierCounts: world.tierCounts, details: world.details)
+            tierCounts: world.tierCounts,
+            damageCounts: world.damageChecker?.counts ?? DamageCounts(), details: world.details)
     }
 }

@@ -34,6 +34,9 @@ import Foundation
     }
 
     private static func run(_ arguments: Arguments) throws -> Int32 {
+        guard !arguments.way.hasDamage || [.any, .tiers].contains(arguments.way.shape) else {
+            throw UsageError("--damage cannot be combined with --\(arguments.way.shape)")
+        }
         if let planted = arguments.planted {
             let run = PlantedRun(
                 seeds: arguments.seeds, times: arguments.times, minutes: arguments.minutes,
@@ -58,6 +61,7 @@ import Foundation
         let total = queue.totals
         printLine(total.summary(seconds: Date().timeIntervalSince(start)))
         if let tiers = total.tierCounts.summary { printLine("tiered storage: \(tiers)") }
+        if let damage = total.damageCounts.summary { printLine(damage) }
         if let lack = total.lack(of: way.shape) {
             printLine("NOT ENOUGH: \(lack)")
             return 1
@@ -159,6 +163,7 @@ private struct Totals {
     var lean = 0
     var marks = MarkReport()
     var tierCounts = TierCounts()
+    var damageCounts = DamageCounts()
 
     mutating func add(_ outcome: Simulation.Outcome) {
         seeds += 1
@@ -177,6 +182,7 @@ private struct Totals {
         }
         marks.add(outcome)
         tierCounts.add(outcome.tierCounts)
+        damageCounts.add(outcome.damageCounts)
     }
 
     /// Returns an error message if too many `--short` runs had too few operations or faults. One

@@ -92,6 +92,7 @@ final class ClusterChecker {
             checkFenced(view.image)
             newest = (offset, view.image)
             topics = all
+            world.damageChecker?.recordLeaders()
         }
         for topic in all {
             for partition in topic.partitions where partition.leader >= 0 {
@@ -162,9 +163,10 @@ final class ClusterChecker {
         // An unclean election may lose committed records. A read-only partition's records are all
         // in the store, and a new leader serves them up to its own end.
         guard let committed = highWatermarks[key], topic.name != TierPlan.Topic.unclean.rawValue,
-            world.history.sources[topic.name] == nil
+            world.history.sources[topic.name] == nil,
+            world.damageChecker?.mayHaveDiverged(topic.name) != true
         else { return }
-        for id in partition.isr {
+        for id in partition.isr where !world.isDamaged(id) {
             guard let replica = replica(id, topic, partition.id) else { continue }
             replica.locked {
                 guard $0.currentEpoch != nil, $0.log.logEndOffset < committed else { return }
@@ -179,6 +181,7 @@ final class ClusterChecker {
         _ start: Int64, of partition: PartitionImage, of topic: TopicImage, on node: Int32
     ) {
         let key = PartitionKey(topic: topic.name, partition: partition.id)
+        if let damage = world.damageChecker { return damage.checkStart(start, of: key, on: node) }
         guard start > 0, !world.history.mayBeDeleted(before: start, of: key) else { return }
         world.violation(
             "\(key): the log on node \(node) starts at \(start), but no client deleted records")
@@ -215,7 +218,7 @@ final class ClusterChecker {
     /// Why the cluster has not recovered; `nil` once it has.
     var obstacle: String? {
         guard world.nodes.count > 1 else { return nil }
-        for node in world.nodes {
+        for node in world.nodes where !world.isDamaged(node.id) {
             guard let process = node.process else { return "\(node.name) is down" }
             let known = process.controller.committedEnd.rawValue - 1
             if known < newest.offset {
@@ -224,7 +227,7 @@ final class ClusterChecker {
             }
         }
         for id in world.options.topology.brokers
-        where newest.image.brokers[id]?.isActive != true {
+        where newest.image.brokers[id]?.isActive != true && !world.isDamaged(id) {
             return "broker \(id) is fenced or not registered"
         }
         for topic in topics {
@@ -237,12 +240,25 @@ final class ClusterChecker {
         return nil
     }
 
+    /// Returns the replicas that must be in sync after healing. Nothing repairs a damaged replica,
+    /// and the others cannot catch up while it leads or while an election waits for it.
+    private func recoverable(_ partition: PartitionImage) -> [Int32] {
+        let sources =
+            partition.leader >= 0
+            ? [partition.leader]
+            : partition.isr + partition.eligibleLeaderReplicas + partition.lastKnownELR
+        let replicas = sources.contains(where: world.isDamaged) ? partition.isr : partition.replicas
+        return replicas.filter { !world.isDamaged($0) }
+    }
+
     private func obstacle(_ partition: PartitionImage, of topic: TopicImage) -> String? {
-        if partition.leader < 0 || partition.isr.count < partition.replicas.count {
+        let replicas = recoverable(partition)
+        if replicas.isEmpty { return nil }
+        if partition.leader < 0 || !replicas.allSatisfy(partition.isr.contains) {
             return "leader \(partition.leader), in sync \(partition.isr) of "
                 + "\(partition.replicas)"
         }
-        let missing = partition.replicas.filter { id in
+        let missing = replicas.filter { id in
             replica(id, topic, partition.id)?.locked { $0.currentEpoch } == nil
         }
         return missing.isEmpty ? nil : "not served by \(missing)"
@@ -257,10 +273,12 @@ final class ClusterChecker {
     }
 
     private func compare(_ partition: PartitionImage, of topic: TopicImage) {
-        let cells = partition.replicas.compactMap { id in
+        let replicas = recoverable(partition)
+        if replicas.isEmpty || world.isDamaged(partition.leader) { return }
+        let cells = replicas.compactMap { id in
             replica(id, topic, partition.id).map { (id, $0) }
         }
-        guard cells.count == partition.replicas.count,
+        guard cells.count == replicas.count,
             let leader = cells.first(where: { $0.0 == partition.leader })
         else {
             return world.violation("\(topic.name)-\(partition.id): a replica is missing")

@@ -37,7 +37,8 @@ final class SimulatedClient {
 
     /// The time after which a request without a response closes its connection, in ns.
     private var requestTimeout: Int64 {
-        (world.options.tiers != nil ? 2 : world.options.shares != nil ? 3 : 10) * 1_000_000_000
+        let isBrief = world.options.tiers != nil || world.options.hasDamage
+        return (isBrief ? 2 : world.options.shares != nil ? 3 : 10) * 1_000_000_000
     }
 
     init(_ world: SimulatedWorld, _ name: String) {

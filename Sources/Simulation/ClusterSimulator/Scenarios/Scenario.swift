@@ -31,7 +31,9 @@ final class Scenarios: Scenario {
         let changes = world.options.changes
         if changes.joinMs > 0 { all.append(JoinScenario(world)) }
         if changes.expires { all.append(ExpiryScenario(world)) }
-        if changes.reassignMs + changes.voterMs + changes.configMs + changes.moveMs > 0 {
+        if let checker = world.damageChecker {
+            all.append(DamageScenario(world, checker))
+        } else if changes.reassignMs + changes.voterMs + changes.configMs + changes.moveMs > 0 {
             all.append(ChangeScenario(world))
         }
         if let plan = world.options.tiers, let checker = world.tierChecker {

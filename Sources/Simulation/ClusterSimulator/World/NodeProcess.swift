@@ -62,6 +62,9 @@ final class NodeProcess {
                 var controller = ControllerSettings(
                     nodeID: node.id, clusterID: $0, staticConfigs: options.staticConfigs)
                 if settings.tiers != nil { controller.brokerSessionTimeoutMs = TierPlan.sessionMs }
+                if settings.damage != nil {
+                    controller.brokerSessionTimeoutMs = DamagePlan.sessionMs
+                }
                 return controller
             },
             environment: environment, seed: node.world.random.next(), clock: node.makeClock())
@@ -453,14 +456,17 @@ final class NodeProcess {
         every(ms: 2300) { $0.checkpoint(.logStartOffset) }
         let node = self.node
         every(ms: 1000) { [self] round in betweenFlushes { round.flushClosedSegments() } }
+        let isBrief = world.options.damage != nil
         if tiering == nil {
-            every(ms: 3100) { $0.applyRetention(now: node.now.wallMs) }
+            every(ms: isBrief ? DamagePlan.retentionCheckMs : 3100) {
+                $0.applyRetention(now: node.now.wallMs)
+            }
         } else {
             every(ms: TierPlan.retentionCheckMs) { [self] round in
                 betweenFlushes { round.applyRetention(now: node.now.wallMs) }
             }
         }
-        every(ms: cleaning?.roundMs ?? 2700) { [self] _ in
+        every(ms: cleaning?.roundMs ?? (isBrief ? DamagePlan.cleanerMs : 2700)) { [self] _ in
             guard let cleaning else {
                 return betweenFlushes { [self] in cleaner.round(view, now: node.now.wallMs) }
             }

@@ -76,7 +76,7 @@ final class SimulatedNode {
 
     // MARK: Lifecycle
 
-    /// Starts a process. A failure to start from the log directories is a violation.
+    /// Starts a process. A failure to start from undamaged log directories is a violation.
     func start() {
         guard process == nil else { return }
         generation += 1
@@ -88,6 +88,9 @@ final class SimulatedNode {
             self.process = process
             process.begin()
             world.trace.record(world.scheduler.now, "\(name) starts, process \(generation)")
+        } catch  where world.isDamaged(id) {
+            world.trace.record(world.scheduler.now, "\(name) failed to start: \(error)")
+            world.damageChecker?.counts.count(.failedStart)
         } catch {
             world.violation("\(name) failed to start: \(error)")
         }

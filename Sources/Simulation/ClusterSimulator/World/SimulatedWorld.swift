@@ -17,6 +17,8 @@ final class SimulatedWorld {
     private(set) var store: SimulatedStore?
     private(set) var tierChecker: TierChecker?
     var tierCounts = TierCounts()
+    /// The checker of a simulation with a damaged node.
+    private(set) var damageChecker: DamageChecker?
     private(set) var nodes: [SimulatedNode] = []
     private var clients: [SimulatedClient] = []
     private(set) var violations: [String] = []
@@ -44,6 +46,7 @@ final class SimulatedWorld {
             self.store = store
             tierChecker = TierChecker(self, plan, store)
         }
+        damageChecker = options.damage.map { DamageChecker(self, $0) }
         nodes = options.topology.nodes.map { id in
             SimulatedNode(self, id: id, monotonicOffset: draw(1...1_000_000_000_000))
         }
@@ -92,7 +95,9 @@ final class SimulatedWorld {
     func violation(_ text: String) {
         trace.record(scheduler.now, "VIOLATION: \(text)")
         if violations.isEmpty { details = tierChecker?.report(on: text) ?? [] }
-        if violations.count < 10, store == nil || !violations.contains(text) {
+        if violations.count < 10,
+            (store == nil && damageChecker == nil) || !violations.contains(text)
+        {
             violations.append(text)
         }
     }

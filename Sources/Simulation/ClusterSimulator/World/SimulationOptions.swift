@@ -100,6 +100,8 @@ public struct SimulationOptions: Sendable {
     var clients = ClientPlan()
     /// Whether one node's disk, clock or view of the store is wrong.
     public private(set) var hasDamage = false
+    /// The victim and its faults, in a simulation with damage and no other shape.
+    var damage: DamagePlan?
     /// The share group of a `shares` simulation.
     var shares: SharePlan?
     /// The store and the topics of a `tiers` simulation.
@@ -159,6 +161,8 @@ public struct SimulationOptions: Sendable {
         if shape == .tiers { tiers = TierPlan(seed: seed) }
         if shape == .alone { topology = .single }
         if let topologies { topology = pick(topologies) }
+        if hasDamage, shape == .any { damage = DamagePlan(seed: seed) }
+        topology = damage?.topology ?? topology
         if topology.nodes.count > 1 { drawCluster(&random) }
         if shape == .short { lighten() }
         configs["group.consumer.session.timeout.ms"] = "\(groupSessionMs)"
@@ -166,7 +170,8 @@ public struct SimulationOptions: Sendable {
         if shape == .streams { addStreamsWorkload() }
         if shape == .shares { addShareWorkload() }
         if let tiers { addTierWorkloads(tiers) }
-        if [.streams, .shares, .tiers].contains(shape) { return }
+        if let damage { addDamageWorkloads(damage) }
+        if damage != nil || [.streams, .shares, .tiers].contains(shape) { return }
         if hasSwiftClients { addSwiftClientWorkloads() }
         cleaning = CleaningPlan(seed: seed, hasFollowers: topology.nodes.count > 1)
         guard hasOperators else { return }
@@ -294,7 +299,11 @@ public struct SimulationOptions: Sendable {
             + ", groups \(offsetGroups), transactional \(transactionalProducers)"
             + (compacts ? ", compacts" : "") + (isPaced ? ", paced" : "")
             + (deletesRecords ? ", deletes records" : "") + changes.summary + clients.summary
-            + (cleaning?.summary ?? "") + (shares?.summary ?? "") + (tiers?.summary ?? "")
+            + planSummaries.compactMap { $0 }.joined()
+    }
+
+    private var planSummaries: [String?] {
+        [cleaning?.summary, shares?.summary, tiers?.summary, damage?.summary]
     }
 
     private var faultSummary: String {

@@ -1,0 +1,67 @@
+/// A fault of the victim in a `--damage` world, with its name in reports.
+enum DamageKind: String, CaseIterable, Sendable {
+    case recordBit = "flipped record bits"
+    /// A bit in the base offset, the length, the leader epoch or the magic byte.
+    case prefixBit = "flipped header bits outside the CRC"
+    case headerBit = "flipped header bits under the CRC"
+    case indexBit = "flipped index bits"
+    /// A bit in any file other than a segment or an index.
+    case checkpointBit = "flipped checkpoint bits"
+    /// A well-formed checkpoint with a wrong offset.
+    case wrongCheckpoint = "wrong checkpoints"
+    case zeroedBlock = "zeroed blocks"
+    case missingOldest = "missing oldest segments"
+    case missingMiddle = "missing middle segments"
+    case missingLast = "missing last segments"
+    case missingFile = "missing indexes and checkpoints"
+    case missingDirectory = "missing partition directories"
+    case shortenedFile = "shortened files"
+    case missingBatches = "segments shortened at a batch boundary"
+    case olderImage = "older disk images"
+    case clockJump = "clock jumps"
+}
+
+/// Counts the faults of `--damage` worlds and their outcomes, as a measure of their coverage.
+public struct DamageCounts: Sendable {
+    /// A circumstance or an outcome of damage, with its name in reports.
+    enum Event: String, CaseIterable, Sendable {
+        case whileRunning = "faults while running"
+        case whileStopped = "faults while stopped"
+        case outage = "outages of all brokers"
+        case damagedLeader = "partitions led by a damaged node"
+        case reassignment = "reassignments"
+        case failedStart = "failed starts"
+        case completeRead = "reads to the end"
+        case corruptMessage = "reads ended by CORRUPT_MESSAGE"
+        case clientError = "reads ended by the client's checks"
+        case outOfRange = "reads out of range"
+        case unfinishedRead = "reads that ran out of retries"
+        case acknowledged = "acknowledged records"
+        case inHealthyLog = "in a healthy log"
+        case setAside = "only set aside"
+        case deleted = "rightly deleted"
+    }
+
+    private(set) var faults: [DamageKind: Int] = [:]
+    private(set) var events: [Event: Int] = [:]
+
+    public init() {}
+
+    mutating func count(_ kind: DamageKind) { faults[kind, default: 0] += 1 }
+    mutating func count(_ event: Event) { events[event, default: 0] += 1 }
+
+    /// Adds the counts of another world.
+    public mutating func add(_ other: DamageCounts) {
+        faults.merge(other.faults, uniquingKeysWith: +)
+        events.merge(other.events, uniquingKeysWith: +)
+    }
+
+    /// One line for the faults and one for the outcomes; `nil` if nothing was counted.
+    public var summary: String? {
+        guard !events.isEmpty else { return nil }
+        let applied = DamageKind.allCases.map { "\(faults[$0] ?? 0) \($0.rawValue)" }
+        let outcomes = Event.allCases.map { "\(events[$0] ?? 0) \($0.rawValue)" }
+        return "damage: \(applied.joined(separator: ", "))\n"
+            + "outcomes: \(outcomes.joined(separator: ", "))"
+    }
+}
