@@ -47,6 +47,13 @@ struct BatchBuffer {
         return header
     }
 
+    /// Returns a copy of the batch at `position`.
+    mutating func batch(_ header: RecordBatchHeader, at position: Int) throws(StoreError) -> [UInt8]
+    {
+        let index = try load(position, count: header.sizeInBytes)
+        return Array(bytes.dropFirst(index).prefix(header.sizeInBytes))
+    }
+
     /// Returns the timestamp of each record of a batch or, if the batch cannot be decoded within
     /// `limit` bytes, the largest one in its header.
     mutating func timestamps(

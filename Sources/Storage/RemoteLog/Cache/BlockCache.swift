@@ -27,6 +27,8 @@ final class BlockCache {
         fileprivate var loadedMs: Int64 = 0
         fileprivate var usedMs: Int64 = 0
         fileprivate var waiters: [ReaderID] = []
+        /// The result of `confirm`; `nil` before its first call.
+        fileprivate var abortCheck: Result<Void, ReadStall>?
 
         fileprivate init(_ source: StoredSegment, _ range: Range<Int>, charge: Int) {
             (self.source, self.range, self.charge) = (source, range, charge)
@@ -99,6 +101,28 @@ final class BlockCache {
         if case .failed(let error) = entry.state { throw .failed(error) }
         if !entry.waiters.contains(reader) { entry.waiters.append(reader) }
         throw .pending
+    }
+
+    /// Compares the result of a search with the batches of a ready entry, once, on an I/O thread.
+    /// `reader` is woken when the comparison ends.
+    func confirm(_ search: AbortSearch, with entry: Entry, for reader: ReaderID) throws(ReadStall) {
+        if entry.abortCheck == nil, let block = entry.block {
+            entry.abortCheck = .failure(.pending)
+            let start = max(search.offsets.lowerBound, search.catalog.logStartOffset)
+            let (aborted, segment) = (search.found, entry.source.segment)
+            scheduler.inBackground {
+                block.conflict(with: aborted, from: start, in: segment)
+            } then: { [self] (error: StoreError?) in
+                entry.abortCheck = error.map { .failure(.failed($0)) } ?? .success(())
+                if error != nil {
+                    scheduler.after(ms: CacheSettings.failureMs) { [self] in discard(block) }
+                }
+                wake(exchange(&entry.waiters, with: []))
+            }
+        }
+        guard case .failure(let stall)? = entry.abortCheck else { return }
+        if case .pending = stall, !entry.waiters.contains(reader) { entry.waiters.append(reader) }
+        throw stall
     }
 
     /// Protects an entry from eviction.

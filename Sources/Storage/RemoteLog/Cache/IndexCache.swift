@@ -5,7 +5,7 @@ final class IndexCache {
     /// The memory in bytes above which the oldest indexes are evicted.
     static let maxBytes = 32 << 20
     /// The number of entries that one request downloads.
-    static let partEntries = 1 << 17
+    static let partEntries = RemoteSegment.Indexes.partEntries
 
     private struct Key: Hashable {
         let store: StoreRole
@@ -35,6 +35,7 @@ final class IndexCache {
     /// The ready indexes with their sizes, oldest first.
     private var ready: [(key: Key, bytes: Int)] = []
     private var memoryBytes = 0
+    private var isExpiring = false
     private var retryDelay = RetryDelay()
 
     init(_ scheduler: StoreScheduler, host: any CacheHost) {
@@ -70,6 +71,16 @@ final class IndexCache {
         (ready, memoryBytes) = ([], 0)
     }
 
+    /// Evicts all indexes after a delay, because one of them has proved to be wrong.
+    func expireSoon() {
+        guard !isExpiring else { return }
+        isExpiring = true
+        scheduler.after(ms: CacheSettings.failureMs) { [self] in
+            isExpiring = false
+            removeAll()
+        }
+    }
+
     private static func range(
         of kind: RemoteIndex.Kind, part: Int, in indexes: RemoteSegment.Indexes
     ) -> Range<Int> {
@@ -77,8 +88,7 @@ final class IndexCache {
         case .offset: indexes.offset
         case .timestamp: indexes.timestamp
         case .transaction:
-            indexes.transaction.dropFirst(part * partEntries * kind.entryBytes)
-                .prefix(partEntries * kind.entryBytes)
+            indexes.transaction.dropFirst(part * kind.partBytes).prefix(kind.partBytes)
         }
     }
 
@@ -96,11 +106,12 @@ final class IndexCache {
         _ rest: Range<Int>, of download: Download, after content: RemoteIndex, _ startMs: Int64
     ) {
         let (segment, kind) = (download.source.segment, download.kind)
-        let part: Range<Int> = rest.prefix(Self.partEntries * kind.entryBytes)
+        let part: Range<Int> = rest.prefix(kind.partBytes)
         scheduler.client(download.source.store).get(segment.indexesKey, range: part) {
             [self] result in
             let parse: @Sendable () -> Result<RemoteIndex, StoreError> = {
                 result.tryMap { bytes throws(StoreError) in
+                    try segment.verifyIndexPart(bytes, at: part)
                     var content = content
                     try content.append(bytes, kind, of: segment)
                     return content

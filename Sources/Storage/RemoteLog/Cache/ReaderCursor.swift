@@ -85,6 +85,9 @@ final class ReaderCursor {
             let start = min(wanted, max(block.confirmedOffset, source.segment.used.lowerBound))
             let offsets = start..<block.nextOffset
             let search = request.listsAborted && block.hasTransactions ? try search(offsets) : nil
+            if let search, let current, source.segment.indexChecksums == nil {
+                try confirm(search, with: current)
+            }
             servedEnd = block.nextOffset
             return RemoteRecords(
                 catalog: catalog, offsets: offsets, block: block,
@@ -122,7 +125,10 @@ final class ReaderCursor {
         isUnconfirmed = false
         if let timestamp = request.notBefore, segment.size > settings.minBlockBytes {
             let times = try indexes.index(.timestamp, of: source, for: id)
-            if let earlier = times.value(atOrBelow: timestamp.saturatingDifference(1)) {
+            // Without a checksum, an entry is used only if the next one confirms it.
+            let margin = segment.indexChecksums == nil ? 1 : 0
+            let latest = timestamp.saturatingDifference(1)
+            if let earlier = times.value(atOrBelow: latest, margin: margin) {
                 offset = max(offset, min(Offset(earlier), segment.used.upperBound + -1))
             }
         }
@@ -166,6 +172,17 @@ final class ReaderCursor {
         defer { aborts = search }
         try search.resume(request, indexes, for: id)
         return search
+    }
+
+    private func confirm(_ search: AbortSearch, with entry: BlockCache.Entry) throws(ReadStall) {
+        do throws(ReadStall) { try blocks.confirm(search, with: entry, for: id) } catch {
+            if case .failed = error {
+                // The operator may replace the object.
+                aborts = nil
+                indexes.expireSoon()
+            }
+            throw error
+        }
     }
 
     // MARK: Reading ahead

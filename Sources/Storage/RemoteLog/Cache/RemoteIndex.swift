@@ -15,6 +15,9 @@ struct RemoteIndex: Sendable {
             case .transaction: 34
             }
         }
+
+        /// The maximum size in bytes of one download.
+        var partBytes: Int { RemoteSegment.Indexes.partEntries * entryBytes }
     }
 
     /// The number of entries to which an offset or time index is thinned out.
@@ -30,9 +33,10 @@ struct RemoteIndex: Sendable {
     /// The approximate memory use in bytes.
     var memoryBytes: Int { 1024 + 16 * points.count + 32 * aborted.count }
 
-    /// Returns the value of the last point whose key is at most `key`.
-    func value(atOrBelow key: Int64) -> Int64? {
-        let count = points.prefixLength { $0.key <= key }
+    /// Returns the value of the last point whose key is at most `key`, or of the point that is
+    /// `margin` before it.
+    func value(atOrBelow key: Int64, margin: Int = 0) -> Int64? {
+        let count = points.prefixLength { $0.key <= key } - margin
         return count > 0 ? points[count - 1].value : nil
     }
 
@@ -86,10 +90,13 @@ struct RemoteIndex: Sendable {
     ) throws(StoreError) {
         let damaged = StoreError(
             .corrupt, "the transaction index in the object \(segment.indexesKey) is corrupt")
-        guard bytes.count.isMultiple(of: Kind.transaction.entryBytes) else { throw damaged }
+        guard bytes.count.isMultiple(of: Kind.transaction.entryBytes),
+            stride(from: 0, to: bytes.count, by: Kind.transaction.entryBytes)
+                .allSatisfy({ bytes[$0] == 0 && bytes[$0 + 1] == 0 })
+        else { throw damaged }
         for entry in IndexContents.abortedTransactions(bytes[...]) {
             guard entry.producerID > .none, segment.offsets.contains(entry.lastOffset),
-                entry.firstOffset <= entry.lastOffset,
+                entry.firstOffset >= .zero, entry.firstOffset <= entry.lastOffset,
                 entry.lastStableOffset <= entry.lastOffset + 1,
                 entry.lastOffset > aborted.last?.lastOffset ?? Offset(-1)
             else { throw damaged }

@@ -136,6 +136,13 @@ package struct CatalogDecoding {
         if entry.value["fingerprint"] != nil {
             segment.fingerprint = try entry.integer("fingerprint") as UInt32
         }
+        if let list = entry.value["indexCrcs"] {
+            let checksums = list.array?.compactMap { $0.int64.flatMap { UInt32(exactly: $0) } }
+            guard let checksums, checksums.count == list.array?.count,
+                checksums.count == segment.indexes.partCount
+            else { throw entry.invalid("indexCrcs") }
+            segment.indexChecksums = checksums
+        }
         return segment
     }
 }

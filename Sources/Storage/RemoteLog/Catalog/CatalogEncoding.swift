@@ -126,6 +126,9 @@ package struct CatalogEncoding {
         ]
         if segment.isCompressed { object["compressed"] = true }
         if let fingerprint = segment.fingerprint { object["fingerprint"] = .integer(fingerprint) }
+        if let checksums = segment.indexChecksums {
+            object["indexCrcs"] = .array(checksums.map { JSONValue.integer($0) })
+        }
         return .object(object)
     }
 }

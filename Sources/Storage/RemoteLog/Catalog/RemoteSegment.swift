@@ -37,6 +37,8 @@ package struct RemoteSegment: Hashable, Sendable {
     package var isCompressed: Bool
     /// In a backup, a hash of the batches' offsets and CRCs; `nil` if the entry must be replaced.
     package var fingerprint: UInt32?
+    /// The CRC-32C of each of `indexes.parts`; `nil` if the uploader recorded none.
+    package var indexChecksums: [UInt32]?
 
     package init(
         key: String, offsets: Range<Offset>, used: Range<Offset>, size: Int, maxTimestamp: Int64,

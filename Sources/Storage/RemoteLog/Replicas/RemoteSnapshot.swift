@@ -28,7 +28,9 @@ extension StoreClient {
         get(key, range: range) { result in
             let decode: @Sendable () -> Result<RemoteSnapshot?, StoreError> = {
                 result.tryMap { bytes throws(StoreError) -> RemoteSnapshot? in
-                    try RemoteSnapshot(bytes, key: key)
+                    let snapshot = try RemoteSnapshot(bytes, key: key)
+                    try segment.verifyIndexPart(bytes, at: range)
+                    return snapshot
                 }
             }
             scheduler.inBackground(decode, then: then)

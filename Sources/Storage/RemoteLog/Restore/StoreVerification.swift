@@ -132,15 +132,17 @@ package final class StoreVerification {
         } then: { [self] result in
             result.continuing(then) {
                 findOrphans(among: sizes.keys.sorted(), of: topic)
-                let segments = topic.liveCatalogs.flatMap {
-                    $0.segments + $0.abandoned.flatMap(\.segments)
+                let segments = topic.liveCatalogs.flatMap { catalog in
+                    (catalog.segments + catalog.abandoned.flatMap(\.segments)).map {
+                        (segment: $0, start: catalog.logStartOffset)
+                    }
                 }
                 // A segment can be in use and, with other offsets, abandoned.
                 var seen = Set<String>()
-                let distinct = segments.filter { seen.insert($0.key).inserted }
+                let distinct = segments.filter { seen.insert($0.segment.key).inserted }
                 inParallel(
                     distinct, limit: Self.parallelSegments,
-                    { [self] in check($0, sizes, then: $1) }, then: then)
+                    { [self] in check($0.segment, from: $0.start, sizes, then: $1) }, then: then)
             }
         }
     }
@@ -174,7 +176,8 @@ package final class StoreVerification {
     // MARK: Segments
 
     private func check(
-        _ segment: RemoteSegment, _ sizes: [String: Int], then: @escaping StoreClient.Then<Void>
+        _ segment: RemoteSegment, from start: Offset, _ sizes: [String: Int],
+        then: @escaping StoreClient.Then<Void>
     ) {
         report.segments += 1
         report.bytes += segment.size
@@ -191,8 +194,10 @@ package final class StoreVerification {
         SegmentManifest.load(segmentKey: segment.key, from: client) { [self] result in
             passing(result, segment.manifestKey, then) { manifest in
                 let described = manifest.segment
-                guard described.offsets == segment.offsets, described.size == segment.size else {
-                    let detail = "its offsets or size differ from the catalog's"
+                guard described.offsets == segment.offsets, described.size == segment.size,
+                    described.indexes == segment.indexes
+                else {
+                    let detail = "its offsets, size or index positions differ from the catalog's"
                     suspects.append(
                         Finding(kind: .corrupt, key: segment.manifestKey, detail: detail))
                     return then(.success(()))
@@ -200,7 +205,7 @@ package final class StoreVerification {
                 guard hasSizes(segment, logBytes: manifest.logBytes, sizes), isDeep else {
                     return then(.success(()))
                 }
-                checkContent(segment, then: then)
+                checkContent(segment, from: start, then: then)
             }
         }
     }
@@ -220,41 +225,37 @@ package final class StoreVerification {
         return suspects.count == before
     }
 
-    private func checkContent(_ segment: RemoteSegment, then: @escaping StoreClient.Then<Void>) {
-        var positions = Set<Int>()
-        SegmentBatches(segment, from: client).read { chunk in
-            for batch in chunk.batches { positions.insert(chunk.position + batch.range.lowerBound) }
-        } then: { [self] result in
-            passing(result, segment.logKey, then) {
-                checkIndexes(of: segment, positions) { [self] result in
-                    passing(result, segment.indexesKey, then) { then(.success(())) }
+    private func checkContent(
+        _ segment: RemoteSegment, from start: Offset, then: @escaping StoreClient.Then<Void>
+    ) {
+        client.get(segment.indexesKey) { [self] downloaded in
+            // Damaged indexes do not end the reading, because the batches may be damaged too.
+            var indexes = downloaded.tryMap { bytes throws(StoreError) in
+                try IndexVerification(bytes, of: segment, logStartOffset: start)
+            }
+            SegmentBatches(segment, from: client).read { chunk in
+                indexes = indexes.tryMap { earlier throws(StoreError) -> IndexVerification in
+                    var next = earlier
+                    try next.compare(chunk)
+                    return next
+                }
+            } then: { [self] result in
+                passing(result, segment.logKey, then) {
+                    finishIndexes(indexes, of: segment, then: then)
                 }
             }
         }
     }
 
-    private func checkIndexes(
-        of segment: RemoteSegment, _ positions: Set<Int>, then: @escaping StoreClient.Then<Void>
+    private func finishIndexes(
+        _ indexes: Result<IndexVerification, StoreError>, of segment: RemoteSegment,
+        then: @escaping StoreClient.Then<Void>
     ) {
-        client.get(segment.indexesKey) { [client] result in
-            let checked = result.tryMap { bytes throws(StoreError) in
-                try Self.checkOffsetIndex(bytes, of: segment, positions)
+        let compared = indexes.tryMap { indexes throws(StoreError) in try indexes.finish() }
+        passing(compared, segment.indexesKey, then) {
+            client.producerSnapshot(of: segment) { [self] result in
+                passing(result, segment.indexesKey, then) { _ in then(.success(())) }
             }
-            checked.continuing(then) {
-                client.producerSnapshot(of: segment) { result in then(result.map { _ in () }) }
-            }
-        }
-    }
-
-    private static func checkOffsetIndex(
-        _ bytes: [UInt8], of segment: RemoteSegment, _ positions: Set<Int>
-    ) throws(StoreError) {
-        let offsets = IndexContents.offsets(
-            bytes[segment.indexes.offset.clamped(to: bytes.indices)],
-            baseOffset: segment.offsets.lowerBound)
-        for entry in offsets
-        where !positions.contains(entry.position) || !segment.offsets.contains(entry.offset) {
-            throw StoreError(.corrupt, "its entry for offset \(entry.offset) matches no batch")
         }
     }
 

@@ -23,6 +23,7 @@ import Testing
                 parsing: try #require(test.stores.objects[segment.manifestKey]),
                 segmentKey: segment.key)
             #expect(manifest.indexesBytes == test.stores.objects[segment.indexesKey]?.count)
+            #expect(segment.indexChecksums?.isEmpty == false)
         }
         try test.stores.expectNoOrphans(test.topicID)
     }

@@ -83,22 +83,24 @@ final class CachedPartition: CacheHost {
     }
 
     /// Rolls the log, and copies all its closed segments to the store.
-    func upload() throws {
+    func upload(withChecksums: Bool = false) throws {
         try log.rollActiveSegment(olderThanMs: 0, now: 1_000_000)
         if let ticket = log.beginFlush() { try log.completeFlush(ticket.run()) }
         segments = try log.closedSegments(endingAbove: .zero).map { closed in
             let export = try #require(try log.exportSegment(at: closed.offsets.lowerBound))
             let (offsets, times) = (try export.offsetIndex.bytes(), try export.timeIndex.bytes())
-            let all = try offsets + times + (export.transactionIndex?.bytes() ?? [])
+            let head = offsets + times + export.epochCheckpoint
+            let all = try head + (export.transactionIndex?.bytes() ?? [])
             let end = offsets.count + times.count
-            let segment = RemoteSegment(
+            var segment = RemoteSegment(
                 key: "t/\(closed.offsets.lowerBound)", offsets: closed.offsets,
                 used: closed.offsets,
                 size: closed.size, maxTimestamp: export.largestTimestamp,
                 indexes: .init(
                     offset: 0..<offsets.count, timestamp: offsets.count..<end,
-                    producerSnapshot: end..<end, leaderEpoch: end..<end,
-                    transaction: end..<all.count))
+                    producerSnapshot: end..<end, leaderEpoch: end..<head.count,
+                    transaction: head.count..<all.count))
+            if withChecksums { segment.indexChecksums = try export.indexChecksums(producers: []) }
             store.objects[segment.logKey] = try export.log.bytes()
             store.objects[segment.indexesKey] = all
             return segment

@@ -283,8 +283,13 @@ import Testing
         var segment = partition.segments[0]
         segment.offsets = Offset(0)..<Offset(1 << 20)
         (segment.used, segment.indexes.transaction) = (segment.offsets, 0..<34 * count)
+        let bytes = writer.toArray()
+        #expect(segment.indexes.parts.last?.count == 34)
+        segment.indexChecksums = segment.indexes.parts.map {
+            CRC32C.checksum(bytes.span.bytes.extracting($0))
+        }
         partition.segments = [segment]
-        writer.withUnsafeBytes { partition.store.objects[segment.indexesKey] = Array($0) }
+        partition.store.objects[segment.indexesKey] = bytes
         let records = try partition.read(.zero, listsAborted: true)
         #expect(records.aborted?.map(\.producerID) == [ProducerID(1)] && records.localOffset == nil)
     }

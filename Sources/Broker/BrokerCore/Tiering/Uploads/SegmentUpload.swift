@@ -124,6 +124,7 @@ private struct SegmentFiles: Sendable {
     let producers: [UInt8]
     var fingerprint: UInt32?
     var isComplete = false
+    var indexChecksums: [UInt32]?
 
     /// Opens a segment, or returns `nil` if the log no longer has it. Blocks.
     static func open(
@@ -141,6 +142,7 @@ private struct SegmentFiles: Sendable {
         guard let export, export.segment == local else { return .success(nil) }
         do throws(FileError) {
             var files = SegmentFiles(export: export, producers: try export.producers.read())
+            files.indexChecksums = try export.indexChecksums(producers: files.producers)
             if fingerprinting { try files.scanBatches() }
             return .success(files)
         } catch {
@@ -190,6 +192,7 @@ private struct SegmentFiles: Sendable {
             key: key, offsets: local.offsets, used: local.offsets, size: local.size,
             maxTimestamp: export.largestTimestamp, indexes: indexes)
         segment.fingerprint = fingerprint
+        segment.indexChecksums = indexChecksums
         return (segment, parts)
     }
 }
