@@ -11,6 +11,7 @@ private final class FuzzHost: CacheHost {
     let maxBytesPerSecond = Int.max
 
     func quotaPauseMs() -> Int64? { nil }
+    func spaceProbe() -> @Sendable () -> Int64? { { nil } }
     func downloadStarted(bytes: Int) {}
     func downloadEnded(of _: TopicPartition, _ result: Result<Int, StoreError>, elapsedMs: Int64) {}
     func loadChanged(running: Int, queued: Int) {}

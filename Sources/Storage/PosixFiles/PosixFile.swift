@@ -7,19 +7,24 @@ import Synchronization
 typealias CachedRead = @Sendable (Int32, Int64, UnsafeMutableRawPointer, Int) -> Int
 
 /// An open operating system file. It closes when its last reference is released.
-final class PosixFile: StorageFile {
+final class PosixFile: DiscardableFile {
     private let path: String
     private let cachedRead: CachedRead
     /// The file descriptor; -1 once closed.
     private let number: Atomic<Int32>
+    private let space: ReclaimableSpace
+    private let isDiscardable = Atomic(false)
+    private let wasDiscarded = Atomic(false)
 
-    init(descriptor: Int32, path: String, cachedRead: @escaping CachedRead) {
+    init(descriptor: Int32, path: String, space: ReclaimableSpace, cachedRead: @escaping CachedRead)
+    {
+        self.space = space
         number = Atomic(descriptor)
         self.path = path
         self.cachedRead = cachedRead
     }
 
-    deinit { close() }
+    deinit { closeDescriptor() }
 
     var descriptor: Int32? {
         let value = number.load(ordering: .relaxed)
@@ -27,8 +32,35 @@ final class PosixFile: StorageFile {
     }
 
     func close() {
+        // A concurrent `discard` could otherwise empty a file that has reused the descriptor.
+        if !isDiscardable.load(ordering: .relaxed) { closeDescriptor() }
+    }
+
+    private func closeDescriptor() {
         let value = number.exchange(-1, ordering: .relaxed)
         if value >= 0 { Glibc.close(value) }
+    }
+
+    func allowDiscarding() {
+        isDiscardable.store(true, ordering: .relaxed)
+        space.add(self)
+    }
+
+    var isDiscarded: Bool { wasDiscarded.load(ordering: .sequentiallyConsistent) }
+
+    /// Empties the file, which frees its space even while readers keep it open. Returns whether
+    /// that succeeded.
+    func discard() -> Bool {
+        wasDiscarded.store(true, ordering: .sequentiallyConsistent)
+        return retrying { ftruncate(number.load(ordering: .relaxed), 0) } == 0
+    }
+
+    /// Must follow a read, which may have overlapped `discard`.
+    private func checkNotDiscarded(_ operation: String) throws(FileError) {
+        guard isDiscarded else { return }
+        throw FileError(
+            operation: operation, path: path, code: ENOSPC,
+            message: "the cached file was discarded because a disk is full; free up disk space")
     }
 
     func read(
@@ -45,6 +77,7 @@ final class PosixFile: StorageFile {
             if count == 0 { break }
             done += count
         }
+        try checkNotDiscarded("read")
         return done
     }
 
@@ -54,8 +87,9 @@ final class PosixFile: StorageFile {
         let descriptor = number.load(ordering: .relaxed)
         guard let target = buffer.baseAddress else { return 0 }
         let count = retrying { cachedRead(descriptor, Int64(position), target, buffer.count) }
-        if count == buffer.count { return count }
         if count < 0 { return errno == EAGAIN ? nil : try read(at: position, into: buffer) }
+        try checkNotDiscarded("read")
+        if count == buffer.count { return count }
         // A short read means the end of either the file or the cached data: Linux 5.9 and 5.10
         // return 0 instead of EAGAIN.
         return try position + count >= size ? count : nil
@@ -66,6 +100,7 @@ final class PosixFile: StorageFile {
         // The page cache check failed. Read one byte, which throws if the disk has failed and
         // succeeds if the check is merely unsupported.
         if status < 0 { _ = try readBytes(at: position, count: 1) }
+        try checkNotDiscarded("read")
         return status != 0
     }
 
@@ -88,6 +123,7 @@ final class PosixFile: StorageFile {
     private static let scratchBytes = 131_072
 
     func write(_ bytes: RawSpan, at position: Int) throws(FileError) {
+        try checkNotDiscarded("write")
         let failed = bytes.withUnsafeBytes { buffer in writeAll(buffer, at: position) }
         if let failed { throw failed }
     }
@@ -97,9 +133,11 @@ final class PosixFile: StorageFile {
         var done = 0
         while done < buffer.count {
             let rest = UnsafeRawBufferPointer(rebasing: buffer[done...])
-            let count = retrying {
+            func call() -> Int {
                 pwrite(descriptor, rest.baseAddress, rest.count, off_t(position + done))
             }
+            let mayReclaim = !isDiscardable.load(ordering: .relaxed)
+            let count = mayReclaim ? space.reclaiming(call) : retrying(call)
             guard count >= 0 else { return FileError.current("write", path) }
             done += count
         }

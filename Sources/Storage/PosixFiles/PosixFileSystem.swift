@@ -5,6 +5,7 @@ public import LogStorage
 /// The operating system's files. All calls block.
 public struct PosixFileSystem: FileSystem {
     private let cachedRead: CachedRead
+    private let reclaimable = ReclaimableSpace()
 
     public init() { self.init { mf_read_cached($0, $1, $2, $3) } }
     init(cachedRead: @escaping CachedRead) { self.cachedRead = cachedRead }
@@ -16,9 +17,10 @@ public struct PosixFileSystem: FileSystem {
             case .readWrite: O_RDWR
             case .create: O_RDWR | O_CREAT
             }
-        let descriptor = retrying { Glibc.open(path, flags | O_CLOEXEC, 0o644) }
+        let descriptor = reclaimable.reclaiming { Glibc.open(path, flags | O_CLOEXEC, 0o644) }
         guard descriptor >= 0 else { throw FileError.current("open", path) }
-        return PosixFile(descriptor: descriptor, path: path, cachedRead: cachedRead)
+        return PosixFile(
+            descriptor: descriptor, path: path, space: reclaimable, cachedRead: cachedRead)
     }
 
     public func list(_ directory: String) throws(FileError) -> [String] {
@@ -51,12 +53,15 @@ public struct PosixFileSystem: FileSystem {
     }
 
     public func createDirectory(_ path: String) throws(FileError) {
-        if mkdir(path, 0o755) == 0 || errno == EEXIST { return }
+        func create() -> Bool {
+            reclaimable.reclaiming { mkdir(path, 0o755) } == 0 || errno == EEXIST
+        }
+        if create() { return }
         guard errno == ENOENT, let slash = path.lastIndex(of: "/"), slash != path.startIndex else {
             throw FileError.current("createDirectory", path)
         }
         try createDirectory(String(path[..<slash]))
-        guard mkdir(path, 0o755) == 0 || errno == EEXIST else {
+        guard create() else {
             throw FileError.current("createDirectory", path)
         }
     }
@@ -80,7 +85,9 @@ public struct PosixFileSystem: FileSystem {
     }
 
     public func rename(_ path: String, to newPath: String) throws(FileError) {
-        guard Glibc.rename(path, newPath) == 0 else { throw FileError.current("rename", path) }
+        guard reclaimable.reclaiming({ Glibc.rename(path, newPath) }) == 0 else {
+            throw FileError.current("rename", path)
+        }
     }
 
     public func syncDirectory(_ path: String) throws(FileError) {

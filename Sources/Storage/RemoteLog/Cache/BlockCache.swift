@@ -43,6 +43,9 @@ final class BlockCache {
     /// The total charge of the pinned entries, and of those that have a file.
     private(set) var pinnedBytes = 0
     private(set) var usedBytes = 0
+    /// The size in bytes for which the volume has room; `nil` while that is unknown.
+    private(set) var volumeLimit: Int?
+    private var isMeasuring = false
     private var activeCount = 0
     private let settings: CacheSettings
     private let scheduler: StoreScheduler
@@ -156,7 +159,7 @@ final class BlockCache {
     /// Evicts blocks until `entry` fits, or is alone. Returns whether it may be downloaded.
     private func makeRoom(for entry: Entry) -> Bool {
         let dueMs = scheduler.monotonicMs - CacheSettings.minResidenceMs
-        while usedBytes > 0, usedBytes + entry.charge > settings.capacity {
+        while usedBytes > 0, usedBytes + entry.charge > capacity {
             var victim = leastRecentlyUsed { $0.pins == 0 }
             if victim == nil, !entry.waiters.isEmpty {
                 victim = leastRecentlyUsed { $0.loadedMs <= dueMs }
@@ -196,6 +199,45 @@ final class BlockCache {
         scheduler.inBackground({ blocks.count }, then: { _ in })
     }
 
+    // MARK: Disk space
+
+    /// The current limit of `usedBytes`.
+    var capacity: Int { min(settings.capacity, volumeLimit ?? .max) }
+
+    private var storedBytes: Int { ready.reduce(0) { $0 + $1.range.count } }
+
+    /// Measures the volume's free space, and then evicts the blocks that occupy the reserve.
+    func fitToVolume() {
+        guard !isMeasuring else { return }
+        isMeasuring = true
+        let before = storedBytes
+        scheduler.inBackground(host.spaceProbe()) { [self] free in
+            isMeasuring = false
+            guard let free else { return }
+            for entry in ready
+            where (entry.block?.file as? any DiscardableFile)?.isDiscarded == true {
+                remove(entry)
+            }
+            // The space of a block that was added or evicted meanwhile may be part of `free`.
+            let available = Int(free).saturatingSum(min(before, storedBytes))
+            volumeLimit = available - min(available / 2, CacheSettings.maxReserveBytes)
+            shrink()
+            startDownloads()
+        }
+    }
+
+    private func shrink() {
+        let dueMs = scheduler.monotonicMs - CacheSettings.minResidenceMs
+        while usedBytes > volumeLimit ?? .max {
+            var victim = leastRecentlyUsed { $0.pins == 0 }
+            if victim == nil, ready.count > 1 {
+                victim = leastRecentlyUsed { $0.loadedMs <= dueMs }
+            }
+            guard let victim else { return }
+            remove(victim)
+        }
+    }
+
     // MARK: Downloads
 
     /// Starts as many queued downloads as the limits allow.
@@ -231,6 +273,7 @@ final class BlockCache {
             case .failure(let error):
                 downloaded(entry, .failure(StoreError(.localFile, error.description)))
             case .success(let file):
+                fitToVolume()
                 let downloader = entry.source.store == .own ? downloaders.own : downloaders.source
                 let segment = entry.source.segment
                 let range = CachedBlock.download(for: entry.range, of: segment)

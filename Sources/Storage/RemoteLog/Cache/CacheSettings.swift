@@ -13,6 +13,8 @@ package struct CacheSettings: Sendable {
     static let blockIdleMs: Int64 = 900_000
     /// The time in ms for which a missing or corrupt object is not requested again.
     static let failureMs: Int64 = 2000
+    /// The cache leaves half of the space that is available to it free, up to this many bytes.
+    static let maxReserveBytes = 4 << 30
 
     /// `martlet.remote.cache.bytes`
     let capacity: Int
@@ -45,6 +47,9 @@ package protocol CacheHost: AnyObject {
     func quotaPauseMs() -> Int64?
     /// Returns a blocking function that creates an empty file without a name.
     func fileFactory() -> @Sendable () -> Result<any StorageFile, FileError>
+    /// Returns a blocking function that measures the free bytes of the cache's volume, or returns
+    /// `nil` if they are unknown.
+    func spaceProbe() -> @Sendable () -> Int64?
     /// Charges a download to the quota.
     func downloadStarted(bytes: Int)
     /// Records the result of a download: its size in bytes, or its failure.

@@ -211,7 +211,7 @@ final class ReaderCursor {
         let (segments, size) = (request.catalog.segments, blockBytes(share))
         var position: Int? = end(of: current)
         var rest = window(share)
-        var room = settings.capacity / 2 - blocks.pinnedBytes + ahead.reduce(0) { $0 + $1.charge }
+        var room = blocks.capacity / 2 - blocks.pinnedBytes + ahead.reduce(0) { $0 + $1.charge }
         var planned: [BlockCache.Entry] = []
         while min(rest, room) >= size, index < segments.count,
             segments[index].used.lowerBound < request.offsets.upperBound

@@ -2,7 +2,8 @@ import KafkaWire
 
 /// Reads remote segments through a bounded cache with read-ahead (ADR 45).
 package final class RemoteReader {
-    /// The interval in ms at which idle readers are closed and waiting ones get room.
+    /// The interval in ms at which idle readers are closed, waiting ones get room, and the free
+    /// disk space is measured.
     private static let sweepMs: Int64 = 1000
 
     let scheduler: StoreScheduler
@@ -60,7 +61,7 @@ package final class RemoteReader {
     private var share: ReaderCursor.Share {
         let readers = max(1, cursors.count)
         return ReaderCursor.Share(
-            window: min(settings.readAheadBytes, settings.capacity / 2 / readers), readers: readers,
+            window: min(settings.readAheadBytes, blocks.capacity / 2 / readers), readers: readers,
             maxBlockBytes: min(CacheSettings.maxBlockBytes, host.maxBytesPerSecond))
     }
 
@@ -81,7 +82,8 @@ package final class RemoteReader {
     }
 
     private func scheduleSweep() {
-        let delay = cursors.isEmpty ? CacheSettings.blockIdleMs / 4 : Self.sweepMs
+        let isIdle = cursors.isEmpty && blocks.volumeLimit == nil
+        let delay = isIdle ? CacheSettings.blockIdleMs / 4 : Self.sweepMs
         guard delay < sweep?.delayMs ?? .max else { return }
         if let sweep { scheduler.cancel(sweep.timer) }
         sweep = (scheduler.after(ms: delay) { [self] in expire() }, delay)
@@ -95,6 +97,7 @@ package final class RemoteReader {
         }
         order = order.filter { cursors[$0] != nil }
         blocks.evict(unusedSince: now - CacheSettings.blockIdleMs)
+        if blocks.volumeLimit != nil { blocks.fitToVolume() }
         blocks.startDownloads()
         guard cursors.isEmpty, blocks.usedBytes == 0 else { return scheduleSweep() }
         indexes.removeAll()

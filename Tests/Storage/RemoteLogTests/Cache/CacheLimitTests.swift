@@ -24,6 +24,32 @@ import Testing
         #expect(partition.scheduler.monotonicMs * 8 <= parallelMs * 10)
     }
 
+    /// Half of 6 KiB is less than one block.
+    @Test(arguments: [6 << 10, 100 << 10]) func aReplayLeavesAReserve(available: Int) throws {
+        let partition = try CachedPartition()
+        try partition.fill(300)
+        partition.availableBytes = available
+        var read: Int?
+        partition.consume(from: .zero, as: "a") { read = $0 }
+        partition.run(ms: 1000) { read != nil }
+        #expect(read == partition.log.sizeInBytes)
+        #expect(partition.peak.bytes <= max(6 << 10, available / 2))
+    }
+
+    @Test func anIdleCacheShrinksWhenTheLogGrows() throws {
+        let partition = try CachedPartition()
+        try partition.fill(300)
+        partition.availableBytes = 1 << 20
+        partition.consume(from: .zero, as: "a") { _ in }
+        partition.run(ms: 3 * CacheSettings.readerIdleMs)
+        #expect(partition.fileBytes >= partition.log.sizeInBytes)
+        for available in [320 << 10, 170 << 10] {
+            partition.availableBytes = available
+            partition.run(ms: 1000)
+            #expect((available / 4...available / 2).contains(partition.fileBytes))
+        }
+    }
+
     @Test func aSingleReadDownloadsOneSmallBlock() throws {
         let partition = try CachedPartition()
         try partition.fill(200)

@@ -23,6 +23,8 @@ final class CachedPartition: CacheHost {
     private(set) var requestCount = 0
     private(set) var downloadedBytes = 0
     var maxDownloads = 10
+    /// The bytes of the cache's volume that other files do not use; `nil` if unknown.
+    var availableBytes: Int?
     var maxBytesPerSecond = Int.max
     /// The most downloads, bytes of the cache and open files at any time.
     private(set) var peak = (downloads: 0, bytes: 0, files: 0)
@@ -230,6 +232,14 @@ final class CachedPartition: CacheHost {
         } catch {
             return { .failure(error) }
         }
+    }
+
+    /// The total size of the cache's open files.
+    var fileBytes: Int { files.reduce(0) { $0 + ((try? $1.file?.size) ?? 0) } }
+
+    func spaceProbe() -> @Sendable () -> Int64? {
+        let free = availableBytes.map { Int64(max(0, $0 - fileBytes)) }
+        return { free }
     }
 
     func downloadStarted(bytes: Int) {}

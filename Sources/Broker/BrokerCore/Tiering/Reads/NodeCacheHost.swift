@@ -58,12 +58,21 @@ final class NodeCacheHost: CacheHost {
 
     func fileFactory() -> @Sendable () -> Result<any StorageFile, FileError> {
         fileCount += 1
-        let file = CacheFile(
+        let file = latestFile
+        return { Result { () throws(FileError) in try file.create() } }
+    }
+
+    func spaceProbe() -> @Sendable () -> Int64? {
+        let file = latestFile
+        return { file.parent.flatMap { file.fileSystem.space(of: $0)?.usable } }
+    }
+
+    private var latestFile: CacheFile {
+        CacheFile(
             directory: context.view.controller.brokerConfigs.text("martlet.remote.cache.dir"),
             logDirectories: context.view.directories,
             hasOwnStore: context.environment.stores.own != nil, node: context.view.settings.nodeID,
             number: fileCount, fileSystem: context.environment.fileSystem)
-        return { Result { () throws(FileError) in try file.create() } }
     }
 
     func downloadStarted(bytes: Int) { quota.use(bytes, rate: rate, now: now) }
@@ -118,11 +127,16 @@ private struct CacheFile: Sendable {
     let number: Int
     let fileSystem: any FileSystem
 
+    /// The file's directory; `nil` if all log directories are offline. Blocks.
+    var parent: String? {
+        if let directory { return directory }
+        let online = logDirectories.statuses().first { $0.error == .none }
+        return online.map { $0.path + (hasOwnStore ? "/remote-log-index-cache" : "") }
+    }
+
     /// Creates the file. The first one also removes those that a crash left with a name. Blocks.
     func create() throws(FileError) -> any StorageFile {
-        let online = logDirectories.statuses().first { $0.error == .none }
-        let folder = hasOwnStore ? "/remote-log-index-cache" : ""
-        guard let parent = directory ?? online.map({ $0.path + folder }) else {
+        guard let parent else {
             throw FileError(
                 operation: "open", path: "remote-log-index-cache", code: 5,
                 message: "all log directories are offline")
@@ -138,6 +152,7 @@ private struct CacheFile: Sendable {
         let path = "\(parent)/\(prefix)\(number).tmp"
         let file = try fileSystem.open(path, .create)
         try fileSystem.removeTree(path)
+        (file as? any DiscardableFile)?.allowDiscarding()
         return file
     }
 }
