@@ -21,6 +21,8 @@ final class NodeShell: @unchecked Sendable {
     private let environment: NodeEnvironment
     let files: DescriptorRecovery
     private let pool: IOThreads
+    /// Validates large batches. The event loops limit the number of jobs, and so of threads.
+    let validators = IOThreads(count: .max, name: "validator")
     private let clock = Clock()
     private let lock = NIOLock()
     private var latestView: BrokerView
@@ -249,7 +251,7 @@ final class NodeShell: @unchecked Sendable {
     func submit(_ job: TieringJob) { tiering?.submit { $0.submit(job, now: $1) } }
 
     func submit(_ job: BackgroundJob) {
-        pool.submit { [self] state in
+        (job.isValidation ? validators : pool).submit { [self] state in
             guard case .active = state else { return }
             let result = job.run()
             if let push = result.clientMetrics { fold.take(push) }

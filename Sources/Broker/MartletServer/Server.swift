@@ -220,6 +220,7 @@ public final class Server: Sendable {
         try acceptGroup.syncShutdownGracefully()
         // Let the I/O threads deliver their results before the controller stops.
         maintenance.stopCleaners()
+        shell.validators.stop()
         pool.stop()
         shell.stop { $0.stop() }
     }

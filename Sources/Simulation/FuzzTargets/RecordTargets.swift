@@ -45,6 +45,16 @@ private func verify(
 }
 
 private func validate(_ bytes: RawSpan, _ position: Int, _ header: RecordBatchHeader) {
+    if header.magic == 2, header.recordCount > 0 {
+        let lenient = BatchValidator(
+            timestampType: .logAppendTime, isFromClient: false, decompressedLimit: unpackedLimit)
+        let summary = try? lenient.validateRecords(bytes, at: position, header: header, now: now)
+        let records = try? BatchReader.records(bytes, at: position, limit: unpackedLimit)
+        require(summary == nil || records != nil, "an unreadable batch passed validation")
+        require(
+            summary != nil || records == nil || header.compression != .none,
+            "a readable batch failed validation")
+    }
     for isFromClient in [true, false] {
         let validator = BatchValidator(
             timestampBeforeMaxMs: 1000, requiresKeys: isFromClient, isFromClient: isFromClient,

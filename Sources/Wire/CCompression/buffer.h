@@ -10,4 +10,7 @@
 // output beyond the limit. Returns MC_TOO_LARGE if that byte is already used.
 mc_status mc_buffer_reserve(mc_buffer *buffer, size_t wanted, size_t limit);
 
+// Reserves room for a decompressor that can continue with any amount.
+mc_status mc_buffer_make_room(mc_buffer *buffer, size_t estimate, size_t limit);
+
 #endif

@@ -1,8 +1,10 @@
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <zlib.h>
 
 #include "buffer.h"
+#include "spare.h"
 
 // zlib has 32-bit lengths, so longer input and output are passed in chunks.
 static uInt part(size_t count) { return count > UINT_MAX / 2 ? UINT_MAX / 2 : (uInt)count; }
@@ -12,7 +14,7 @@ static mc_status inflate_members(
     size_t used = 0;
     size_t first = count < 1 << 20 ? count * 4 + 256 : count * 2;
     for (;;) {
-        mc_status status = mc_buffer_reserve(out, first, limit);
+        mc_status status = mc_buffer_make_room(out, first, limit);
         if (status != MC_OK) return status;
         first = 1 << 14;
         uInt given = part(count - used), room = part(out->capacity - out->count);
@@ -38,26 +40,33 @@ static mc_status inflate_members(
     }
 }
 
-mc_status mc_gzip_decompress(const void *bytes, size_t count, size_t limit, mc_buffer *out) {
-    z_stream stream;
-    memset(&stream, 0, sizeof stream);
+static void free_stream(void *stream) {
+    inflateEnd(stream);
+    free(stream);
+}
+
+static mc_status run(int window, const void *bytes, size_t count, size_t limit, mc_buffer *out) {
     if (count > MC_LARGEST) return MC_FAILED;
-    // Adding 16 selects the gzip wrapper, header and CRC-32 included.
-    if (inflateInit2(&stream, 15 + 16) != Z_OK) return MC_FAILED;
-    mc_status status = inflate_members(&stream, bytes, count, limit, out);
-    inflateEnd(&stream);
+    z_stream *spare = mc_spare_take(MC_SPARE_GZIP);
+    z_stream *stream = spare ? spare : calloc(1, sizeof *stream);
+    if (!stream) return MC_FAILED;
+    if ((spare ? inflateReset2(stream, window) : inflateInit2(stream, window)) != Z_OK) {
+        free_stream(stream);
+        return MC_FAILED;
+    }
+    mc_status status = inflate_members(stream, bytes, count, limit, out);
+    mc_spare_keep(MC_SPARE_GZIP, stream, free_stream);
     return status;
 }
 
+mc_status mc_gzip_decompress(const void *bytes, size_t count, size_t limit, mc_buffer *out) {
+    // Adding 16 selects the gzip wrapper, header and CRC-32 included.
+    return run(15 + 16, bytes, count, limit, out);
+}
+
 mc_status mc_inflate(const void *bytes, size_t count, size_t limit, mc_buffer *out) {
-    z_stream stream;
-    memset(&stream, 0, sizeof stream);
-    if (count > MC_LARGEST) return MC_FAILED;
     // A negative window size selects raw deflate.
-    if (inflateInit2(&stream, -15) != Z_OK) return MC_FAILED;
-    mc_status status = inflate_members(&stream, bytes, count, limit, out);
-    inflateEnd(&stream);
-    return status;
+    return run(-15, bytes, count, limit, out);
 }
 
 mc_status mc_gzip_compress(const void *bytes, size_t count, int level, mc_buffer *out) {

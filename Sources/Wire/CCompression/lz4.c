@@ -2,13 +2,14 @@
 #include <string.h>
 
 #include "buffer.h"
+#include "spare.h"
 
 static mc_status run(
     LZ4F_dctx *context, const uint8_t *bytes, size_t count, size_t limit, mc_buffer *out) {
     size_t used = 0;
     size_t wanted = count * 4 < 1 << 16 ? 1 << 16 : count * 4;
     for (;;) {
-        mc_status status = mc_buffer_reserve(out, wanted, limit);
+        mc_status status = mc_buffer_make_room(out, wanted, limit);
         if (status != MC_OK) return status;
         // Room for a whole block lets the library decode it in place.
         wanted = 1 << 16;
@@ -24,16 +25,22 @@ static mc_status run(
     }
 }
 
+static void free_context(void *context) { LZ4F_freeDecompressionContext(context); }
+
 mc_status mc_lz4_decompress(const void *bytes, size_t count, size_t limit, mc_buffer *out) {
     static const uint8_t magic[4] = {0x04, 0x22, 0x4D, 0x18};
     if (count > MC_LARGEST) return MC_FAILED;
     if (count < sizeof magic) return MC_TRUNCATED;
     // The library also accepts skippable frames, which produce no output.
     if (memcmp(bytes, magic, sizeof magic) != 0) return MC_CORRUPT;
-    LZ4F_dctx *context = NULL;
-    if (LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION))) return MC_FAILED;
+    LZ4F_dctx *context = mc_spare_take(MC_SPARE_LZ4);
+    if (!context && LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION)))
+        return MC_FAILED;
     mc_status status = run(context, bytes, count, limit, out);
-    LZ4F_freeDecompressionContext(context);
+    // Only a complete frame resets the context, whose buffers grow with the frame's block size.
+    if (status == MC_OK && ((const uint8_t *)bytes)[5] >> 4 <= LZ4F_max256KB)
+        mc_spare_keep(MC_SPARE_LZ4, context, free_context);
+    else free_context(context);
     return status;
 }
 

@@ -1,34 +1,18 @@
-#include <pthread.h>
 #include <zstd.h>
 
 #include "buffer.h"
+#include "spare.h"
 
-// Creating a context costs as much as decompressing a small batch, so each thread caches one,
-// unless a large window has grown it beyond this size.
-#define MC_LARGEST_KEPT ((size_t)1 << 20)
-
-static pthread_once_t once = PTHREAD_ONCE_INIT;
-static pthread_key_t key;
-static int has_key;
+// The largest context that is kept. The Java client's default level needs a window of 2 MiB.
+#define MC_LARGEST_KEPT ((size_t)3 << 20)
 
 static void free_context(void *context) { ZSTD_freeDCtx(context); }
-static void make_key(void) { has_key = pthread_key_create(&key, free_context) == 0; }
-
-// Takes the thread's context. The caller owns it until it returns it.
-static ZSTD_DCtx *take_context(void) {
-    pthread_once(&once, make_key);
-    ZSTD_DCtx *context = has_key ? pthread_getspecific(key) : NULL;
-    if (!context) return ZSTD_createDCtx();
-    pthread_setspecific(key, NULL);
-    return context;
-}
 
 static void give_back(ZSTD_DCtx *context) {
     // Also discards a partially read frame.
     ZSTD_DCtx_reset(context, ZSTD_reset_session_only);
-    if (!has_key || ZSTD_sizeof_DCtx(context) > MC_LARGEST_KEPT ||
-        pthread_setspecific(key, context) != 0)
-        ZSTD_freeDCtx(context);
+    if (ZSTD_sizeof_DCtx(context) > MC_LARGEST_KEPT) free_context(context);
+    else mc_spare_keep(MC_SPARE_ZSTD, context, free_context);
 }
 
 static mc_status run(
@@ -36,7 +20,7 @@ static mc_status run(
     ZSTD_inBuffer input = {bytes, count, 0};
     size_t wanted = count * 4 < 1 << 12 ? 1 << 12 : count * 4;
     for (;;) {
-        mc_status status = mc_buffer_reserve(out, wanted, limit);
+        mc_status status = mc_buffer_make_room(out, wanted, limit);
         if (status != MC_OK) return status;
         wanted = ZSTD_DStreamOutSize();
         ZSTD_outBuffer output = {out->bytes, out->capacity, out->count};
@@ -53,7 +37,8 @@ mc_status mc_zstd_decompress(
     const void *bytes, size_t count, int window_log, size_t limit, mc_buffer *out) {
     if (count > MC_LARGEST) return MC_FAILED;
     if (count == 0) return MC_TRUNCATED;
-    ZSTD_DCtx *context = take_context();
+    ZSTD_DCtx *context = mc_spare_take(MC_SPARE_ZSTD);
+    if (!context) context = ZSTD_createDCtx();
     if (!context) return MC_FAILED;
     mc_status status = MC_FAILED;
     if (!ZSTD_isError(ZSTD_DCtx_setParameter(context, ZSTD_d_windowLogMax, window_log)))

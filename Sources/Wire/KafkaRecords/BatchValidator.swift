@@ -56,6 +56,8 @@ public struct BatchValidator: Sendable {
     public var isFromClient: Bool
     /// Maximum decompressed size of the records, in bytes.
     public var decompressedLimit: Int
+    /// Maximum total number of record headers. Exceeding it is reported like `decompressedLimit`.
+    package var headerLimit = Int.max
 
     public init(
         timestampType: TimestampType = .createTime, timestampBeforeMaxMs: Int64 = .max,
@@ -72,14 +74,16 @@ public struct BatchValidator: Sendable {
 
     /// The statistics collected while validating a batch's records.
     public struct Summary: Equatable, Sendable {
-        public var recordCount: Int
+        public var recordCount = 0
+        /// The total number of record headers.
+        package var headerCount = 0
         /// The largest record timestamp, or -1 for none. The leader writes it to the header
         /// (`RecordBatchHeader.setMaxTimestamp`), since the producer's value may be wrong.
-        public var maxTimestamp: Int64
+        public var maxTimestamp = RecordBatchHeader.noTimestamp
         /// The offset delta of the first record with `maxTimestamp`.
-        public var offsetDeltaOfMaxTimestamp: Int32
+        public var offsetDeltaOfMaxTimestamp: Int32 = -1
         /// The decompressed size of the records.
-        public var uncompressedBytes: Int
+        public var uncompressedBytes = 0
     }
 
     /// Validates the header: the format, the record count against the offsets, and the maximum
@@ -121,65 +125,29 @@ public struct BatchValidator: Sendable {
     }
 
     /// Validates every record of the batch at `position`: its structure, key and timestamp. For
-    /// clients, offset deltas must be consecutive from 0.
+    /// clients, offset deltas must be consecutive from 0. The records are decompressed in parts.
     public func validateRecords(
         _ bytes: RawSpan, at position: Int = 0, header: RecordBatchHeader, now: Int64
     ) throws(BatchRejection) -> Summary {
-        var rejections: [RecordRejection] = []
-        let summary: Summary
-        do throws(BatchError) {
-            summary = try BatchReader.withPayload(
-                bytes, at: position, header: header, limit: decompressedLimit
-            ) { payload throws(BatchError) in
-                try walk(payload, header, now: now, rejections: &rejections)
-            }
-        } catch {
-            throw .unreadable(error)
+        guard header.magic == 2 else { throw .unreadable(.unsupportedMagic(header.magic)) }
+        let remaining = bytes.byteCount - position
+        guard header.sizeInBytes <= remaining else {
+            throw .unreadable(.truncated(needed: header.sizeInBytes, remaining: remaining))
         }
-        guard rejections.isEmpty else { throw .invalidRecords(rejections) }
-        return summary
-    }
-
-    private func walk(
-        _ payload: RawSpan, _ header: RecordBatchHeader, now: Int64,
-        rejections: inout [RecordRejection]
-    ) throws(BatchError) -> Summary {
-        let bounds = timestampBounds(now: now)
-        var summary = Summary(
-            recordCount: 0, maxTimestamp: RecordBatchHeader.noTimestamp,
-            offsetDeltaOfMaxTimestamp: -1, uncompressedBytes: payload.byteCount)
-        var cursor = try RecordCursor(payload, header: header)
-        while let fields = try cursor.next() {
-            let index = summary.recordCount
-            guard !isFromClient || Int(fields.offsetDelta) == index else {
-                throw .invalid(
-                    "record \(index) has the non-consecutive offset delta \(fields.offsetDelta)")
+        let stored = bytes.extracting(
+            position + RecordBatchHeader.byteCount..<position + header.sizeInBytes)
+        var scanner = RecordScanner(header, rules: self, bounds: timestampBounds(now: now))
+        if header.compression == .none {
+            scanner.consume(stored)
+        } else if header.recordCount != 0 {
+            do throws(CompressionError) {
+                try CodecBuffer.decompress(
+                    stored, from: header.compression, limit: decompressedLimit, into: &scanner)
+            } catch {
+                throw .unreadable(scanner.failure ?? .compression(error))
             }
-            let timestamp = fields.timestamp(in: header)
-            if let reason = rejection(of: fields, timestamp: timestamp, bounds: bounds),
-                rejections.count < Self.rejectionsListed
-            {
-                rejections.append(RecordRejection(index: index, reason: reason))
-            }
-            if timestamp > summary.maxTimestamp {
-                summary.maxTimestamp = timestamp
-                summary.offsetDeltaOfMaxTimestamp = fields.offsetDelta
-            }
-            summary.recordCount += 1
         }
-        return summary
-    }
-
-    private func rejection(
-        of fields: RecordFields, timestamp: Int64, bounds: ClosedRange<Int64>
-    ) -> RecordRejection.Reason? {
-        if requiresKeys && fields.key == nil { return .missingKey }
-        if timestampType == .createTime && timestamp != RecordBatchHeader.noTimestamp
-            && !bounds.contains(timestamp)
-        {
-            return .timestampOutOfRange(timestamp, bounds)
-        }
-        return nil
+        return try scanner.finish()
     }
 
     /// Returns the range of timestamps that the topic accepts at `now`.

@@ -3,7 +3,8 @@ internal import CCompression
 /// The output buffer of a C codec, freed when this value is destroyed.
 @safe struct CodecBuffer: ~Copyable {
     // Owned by this value alone; only the functions below touch it.
-    private var buffer = unsafe mc_buffer(bytes: nil, count: 0, capacity: 0)
+    private var buffer = unsafe mc_buffer(
+        bytes: nil, count: 0, capacity: 0, sink: nil, context: nil)
 
     init() {}
     deinit {
@@ -41,6 +42,25 @@ internal import CCompression
                 }
             }
             return unsafe codec(start, source.count, &buffer)
+        }
+    }
+
+    /// Decompresses `input` in parts, which `scanner` consumes until it finds an error.
+    static func decompress(
+        _ input: RawSpan, from type: CompressionType, limit: Int, into scanner: inout RecordScanner
+    ) throws(CompressionError) {
+        // `output` is destroyed before the pointer expires, and each part is read within its call.
+        try unsafe withUnsafeMutablePointer(to: &scanner) { pointer throws(CompressionError) in
+            var output = CodecBuffer()
+            unsafe mc_buffer_set_sink(
+                &output.buffer,
+                { context, start, count in
+                    let part = unsafe UnsafeRawBufferPointer(start: start, count: count)
+                    return unsafe context.assumingMemoryBound(to: RecordScanner.self).pointee
+                        .consume(RawSpan(_unsafeBytes: part))
+                }, pointer)
+            try Compression.decompress(input, from: type, limit: limit, into: &output)
+            unsafe pointer.pointee.consume(output.bytes)
         }
     }
 }

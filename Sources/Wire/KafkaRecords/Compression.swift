@@ -88,6 +88,22 @@ public enum Compression {
         try check(status, type, limit: limit)
     }
 
+    /// Returns whether Kafka's Java client can read the framing of valid compressed data. It
+    /// supports neither dependent lz4 blocks and dictionaries, nor snappy streams before version 1.
+    package static func isPortable(_ bytes: RawSpan, as type: CompressionType) -> Bool {
+        switch type {
+        case .lz4: bytes.byteCount < 5 || bytes.load(UInt8.self, at: 4) & 0x21 == 0x20
+        case .snappy: !SnappyFraming.isFramed(bytes, at: 0) || bytes.load(Int32.self, at: 8) >= 1
+        case .none, .gzip, .zstd: true
+        }
+    }
+
+    /// Returns an untrusted estimate of the decompressed size, without decompressing.
+    package static func estimatedSize(of bytes: RawSpan, as type: CompressionType) -> Int {
+        guard type == .gzip, bytes.byteCount >= 4 else { return bytes.byteCount }
+        return Int(bytes.load(UInt32.self, at: bytes.byteCount - 4).byteSwapped)
+    }
+
     /// Throws the error that corresponds to a decompressor's status, if any.
     static func check(
         _ status: mc_status, _ type: CompressionType, limit: Int

@@ -69,7 +69,7 @@ enum SnappyFraming {
     }
 
     /// Returns whether a complete header starts at `position`.
-    private static func isFramed(_ bytes: RawSpan, at position: Int) -> Bool {
+    static func isFramed(_ bytes: RawSpan, at position: Int) -> Bool {
         bytes.byteCount - position >= headerByteCount
             && bytes.load(UInt64.self, at: position) == 0x8253_4E41_5050_5900
     }

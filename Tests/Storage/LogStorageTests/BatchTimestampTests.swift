@@ -67,7 +67,7 @@ import Testing
         #expect(later.reasons == [.time])
     }
 
-    @Test func logAppendTimeDoesNotReadRecords() throws {
+    @Test func logAppendTimeReplacesTimestamps() throws {
         let log = try log { $0.timestampType = .logAppendTime }
         for compression in CompressionType.allCases {
             try log.append(try claiming(-1, Self.times, compression), now: Self.now)
@@ -103,47 +103,28 @@ import Testing
         let value = String(repeating: "v", count: 10)
         let times = (0...2000 as ClosedRange<Int64>).map { Self.now - $0 * 7 % 2000 }
         let batch = try claiming(Self.now, times + [Self.now + 5000], .gzip, value: value)
-        #expect(batch.count > RecordCheck.smallBytes)
         let early = try claiming(Self.now, times + [Self.now - 5000], .gzip, value: value)
         #expect(try refused(batch, by: try log { $0.timestampAfterMaxMs = 4999 }) == [2001])
         #expect(try refused(early, by: try log { $0.timestampBeforeMaxMs = 4999 }) == [2001])
         #expect(try refused(early, by: try log { $0.timestampBeforeMaxMs = 5000 }) == nil)
     }
 
-    // MARK: Batches accepted without inspection
+    // MARK: Large batches
 
-    /// Appends a compressed batch whose largest record timestamp is one second later than its
-    /// header claims. Returns the maximum timestamp in the stored header.
-    private func stored(
-        claim: Int64, isSmall: Bool = false, _ change: (inout LogConfig) -> Void = { _ in }
-    ) throws -> Int64 {
+    @Test func correctsHeaderOfLargeRecentCompressedBatch() throws {
         var random = SplitMix64(seed: 1)
-        let text = (0..<(isSmall ? 10 : 400)).map { _ in String(random.next(), radix: 16) }.joined()
-        let batch = try claiming(claim, [claim - 1, claim + 1000], .lz4, value: text)
-        #expect((batch.count <= RecordCheck.smallBytes) == isSmall)
-        let log = try log(change)
+        let text = (0..<400).map { _ in String(random.next(), radix: 16) }.joined()
+        let batch = try claiming(Self.now, [Self.now, Self.now + 1000], .lz4, value: text)
+        let log = try log()
         try log.append(batch, now: Self.now)
-        return try #require(try log.batches().first).header.maxTimestamp
+        #expect(try log.batches().first?.header.maxTimestamp == Self.now + 1000)
     }
 
-    @Test func trustsHeaderOfLargeRecentCompressedBatch() throws {
-        let bound = RecordCheck.trustedSkewMs
-        for claim in [Self.now - bound, Self.now, Self.now + bound] {
-            #expect(try stored(claim: claim) == claim)
-            #expect(try stored(claim: claim, isSmall: true) == claim + 1000)
-            #expect(try stored(claim: claim) { $0.compact = true } == claim + 1000)
-        }
-        for claim in [Self.now - bound - 1, Self.now + bound + 1] {
-            #expect(try stored(claim: claim) == claim + 1000)
-        }
-    }
-
-    /// A batch that exceeds the decompression limit is still accepted, as it was before.
-    @Test func trustsHeaderBeyondDecompressionLimit() throws {
+    @Test func validatesBatchThatDoesNotFitInMemory() throws {
         let log = try log { $0.maxDecompressedBatchBytes = 1000 }
         let batch = try claiming(-1, [5, 7], .zstd, value: String(repeating: "v", count: 1000))
         try log.append(batch, now: Self.now)
-        #expect(try log.batches().first?.header.maxTimestamp == 5)
+        #expect(try log.batches().first?.header.maxTimestamp == 7)
     }
 
     @Test func rejectsWrongRecordCount() throws {

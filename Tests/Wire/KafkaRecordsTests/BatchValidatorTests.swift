@@ -102,4 +102,42 @@ struct BatchValidatorTests {
         let own = BatchValidator(isFromClient: false, decompressedLimit: 4096)
         #expect(try checkRecords(bytes, own).recordCount == 2)
     }
+
+    /// Changes each byte in turn. Parts of one byte exclude the scanner's fast path.
+    @Test(arguments: [1, 7, 1000]) func scannerAgreesWithTheReader(partBytes: Int) throws {
+        var builder = RecordBatchBuilder(.init())
+        let headers = [RecordHeader(key: "a", value: nil), RecordHeader(key: "", value: [1, 2])]
+        builder.append(timestamp: 5, key: [1], value: nil, headers: headers)
+        builder.append(timestamp: .max, key: nil, value: Array(repeating: 255, count: 70))
+        builder.append(timestamp: 1, key: [], value: [], headers: headers)
+        let intact = try builder.finish()
+        let header = try batchHeader(intact)
+        let rules = BatchValidator(isFromClient: false, decompressedLimit: 1000)
+        for position in RecordBatchHeader.byteCount..<intact.count {
+            for mask: UInt8 in [0, 1, 2, 4, 0x40, 0x80] {
+                var bytes = intact
+                bytes[position] ^= mask
+                let span = bytes.span.bytes
+                var scanner = RecordScanner(header, rules: rules, bounds: Int64.min...Int64.max)
+                let end = intact.count
+                for start in stride(from: RecordBatchHeader.byteCount, to: end, by: partBytes) {
+                    scanner.consume(span.extracting(start..<min(end, start + partBytes)))
+                }
+                let expected = try? BatchReader.records(span, limit: 1000).map(\.timestamp).max()
+                #expect((try? scanner.finish().maxTimestamp) == expected, "\(position), \(mask)")
+            }
+        }
+    }
+
+    @Test(arguments: CompressionType.allCases)
+    func limitsBatchesThatTakeSeveralParts(type: CompressionType) throws {
+        let key = [UInt8](repeating: 7, count: 150_001)
+        let bytes = try batch(type, [(now, key), (now, nil), (now + 1, key), (now, key)])
+        let size = try checkRecords(bytes, BatchValidator(decompressedLimit: .max))
+            .uncompressedBytes
+        #expect(try checkRecords(bytes, .init(decompressedLimit: size)).maxTimestamp == now + 1)
+        #expect(throws: BatchRejection.unreadable(.compression(.tooLarge(limit: size - 1)))) {
+            try checkRecords(bytes, BatchValidator(decompressedLimit: size - 1))
+        }
+    }
 }

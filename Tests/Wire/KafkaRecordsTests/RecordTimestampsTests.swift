@@ -23,8 +23,8 @@ import Testing
         let bytes = unsafe batch.span.bytes
         var header = try RecordBatchHeader(bytes)
         change(&header)
-        return header.largestTimestamp(
-            in: bytes.extracting(RecordBatchHeader.byteCount..<batch.count))
+        let validator = BatchValidator(timestampType: .logAppendTime, decompressedLimit: .max)
+        return try? validator.validateRecords(bytes, header: header, now: 0).maxTimestamp
     }
 
     @Test(arguments: [0, 5, 58, 59, 100, 8_200, 1_100_000])

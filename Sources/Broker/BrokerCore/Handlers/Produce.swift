@@ -32,57 +32,116 @@ struct ProduceHandler {
         } catch {
             throw .badBody(.produce, context.apiVersion, error)
         }
-        guard exchange.isTransactional else { return produceNow(exchange, &frame, context) }
-        // ACLs are checked against the transactional id, so it must not be empty.
-        guard let id = exchange.transactionalID, !id.isEmpty,
-            loop.allows(.write, .transactionalID, id, context)
-        else { return reject(exchange, .transactionalIDAuthorizationFailed, context) }
-        produceInTransaction(exchange, &frame, context)
+        if exchange.isTransactional {
+            // ACLs are checked against the transactional id, so it must not be empty.
+            guard let id = exchange.transactionalID, !id.isEmpty,
+                loop.allows(.write, .transactionalID, id, context)
+            else { return reject(exchange, .transactionalIDAuthorizationFailed, context) }
+        }
+        var progress = ProduceProgress(ticket: loop.delayed.newTicket())
+        if loop.produceQueues.first(of: context.connection) != nil {
+            enqueue(exchange, frame.bytes, context, progress)
+        } else if let wait = advance(exchange, &frame, context, &progress) {
+            start(wait, for: enqueue(exchange, frame.bytes, context, progress), now: context.now)
+        }
     }
 
-    /// Appends each partition's batch unless transaction verification rejected it, then responds or
-    /// waits for replication. `admission` holds the verification results; `nil` outside
-    /// transactions.
-    func produceNow(
+    /// Appends the remaining batches, then responds or waits for replication. Returns the reason if
+    /// the request must wait before its next append.
+    func advance(
         _ exchange: ProduceExchange, _ frame: inout MutableRawSpan, _ context: RequestContext,
-        _ admission: ProduceAdmission? = nil
-    ) {
-        let ticket = loop.delayed.newTicket()
-        for topic in exchange.topics {
-            let found = loop.topic(id: topic.id, name: topic.name, for: .write, context)
-            for position in topic.partitions {
-                if found.denial == nil, let failure = admission?.rejections[position] {
-                    exchange.fail(position, failure.error, failure.message)
-                    continue
-                }
-                let partition = exchange.partitions[position]
-                guard let cell = found[partition.index] else {
-                    let error =
-                        found.denial
-                        ?? loop.view.lookupError(
-                            id: topic.id, name: topic.name, version: context.apiVersion,
-                            partition.index)
-                    countFailure(error, in: nil)
-                    exchange.fail(position, error)
-                    continue
-                }
-                var batches = frame._mutatingExtracting(partition.records)
-                do {
-                    try check(batches.bytes, acks: exchange.acks, for: cell, context)
-                    try append(
-                        &batches, to: cell, exchange, position,
-                        admission?.check(position) ?? .needs(nil), ticket, context)
-                } catch {
-                    fail(exchange, position, in: cell, error)
-                }
+        _ progress: inout ProduceProgress
+    ) -> ProduceWait? {
+        if exchange.isTransactional, progress.admission == nil {
+            var plan = ProducePlan(raisesEpochs: context.apiVersion >= 12)
+            switch plan.read(exchange, frame.bytes, loop, context) {
+            case .append: progress.admission = plan.admission
+            case .consultCoordinator(let addition): return .coordinator(plan, addition)
+            case .reject(let error):
+                reject(exchange, error, context)
+                return nil
             }
         }
+        let isResumed = progress.position > 0
+        while progress.topic < exchange.topics.count {
+            if let wait = appendTopic(exchange, &frame, context, &progress) { return wait }
+            progress.topic += 1
+        }
+        // Earlier batches may have been replicated while no request waited under the ticket.
+        if isResumed { exchange.settle(ticket: progress.ticket, expired: false) }
         exchange.throttleMs = max(
             context.throttleMs, loop.throttle(frame.byteCount, .produce, context))
-        guard exchange.isWaiting else { return finishProduce(exchange, context) }
-        loop.delayed.add(
-            PendingRequest(context: context, kind: .produce(exchange)), ticket: ticket,
-            deadline: context.now.deadline(afterMs: Int64(exchange.timeoutMs)))
+        if exchange.isWaiting {
+            loop.delayed.add(
+                PendingRequest(context: context, kind: .produce(exchange)), ticket: progress.ticket,
+                deadline: context.now.deadline(afterMs: Int64(exchange.timeoutMs)))
+        } else {
+            finishProduce(exchange, context)
+        }
+        return nil
+    }
+
+    /// Appends the current topic's batches, up to the first that is too costly to validate here.
+    private func appendTopic(
+        _ exchange: ProduceExchange, _ frame: inout MutableRawSpan, _ context: RequestContext,
+        _ progress: inout ProduceProgress
+    ) -> ProduceWait? {
+        let topic = exchange.topics[progress.topic]
+        let found = loop.topic(id: topic.id, name: topic.name, for: .write, context)
+        for position in progress.position..<topic.partitions.upperBound {
+            progress.position = position
+            if found.denial == nil, let failure = progress.admission?.rejections[position] {
+                exchange.fail(position, failure.error, failure.message)
+                continue
+            }
+            let partition = exchange.partitions[position]
+            guard let cell = found[partition.index] else {
+                let error =
+                    found.denial
+                    ?? loop.view.lookupError(
+                        id: topic.id, name: topic.name, version: context.apiVersion,
+                        partition.index)
+                countFailure(error, in: nil)
+                exchange.fail(position, error)
+                continue
+            }
+            var batch = frame._mutatingExtracting(partition.records)
+            do throws(ProduceFailure) {
+                try check(batch.bytes, acks: exchange.acks, for: cell, context)
+                let rules = try recordCheck(of: cell, context)
+                guard let checked = try validate(batch.bytes, rules, progress) else {
+                    return .validation(rules)
+                }
+                try append(&batch, checked, to: cell, exchange, progress, context)
+            } catch {
+                fail(exchange, position, in: cell, error)
+            }
+        }
+        progress.position = topic.partitions.upperBound
+        return nil
+    }
+
+    private func recordCheck(
+        of cell: PartitionCell, _ context: RequestContext
+    ) throws(ProduceFailure) -> RecordCheck {
+        let replica = cell.enter()
+        defer { cell.leave() }
+        guard replica.leaderEpoch != nil else { throw .error(replica.unavailableError) }
+        do { return try replica.log.recordCheck(now: context.now.wallMs) } catch {
+            throw .log(error)
+        }
+    }
+
+    /// Validates the current batch without a lock. Returns `nil` if that exceeds the loop's budget.
+    private func validate(
+        _ batch: RawSpan, _ rules: RecordCheck, _ progress: ProduceProgress
+    ) throws(ProduceFailure) -> CheckedBatch? {
+        do throws(AppendError) {
+            if let result = progress.validated[progress.position] { return try result.get() }
+            return try rules.check(batch, budget: &loop.validationBudget)
+        } catch {
+            throw .log(error)
+        }
     }
 
     /// Validates a partition's batches against request-level rules. The log performs all other
@@ -117,12 +176,14 @@ struct ProduceHandler {
         }
     }
 
-    /// Appends the batches of one partition. With `acks=-1` the high watermark wakes `ticket` once
-    /// it has passed them, if it has not yet.
+    /// Appends the batches of one partition. With `acks=-1` the high watermark wakes the request
+    /// once it has passed them, if it has not yet.
     private func append(
-        _ batches: inout MutableRawSpan, to cell: PartitionCell, _ exchange: ProduceExchange,
-        _ position: Int, _ check: TransactionCheck, _ ticket: WaitTicket, _ context: RequestContext
+        _ batches: inout MutableRawSpan, _ checked: CheckedBatch, to cell: PartitionCell,
+        _ exchange: ProduceExchange, _ progress: ProduceProgress, _ context: RequestContext
     ) throws(ProduceFailure) {
+        let (position, ticket) = (progress.position, progress.ticket)
+        let check = progress.admission?.check(position) ?? .needs(nil)
         let (acks, durability) = (exchange.acks, loop.view.settings.durability)
         let replica = cell.enter()
         defer { cell.leave() }
@@ -141,7 +202,7 @@ struct ProduceHandler {
         let info: AppendInfo
         do {
             info = try log.append(
-                &batches, origin: .client, leaderEpoch: epoch, now: context.now.wallMs,
+                &batches, checked: checked, leaderEpoch: epoch, now: context.now.wallMs,
                 check: check, mayDeferWrite: awaitsSync || loop.joinedWrites.isOpen)
         } catch {
             throw .log(error)
@@ -181,6 +242,14 @@ struct ProduceHandler {
             loop.emit(.directoryFailed(path: cell.logDirectory, cause))
             fail(.kafkaStorageError, "the log directory failed: \(cause.message)")
         }
+    }
+
+    /// Rejects all partitions of the request.
+    private func reject(_ request: ProduceExchange, _ error: KafkaError, _ context: RequestContext)
+    {
+        for position in request.partitions.indices { request.fail(position, error) }
+        request.throttleMs = context.throttleMs
+        finishProduce(request, context)
     }
 
     /// Counts a rejected append. The caller must not hold the lock of `cell`.

@@ -32,7 +32,9 @@ public final class BrokerLoop {
     var telemetry = ClientTelemetry()
     var joinedWrites = JoinedWrites()
     var spareExchanges = SpareExchanges()
-    var produceQueues = TransactionalProduceQueues()
+    var produceQueues = ProduceQueues()
+    /// The work that validating produced batches may still take during the current event.
+    var validationBudget = ValidationJob.inlineBudget
     var markerOutbox = MarkerOutbox()
     var sharePersister = SharePersister()
     let fetchers = ReplicaFetchers()
@@ -83,6 +85,7 @@ public final class BrokerLoop {
     /// Records that bytes were received, whether or not they complete a frame.
     public func heard(from id: ConnectionID, now: ClockReading) {
         if quotas.isCharging { quotas.stopCharging(now: now.monotonicNs) }
+        validationBudget = ValidationJob.inlineBudget
         meter.arrived(now: now.monotonicNs)
         connections.recordActivity(of: id, now: now.monotonicNs)
     }
@@ -94,7 +97,7 @@ public final class BrokerLoop {
         if let broker = connection?.broker {
             emit(.brokerDisconnected(broker.id, epoch: broker.epoch))
         }
-        produceQueues.unblock(id)
+        produceQueues.close(id, maxBytes: limits.frameBytes)
         for ticket in delayed.tickets(of: id) { cancel(ticket) }
         closeShareSessions(of: id)
     }

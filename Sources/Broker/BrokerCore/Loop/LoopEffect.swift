@@ -63,6 +63,8 @@ public enum ReadingPause: Sendable {
 /// Slow work to run off the loop, and the request that waits for its result.
 public struct BackgroundJob: Sendable {
     public let ticket: WaitTicket
+    /// Whether the job validates produced batches, and must not queue with jobs that need a disk.
+    public internal(set) var isValidation = false
     public let run: @Sendable () -> BackgroundResult
 }
 

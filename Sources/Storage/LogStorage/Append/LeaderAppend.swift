@@ -18,16 +18,15 @@ private struct AppendRules {
     var check: TransactionCheck
     var transactionVersion: Int16
     var mayDeferWrite: Bool
-    /// Validates the individual records; `nil` if they are already validated or were written by a
-    /// coordinator.
-    var records: RecordCheck?
+    /// The largest record timestamp of a single batch; `nil` if the headers have it.
+    var maxTimestamp: Int64?
 }
 
 extension PartitionLog {
-    /// Appends as the leader: validates the batches, assigns offsets and the leader epoch in place,
+    /// Appends as the leader: validates the batches, assigns offsets and the leader epoch,
     /// and writes either all of them or none.
     ///
-    /// `batches` holds one or more complete batches; its contents are undefined after a failure. A
+    /// `batches` holds one or more complete batches; its contents are undefined afterwards. A
     /// retry by an idempotent producer returns the original offsets with `isDuplicate` set. Nothing
     /// is durable until the next flush. Only client appends are limited to `segment.bytes`.
     /// - Parameters:
@@ -41,23 +40,49 @@ extension PartitionLog {
         now: Int64, check: TransactionCheck = .none, transactionVersion: Int16 = 0,
         mayDeferWrite: Bool = false
     ) throws(AppendError) -> AppendInfo {
+        try checkWritable()
+        let rules = AppendRules(
+            config: appendConfig, origin: origin, check: check,
+            transactionVersion: transactionVersion, mayDeferWrite: mayDeferWrite)
+        guard origin == .client else { return try appendInPlace(&batches, leaderEpoch, now, rules) }
+        let checked = try recordCheck(now: now).checkAll(batches.bytes)
+        return try appendCopy(checked, leaderEpoch, now, rules)
+    }
+
+    /// Returns the validation that a client's batch must pass at `now`, in ms since the epoch.
+    ///
+    /// - Throws: if the log accepts no appends.
+    package func recordCheck(now: Int64) throws(AppendError) -> RecordCheck {
+        try checkWritable()
+        return RecordCheck(config: appendConfig, now: now)
+    }
+
+    /// Appends a client's batch in place, for which `recordCheck` has returned `checked`.
+    package func append(
+        _ batch: inout MutableRawSpan, checked: CheckedBatch, leaderEpoch: LeaderEpoch, now: Int64,
+        check: TransactionCheck, mayDeferWrite: Bool
+    ) throws(AppendError) -> AppendInfo {
+        try checkWritable()
+        let rules = AppendRules(
+            config: appendConfig, origin: .client, check: check, transactionVersion: 0,
+            mayDeferWrite: mayDeferWrite, maxTimestamp: checked.maxTimestamp)
+        if let copy = checked.rewritten { return try appendCopy(copy, leaderEpoch, now, rules) }
+        return try appendInPlace(&batch, leaderEpoch, now, rules)
+    }
+
+    private func appendCopy(
+        _ batches: [UInt8], _ leaderEpoch: LeaderEpoch, _ now: Int64, _ rules: AppendRules
+    ) throws(AppendError) -> AppendInfo {
+        var batches = batches
+        var span = batches.mutableSpan
+        // Bytes have no padding.
+        var bytes = unsafe span.mutableBytes
+        return try appendInPlace(&bytes, leaderEpoch, now, rules)
+    }
+
+    private func checkWritable() throws(AppendError) {
         if let failure { throw .io(failure) }
         if appendConfig.isReadOnly { throw readOnlyError }
-        self.now = now
-        var rules = AppendRules(
-            config: appendConfig, origin: origin, check: check,
-            transactionVersion: transactionVersion, mayDeferWrite: mayDeferWrite,
-            records: origin == .client ? RecordCheck(config: appendConfig, now: now) : nil)
-        if let records = rules.records, let compression = appendConfig.compressionType,
-            var rewritten = try BatchRewriting(records, as: compression).rewritten(batches.bytes)
-        {
-            rules.records = nil
-            var span = rewritten.mutableSpan
-            // Bytes have no padding.
-            var bytes = unsafe span.mutableBytes
-            return try appendInPlace(&bytes, leaderEpoch, now, rules)
-        }
-        return try appendInPlace(&batches, leaderEpoch, now, rules)
     }
 
     private var readOnlyError: AppendError {
@@ -79,6 +104,7 @@ extension PartitionLog {
         _ batches: inout MutableRawSpan, _ leaderEpoch: LeaderEpoch, _ now: Int64,
         _ rules: AppendRules
     ) throws(AppendError) -> AppendInfo {
+        self.now = now
         let baseOffset = logEndOffset
         let config = rules.config
         var staged = StagedAppend(nextOffset: baseOffset)
@@ -116,13 +142,11 @@ extension PartitionLog {
     ) throws(AppendError) -> Int {
         let config = rules.config
         var header = try BatchCheck.header(batches.bytes, at: position)
-        try BatchCheck.check(header, batches.bytes, at: position, rules.origin, config)
-        if let records = rules.records {
-            header.maxTimestamp = try records.largestTimestamp(
-                header, batches.bytes, at: position)
-        } else if config.timestampType == .logAppendTime {
-            header.maxTimestamp = now
+        if rules.origin != .client {
+            try BatchCheck.check(header, batches.bytes, at: position, rules.origin, config)
         }
+        header.maxTimestamp =
+            config.timestampType == .logAppendTime ? now : rules.maxTimestamp ?? header.maxTimestamp
         RecordBatchHeader.setMaxTimestamp(
             header.maxTimestamp, type: config.timestampType, in: &batches, at: position)
         if header.hasProducerID {

@@ -2,91 +2,128 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// Determines the largest timestamp of a producer's batch, and validates the records if the topic's
-/// configuration requires it.
-///
-/// The header's value is unreliable: some clients leave it at -1 or use the first or last record's
-/// timestamp. Retention and timestamp lookups depend on it, so the leader derives it from the
-/// records. An uncompressed batch is scanned. A compressed batch is decompressed if a wrong header
-/// could do harm, or if the cost is negligible (ADR 14).
-struct RecordCheck {
+/// A producer's batch that has passed `RecordCheck`.
+package struct CheckedBatch: Sendable {
+    /// The largest record timestamp. Some clients write another value in the header.
+    let maxTimestamp: Int64
+    /// The batch to store instead, if it was recompressed.
+    var rewritten: [UInt8]?
+}
+
+/// Validates a producer's batch and all of its records, and recompresses it if necessary. It needs
+/// neither the log nor its lock (ADR 14).
+package struct RecordCheck: Sendable {
+    /// The maximum decompressed size of a batch that the broker need not hold in memory. An
+    /// uncompressed batch cannot be larger either.
+    static let maxStreamedBytes = Int(Int32.max)
+
     let config: AppendConfig
     /// Milliseconds since the epoch.
     let now: Int64
 
-    /// The maximum distance from the leader's clock at which the header's largest timestamp is
-    /// trusted without reading the records.
-    static let trustedSkewMs: Int64 = 60_000
-    /// The size in bytes up to which a compressed batch with several records is always decompressed
-    /// to find its largest timestamp.
-    static let smallBytes = 1024
-
-    private static let defaultAfterMaxMs = LogConfig().timestampAfterMaxMs
-
-    /// Returns the maximum timestamp to store in the header of the batch at `position`.
-    func largestTimestamp(
-        _ header: RecordBatchHeader, _ batches: RawSpan, at position: Int
-    ) throws(AppendError) -> Int64 {
-        if config.timestampType == .logAppendTime {
-            if config.compact { _ = try validate(header, batches, at: position) }
-            return now
-        }
-        if !validatesEveryRecord {
-            if header.compression == .none {
-                let records = batches.extracting(
-                    position + RecordBatchHeader.byteCount..<position + header.sizeInBytes)
-                let largest = header.largestTimestamp(in: records)
-                if let largest, largest <= latest { return largest }
-            } else if isHeaderTrusted(header) {
-                return header.maxTimestamp
-            }
-        }
-        // Decompresses the batch and identifies any rejected records.
-        return try validate(header, batches, at: position)
-    }
-
-    /// Validates every record. Returns the largest timestamp.
-    func validate(
-        _ header: RecordBatchHeader, _ batches: RawSpan, at position: Int
-    ) throws(AppendError) -> Int64 {
+    /// Validates exactly one batch, unless that takes more work than `budget` allows.
+    ///
+    /// - Parameter budget: in the units of `ValidationCost`. It is reduced by the work done, and to
+    ///   0 by a batch that is invalid or exceeds it.
+    /// - Returns: `nil` if the budget is insufficient.
+    package func check(_ batch: RawSpan, budget: inout Int) throws(AppendError) -> CheckedBatch? {
+        let available = exchange(&budget, with: 0)
+        let header = try checkedHeader(batch)
+        let target = targetCompression(header, batch)
+        let cost = ValidationCost(header, target: target, level: config.compressionLevel)
+        var validator = validator(isRewriting: target != nil)
+        guard cost.restrict(&validator, to: available, payload(of: batch)) else { return nil }
+        let summary: BatchValidator.Summary
         do throws(BatchRejection) {
-            return try validator.validateRecords(batches, at: position, header: header, now: now)
-                .maxTimestamp
+            summary = try validator.validateRecords(batch, header: header, now: now)
         } catch {
-            if case .unreadable(.compression(.tooLarge)) = error, !validatesEveryRecord {
-                return min(header.latestKnownTimestamp, latest)
-            }
+            if case .unreadable(.compression(.tooLarge)) = error { return nil }
             throw AppendError(error)
         }
+        let checked = try finish(batch, header, summary, as: target)
+        budget = max(0, available - cost.total(summary))
+        return checked
     }
 
-    /// Whether the topic's configuration requires reading every record, to check keys or explicitly
-    /// configured timestamp bounds.
-    private var validatesEveryRecord: Bool {
-        config.compact || config.timestampBeforeMaxMs < .max
-            || config.timestampAfterMaxMs < Self.defaultAfterMaxMs
+    /// Validates exactly one batch, however long that takes. Also returns the work done.
+    package func check(_ batch: RawSpan) throws(AppendError) -> (batch: CheckedBatch, work: Int) {
+        let header = try checkedHeader(batch)
+        let target = targetCompression(header, batch)
+        let summary: BatchValidator.Summary
+        do throws(BatchRejection) {
+            summary = try validator(isRewriting: target != nil)
+                .validateRecords(batch, header: header, now: now)
+        } catch {
+            throw AppendError(error)
+        }
+        let cost = ValidationCost(header, target: target, level: config.compressionLevel)
+        return (try finish(batch, header, summary, as: target), cost.total(summary))
     }
 
-    /// The latest timestamp that the topic accepts.
-    private var latest: Int64 { now.saturatingSum(max(0, config.timestampAfterMaxMs)) }
-
-    /// Returns whether the header of a compressed batch can be trusted without decompressing it.
-    private func isHeaderTrusted(_ header: RecordBatchHeader) -> Bool {
-        let largest = header.maxTimestamp
-        guard header.baseTimestamp >= 0, header.baseTimestamp <= largest, largest <= latest,
-            largest >= now.saturatingDifference(Self.trustedSkewMs),
-            largest <= now.saturatingSum(Self.trustedSkewMs)
-        else { return false }
-        return header.recordCount == 1
-            ? largest == header.baseTimestamp : header.sizeInBytes > Self.smallBytes
+    /// Validates consecutive batches. Returns them as they are to be stored, except for offsets,
+    /// leader epochs and log-append times.
+    func checkAll(_ batches: RawSpan) throws(AppendError) -> [UInt8] {
+        var output: [UInt8] = []
+        var position = 0
+        repeat {
+            let size = try BatchCheck.header(batches, at: position).sizeInBytes
+            let batch = batches.extracting(position..<position + size)
+            let (checked, start) = (try check(batch).batch, output.count)
+            // The span is read within the call, and bytes have no padding.
+            let original = unsafe batch.withUnsafeBytes { unsafe Array($0) }
+            output += checked.rewritten ?? original
+            var span = output.mutableSpan
+            var bytes = unsafe span.mutableBytes
+            RecordBatchHeader.setMaxTimestamp(
+                checked.maxTimestamp, type: .createTime, in: &bytes, at: start)
+            position += size
+        } while position < batches.byteCount
+        return output
     }
 
-    private var validator: BatchValidator {
+    private func checkedHeader(_ batch: RawSpan) throws(AppendError) -> RecordBatchHeader {
+        let header = try BatchCheck.header(batch, at: 0)
+        try BatchCheck.check(header, batch, at: 0, .client, config)
+        guard header.sizeInBytes == batch.byteCount else {
+            throw .kafka(
+                .corruptMessage,
+                "\(batch.byteCount - header.sizeInBytes) unexpected bytes follow the record batch")
+        }
+        return header
+    }
+
+    @_lifetime(copy batch) private func payload(of batch: RawSpan) -> RawSpan {
+        batch.extracting(RecordBatchHeader.byteCount..<batch.byteCount)
+    }
+
+    /// Returns the codec with which the batch must be rewritten; `nil` if it is stored as it is.
+    private func targetCompression(_ header: RecordBatchHeader, _ batch: RawSpan)
+        -> CompressionType?
+    {
+        let target = config.compressionType ?? header.compression
+        guard target == header.compression else { return target }
+        return Compression.isPortable(payload(of: batch), as: target) ? nil : target
+    }
+
+    private func finish(
+        _ batch: RawSpan, _ header: RecordBatchHeader, _ summary: BatchValidator.Summary,
+        as target: CompressionType?
+    ) throws(AppendError) -> CheckedBatch {
+        guard let target else { return CheckedBatch(maxTimestamp: summary.maxTimestamp) }
+        let rewritten = try BatchRewriting.recompress(batch, header, as: target, config)
+        // The new batch may exceed `max.message.bytes`. Bytes have no padding.
+        let stored = try checkedHeader(unsafe rewritten.span.bytes)
+        return CheckedBatch(maxTimestamp: stored.maxTimestamp, rewritten: rewritten)
+    }
+
+    /// The cleaner and recompression hold all of a batch's records in memory.
+    private func validator(isRewriting: Bool) -> BatchValidator {
         BatchValidator(
             timestampType: config.timestampType,
             timestampBeforeMaxMs: config.timestampBeforeMaxMs,
             timestampAfterMaxMs: config.timestampAfterMaxMs, requiresKeys: config.compact,
-            decompressedLimit: config.maxDecompressedBatchBytes)
+            decompressedLimit: config.compact || isRewriting
+                ? config.maxDecompressedBatchBytes : Self.maxStreamedBytes)
     }
 }
 
@@ -101,6 +138,9 @@ extension AppendError {
             self = .kafka(
                 .messageTooLarge,
                 "the batch's records decompress to more than the limit of \(limit) bytes")
+        // The CRC was correct, so a retry, which CORRUPT_MESSAGE invites, would fail too.
+        case .unreadable(.compression(.corrupt(let reason))):
+            self = .kafka(.invalidRecord, "cannot decompress the batch's records: \(reason)")
         case .unreadable(let error): self = .kafka(.corruptMessage, "\(error)")
         case .invalidRecords(let records):
             let isForTime = records.contains {

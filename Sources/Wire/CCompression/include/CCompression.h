@@ -1,6 +1,7 @@
 #ifndef MARTLET_CCOMPRESSION_H
 #define MARTLET_CCOMPRESSION_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -16,11 +17,16 @@ uint32_t mc_crc32c_tables(uint32_t crc, const void *bytes, size_t count);
 // CRC-32 of ISO 3309 (zlib's, gzip's and that of Kafka's message formats 0 and 1).
 uint32_t mc_crc32(uint32_t crc, const void *bytes, size_t count);
 
+// Receives a part of a decompressor's output. Returning false stops it with MC_TOO_LARGE.
+typedef bool (*mc_sink)(void *context, const void *bytes, size_t count);
+
 // A growable output buffer for a codec.
 typedef struct {
     uint8_t *_Nullable bytes;
     size_t count;
     size_t capacity;
+    mc_sink _Nullable sink;
+    void *_Nullable context;
 } mc_buffer;
 
 typedef enum {
@@ -32,6 +38,9 @@ typedef enum {
 } mc_status;
 
 void mc_buffer_free(mc_buffer *buffer);
+// Makes an empty buffer pass its content to `sink` instead of growing. It then holds 128 KiB, or
+// one larger snappy block, and reuses the thread's memory. The last part stays in the buffer.
+void mc_buffer_set_sink(mc_buffer *buffer, mc_sink sink, void *context);
 // Appends bytes unchanged. Returns MC_OK or MC_FAILED.
 mc_status mc_buffer_append(const void *bytes, size_t count, mc_buffer *buffer);
 

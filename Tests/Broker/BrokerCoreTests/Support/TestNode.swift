@@ -62,6 +62,9 @@ final class TestNode {
     /// While true, data that is not in memory is read only by `warm`.
     var holdsWarming = false
     private var unwarmed: [(slices: [FileSlice], ticket: WaitTicket)] = []
+    /// While true, batches that are validated off the loop wait for `runValidation`.
+    var holdsValidations = false
+    private(set) var validations: [BackgroundJob] = []
     /// While true, jobs for I/O threads wait for `runJobs`.
     var holdsJobs: Bool
     /// While true, requests for the controller thread wait for `runControllerJobs`.
@@ -355,6 +358,14 @@ final class TestNode {
         carryOut(controller.takeEffects())
     }
 
+    /// Runs the oldest validation job that was held.
+    func runValidation() {
+        guard !validations.isEmpty else { return }
+        let job = validations.removeFirst()
+        complete(job.ticket, job.run().message)
+        settle()
+    }
+
     // MARK: Effects
 
     private func settle() {
@@ -407,6 +418,8 @@ final class TestNode {
         case .controller(let job):
             controller.submit(job)
             carryOut(controller.takeEffects())
+        case .background(let job) where job.isValidation && holdsValidations:
+            validations.append(job)
         case .background(let job):
             let result = job.run()
             wake(result.wakes)
