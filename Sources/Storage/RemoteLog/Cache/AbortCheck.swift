@@ -58,7 +58,7 @@ struct AbortCheck {
             && open.values.allSatisfy { entry.lastStableOffset <= $0 }
     }
 
-    /// Returns `nil` for a batch without a readable marker, which is no evidence about an index.
+    /// Returns `nil` for a batch without a readable marker, which cannot contradict an index.
     private static func type(of batch: [UInt8]) -> ControlRecordType? {
         // Bytes have no padding.
         let records = try? BatchReader.records(unsafe batch.span.bytes, limit: batch.count)
