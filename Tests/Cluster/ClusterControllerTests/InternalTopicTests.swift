@@ -45,6 +45,47 @@ import Testing
         #expect(cluster.image.configs[.allBrokers][InternalTopicMarkers.key] == nil)
     }
 
+    /// Returns a cluster with a dedicated controller, which has grown from one broker to three.
+    private func grown(
+        broker configs: [String: String], controller: [String: String] = [:]
+    ) throws -> TestCluster {
+        var cluster = try young(configs)
+        let features = cluster.controller.internalTopicFeatures
+        cluster.controller.settings.staticConfigs = ConfigSet(controller)
+        cluster.controller.settings.staticConfigs["process.roles"] = "controller"
+        for id in 2...3 as ClosedRange<Int32> {
+            var request = TestCluster.registration(id)
+            for (name, min, max) in features {
+                request.features.append(
+                    .init(name: name, minSupportedVersion: min, maxSupportedVersion: max))
+            }
+            try cluster.register(request)
+            try cluster.heartbeat(id)
+        }
+        try cluster.grow()
+        try cluster.catchUp()
+        try cluster.grow()
+        return cluster
+    }
+
+    @Test func dedicatedControllerAppliesTheConfigsOfBrokers() throws {
+        let cluster = try grown(broker: [
+            "offsets.topic.replication.factor": "1", "transaction.state.log.min.isr": "3",
+        ])
+        #expect(try cluster.partition("__consumer_offsets").replicas.count == 1)
+        #expect(try cluster.partition("__transaction_state").replicas.count == 3)
+        #expect(cluster.image.configs[.topic("__transaction_state")]["min.insync.replicas"] == "3")
+        // Metadata logs store these names.
+        let stored = try #require(cluster.image.brokers[2]).features
+        #expect(stored["martlet.offsets.topic.replication.factor"]?.max == 1)
+        #expect(stored["martlet.transaction.state.log.min.isr"]?.max == 3)
+    }
+
+    @Test func factorOfDedicatedControllerDoesNotLeaveTopicUnreplicated() throws {
+        let cluster = try grown(broker: [:], controller: ["offsets.topic.replication.factor": "3"])
+        #expect(try cluster.replicaCounts() == [3])
+    }
+
     @Test func spreadsReplicasLikeNewTopics() throws {
         var cluster = try young()
         for id in 2...4 as ClosedRange<Int32> {

@@ -39,7 +39,7 @@ private struct MetadataHandler {
             (request.topics ?? []).compactMap(\.name).filter {
                 !loop.allows(.describe, .topic, $0, context)
             })
-        let creation = Self.creation(of: missing, view.controller)
+        let creation = CreateTopicsRequest(topics: missing.map(view.controller.autoCreation))
         let work = ControllerWork.createTopics(creation) { [rejected] created, controller in
             let cluster = ClusterView(
                 image: controller.image, listener: context.listener,
@@ -95,20 +95,6 @@ private struct MetadataHandler {
             .create, .cluster, ACLResource.clusterName, context, auditsDenial: false)
         return mayCreateAll
             ? [] : UTF8Set(names.filter { !loop.allows(.create, .topic, $0, context) })
-    }
-
-    /// Builds a request that creates topics with the broker's defaults, and coordinator topics with
-    /// their coordinators' settings.
-    private static func creation(
-        of names: [String], _ controller: Controller
-    ) -> CreateTopicsRequest {
-        var request = CreateTopicsRequest()
-        for name in names {
-            request.topics.append(
-                InternalTopic(named: name).map { controller.creation(of: $0) }
-                    ?? .init(name: name, numPartitions: -1, replicationFactor: -1))
-        }
-        return request
     }
 
     /// Sets an error for each topic that could not be auto-created: INVALID_TOPIC_EXCEPTION, which

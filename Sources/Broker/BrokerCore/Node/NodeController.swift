@@ -369,7 +369,7 @@ public final class NodeController {
         var names = [SupportedFeatures.shareExtensions, SupportedFeatures.longPolls]
         if environment.stores.own != nil { names.append(SupportedFeatures.tieredStorage) }
         if environment.stores.source != nil { names.append(SupportedFeatures.remoteSource) }
-        return supportedFeatures + names.map { ($0, 0, 1) }
+        return supportedFeatures + controller.internalTopicFeatures + names.map { ($0, 0, 1) }
     }
 
     /// Returns the effects accumulated since the last call.

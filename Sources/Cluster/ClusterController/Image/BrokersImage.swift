@@ -65,6 +65,11 @@ public struct BrokersImage: Equatable, Sendable {
         featureSets.value.allSatisfy { $0.features[feature] != nil }
     }
 
+    /// Returns the highest version of `feature` that a broker has registered, if any has.
+    func maxVersion(of feature: String) -> Int16? {
+        featureSets.value.compactMap { $0.features[feature]?.max }.max()
+    }
+
     /// Returns the ids of the brokers that have not registered `feature`, in ascending order.
     public func ids(lacking feature: String) -> [Int32] {
         if allSupport(feature) { return [] }

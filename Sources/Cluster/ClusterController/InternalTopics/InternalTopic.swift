@@ -37,11 +37,41 @@ public enum InternalTopic: CaseIterable, Sendable {
 
     /// Returns the broker config key for a property of the topic.
     func key(_ property: String) -> String { "\(prefix).\(property)" }
+
+    /// Returns the feature whose maximum version is a broker's configured value of a property.
+    fileprivate func feature(_ property: String) -> String { "martlet.\(key(property))" }
 }
 
 extension Controller {
+    /// The supported features with which a broker registers its configured replication of internal
+    /// topics. These are broker configs, but the controller adds the replicas. Never finalized.
+    package var internalTopicFeatures: [(name: String, min: Int16, max: Int16)] {
+        var features: [(name: String, min: Int16, max: Int16)] = []
+        for topic in InternalTopic.allCases {
+            for property in ["replication.factor"] + (topic == .groups ? [] : ["min.isr"]) {
+                guard let value = ownValue(property, of: topic) else { continue }
+                features.append((topic.feature(property), 0, Int16(clamping: value)))
+            }
+        }
+        return features
+    }
+
+    /// Returns the value that this node's configuration sets, if the node is a broker.
+    private func ownValue(_ property: String, of topic: InternalTopic) -> Int? {
+        guard let value = settings.staticConfigs.numberIfSet(topic.key(property)),
+            settings.staticConfigs.listIfSet("process.roles")?.contains("broker") != false
+        else { return nil }
+        return Int(value)
+    }
+
+    /// Returns the value that this broker sets, or else the highest that a broker has registered.
+    private func configured(_ property: String, of topic: InternalTopic) -> Int? {
+        ownValue(property, of: topic)
+            ?? image.brokers.maxVersion(of: topic.feature(property)).map { max(1, Int($0)) }
+    }
+
     private func number(_ property: String, of topic: InternalTopic) -> Int {
-        Int(brokerConfigs.number(topic.key(property)))
+        configured(property, of: topic) ?? Int(brokerConfigs.number(topic.key(property)))
     }
 
     /// Returns the topic's partition count, or the configured count if it does not exist yet.
@@ -50,12 +80,12 @@ extension Controller {
         return Int32(clamping: count > 0 ? count : number("num.partitions", of: topic))
     }
 
-    /// Returns whether the topic's replication factor is explicitly configured.
+    /// Returns whether the topic's replication factor is explicitly configured on a broker.
     ///
     /// If so, the topic is created with that factor or not at all, as in Kafka. Otherwise it is
     /// created on the available brokers and gains replicas as others join (`growInternalTopics`).
     func isReplicationConfigured(of topic: InternalTopic) -> Bool {
-        settings.staticConfigs[topic.key("replication.factor")] != nil
+        configured("replication.factor", of: topic) != nil
     }
 
     /// Returns the topic's replication factor in a cluster of `brokers` brokers.
@@ -68,6 +98,16 @@ extension Controller {
     /// broker default.
     func minInSyncReplicas(of topic: InternalTopic, replicas: Int) -> Int? {
         topic == .groups ? nil : min(number("min.isr", of: topic), replicas)
+    }
+
+    /// Returns the CreateTopics entry with which this broker auto-creates a topic. As in Kafka, the
+    /// controller's defaults apply only where the broker's configuration sets none.
+    package func autoCreation(of name: String) -> CreateTopicsRequest.CreatableTopic {
+        if let topic = InternalTopic(named: name) { return creation(of: topic) }
+        let own = settings.staticConfigs
+        return .init(
+            name: name, numPartitions: Int32(clamping: own.numberIfSet("num.partitions") ?? -1),
+            replicationFactor: Int16(clamping: own.numberIfSet("default.replication.factor") ?? -1))
     }
 
     /// Returns the CreateTopics entry for the topic, with the configs that Kafka uses.
