@@ -6,6 +6,6 @@ extension ToolGroup {
         "Work with local files",
         [
             StorageTool.self, RemoteStorageTool.self, SecureTool.self, DumpLogTool.self,
-            MetadataShellTool.self, CheckHistoryTool.self,
+            SetAsideTool.self, MetadataShellTool.self, CheckHistoryTool.self,
         ])
 }
