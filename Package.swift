@@ -350,7 +350,9 @@ let testTargets: [Target] = [
         "Network/KafkaCredentials",
         ["KafkaCredentials", "KafkaSecurity", "KafkaText", "SimpleHTTP"]),
     tests("Network/KafkaSecurity", ["KafkaSASL", "KafkaSecurity", "KafkaText"], data: ["Golden"]),
-    tests("Network/KafkaTLS", ["KafkaTLS", "NIOCore", "NIOSSL"], data: ["Golden"]),
+    tests(
+        "Network/KafkaTLS", ["KafkaTLS", "NIOCore", "NIOEmbedded", "NIOSSL", "TestSupport"],
+        data: ["Golden"]),
     tests("Network/ObjectStoreCore", ["ObjectStoreCore"]),
     tests("Network/ObjectStore", ["NIOHTTP1", "ObjectStore", "SimpleHTTP", "TestSupport"]),
     tests("Network/RegistryClient", ["KafkaText", "RegistryClient"]),

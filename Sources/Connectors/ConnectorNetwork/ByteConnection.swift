@@ -44,7 +44,7 @@ public final class ByteConnection: Sendable {
                 channel.eventLoop.makeCompletedFuture {
                     if let tls {
                         try channel.pipeline.syncOperations.addHandler(
-                            try NIOSSLClientHandler(context: tls, host: address.host))
+                            try tls.clientHandler(host: address.host))
                     }
                     try channel.pipeline.syncOperations.addHandler(InboxHandler(inbox))
                 }
@@ -85,7 +85,7 @@ public final class ByteConnection: Sendable {
                     throw ConnectionFailure("the server sent unencrypted data")
                 }
                 try channel.pipeline.syncOperations.addHandler(
-                    try NIOSSLClientHandler(context: tls, host: address.host), position: .first)
+                    try tls.clientHandler(host: address.host), position: .first)
             }.get()
         } catch { throw ConnectionFailure("cannot start TLS with \(address): \(error.reason)") }
     }

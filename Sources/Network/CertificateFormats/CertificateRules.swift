@@ -80,7 +80,8 @@ extension X509Certificate {
         return lowercase.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
     }
 
-    private static func isHostNameByte(_ byte: UInt8) -> Bool {
+    /// Returns whether the byte may occur in a lowercase label of a host name.
+    static func isHostNameByte(_ byte: UInt8) -> Bool {
         "abcdefghijklmnopqrstuvwxyz0123456789-".utf8.contains(byte)
     }
 

@@ -6,19 +6,29 @@ package struct X500Name: Hashable, Sendable {
     package let text: String
     /// The most specific common name.
     package let commonName: String?
+    /// The values of the `emailAddress` attributes.
+    let emailAddresses: [String]
     /// The size of the encoded name in bytes.
     package let encodedSize: Int
     /// The form for comparisons, which ignores case, repeated spaces and the order of attributes.
-    private let canonical: [UInt8]
+    /// The most specific part is first.
+    private let canonical: [[UInt8]]
 
     /// - Throws: `FormatError`.
     package init(_ value: ASN1Value) throws {
         let parts = try value.children().reversed().map { try $0.children().map(Attribute.init) }
         text = parts.map { $0.map(\.text).joined(separator: "+") }.joined(separator: ",")
         commonName = parts.joined().first { $0.keyword == "CN" }?.value
+        emailAddresses = parts.joined().filter { $0.keyword == "1.2.840.113549.1.9.1" }
+            .map { $0.value ?? "" }
         encodedSize = value.encoded.count
         let sorted = parts.map { $0.map(\.canonical).sorted().joined(separator: "+") }
-        canonical = Array(sorted.joined(separator: ",").utf8)
+        canonical = sorted.map { Array($0.utf8) }
+    }
+
+    /// Returns whether it equals `base` or adds more specific parts to it.
+    func isWithin(_ base: X500Name) -> Bool {
+        canonical.reversed().starts(with: base.canonical.reversed())
     }
 
     package static func == (left: X500Name, right: X500Name) -> Bool {

@@ -27,6 +27,8 @@ package struct X509Certificate: Sendable {
     /// The bits of the Netscape certificate type; `nil` without that extension.
     private(set) var netscapeType: UInt8?
     package private(set) var alternativeNames: [AlternativeName] = []
+    /// The encoded name constraints; `nil` without that extension.
+    private(set) var nameConstraints: [UInt8]?
     private(set) var subjectKeyID: [UInt8]?
     private(set) var authorityKeyID: [UInt8]?
 
@@ -78,6 +80,7 @@ package struct X509Certificate: Sendable {
             }
         case "2.5.29.19":
             isAuthority = try value().children().contains { $0.tag == 0x01 && $0.content != [0] }
+        case "2.5.29.30": nameConstraints = try last.bytes()
         case "2.5.29.35": authorityKeyID = try value().children().first { $0.tag == 0x80 }?.bytes()
         case "2.5.29.37": extendedKeyUsage = try value().children().map { try $0.objectID() }
         case "2.16.840.1.113730.1.1": netscapeType = try value().bits().first ?? 0

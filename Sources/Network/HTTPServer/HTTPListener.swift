@@ -1,5 +1,6 @@
 package import Hummingbird
 import HummingbirdCore
+import KafkaTLS
 package import Logging
 import NIOCore
 package import NIOPosix
@@ -70,7 +71,7 @@ package final class HTTPListener: Sendable {
                     if let tls {
                         do {
                             try channel.pipeline.syncOperations.addHandler(
-                                NIOSSLServerHandler(context: tls()))
+                                tls().serverHandler())
                         } catch { return channel.eventLoop.makeFailedFuture(error) }
                     }
                     return http.setup(channel: channel, logger: logger).map { connection in

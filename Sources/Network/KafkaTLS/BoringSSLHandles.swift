@@ -9,7 +9,7 @@ private func pointer(_ value: Any?, in type: String) throws(StoreError) -> Opaqu
     guard let pointer = value as? OpaquePointer else {
         throw StoreError(
             "this version of NIOSSL is not supported, because its \(type) has changed: build with "
-                + "the oldest version that Martlet's Package.swift allows")
+                + "the version that Martlet's Package.swift names")
     }
     return pointer
 }
@@ -21,8 +21,8 @@ extension NIOSSLContext {
     }
 }
 
-extension NIOSSLClientHandler {
-    /// Returns the `SSL`.
+extension NIOSSLHandler {
+    /// Returns the `SSL` of a client or server handler.
     func handle() throws(StoreError) -> OpaquePointer {
         let value = Mirror(reflecting: self).superclassMirror?.descendant("connection", "ssl")
         return try pointer(value, in: "NIOSSLHandler")
@@ -52,7 +52,7 @@ struct Attachment {
     static let verifier = Attachment(index: SSL_CTX_get_ex_new_index(0, nil, nil, nil, release))
     static let selector = Attachment(index: SSL_CTX_get_ex_new_index(0, nil, nil, nil, release))
     /// The slot of an `SSL`.
-    static let host = Attachment(index: SSL_get_ex_new_index(0, nil, nil, nil, release))
+    static let handshake = Attachment(index: SSL_get_ex_new_index(0, nil, nil, nil, release))
 
     private static var release:
         @convention(c) (
@@ -77,6 +77,13 @@ struct Attachment {
     func attach(_ object: AnyObject, toConnection connection: OpaquePointer) {
         let result = SSL_set_ex_data(connection, index, Unmanaged.passRetained(object).toOpaque())
         precondition(result == 1, "BoringSSL is out of memory")
+    }
+
+    /// Returns the object that is attached to an `SSL_CTX`.
+    func object(ofContext context: OpaquePointer) -> AnyObject? {
+        SSL_CTX_get_ex_data(context, index).map {
+            Unmanaged<AnyObject>.fromOpaque($0).takeUnretainedValue()
+        }
     }
 
     /// Returns the object that is attached to an `SSL`.

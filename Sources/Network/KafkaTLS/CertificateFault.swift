@@ -4,7 +4,7 @@ internal import CNIOBoringSSL
 package enum CertificateFault: UInt32, Error, Sendable {
     case untrusted = 1
     case expired, notYetValid, wrongUsage, weakAlgorithm, issuerNotAuthority, invalidPath
-    case malformed, chainTooLong, wrongHostName
+    case malformed, chainTooLong, wrongHostName, nameNotPermitted, notVerified
 
     /// Returns the predicate of a sentence whose subject is the certificate.
     ///
@@ -18,11 +18,15 @@ package enum CertificateFault: UInt32, Error, Sendable {
         case .weakAlgorithm: "depends on MD5 or on an RSA key of fewer than 1024 bits"
         case .issuerNotAuthority: "is signed by a certificate that is not a CA certificate"
         case .invalidPath:
-            "has a chain that violates a path length, name or policy constraint, or that has an "
+            "has a chain that violates a path length or policy constraint, or that has an "
                 + "unknown critical extension"
         case .malformed: "cannot be parsed"
         case .chainTooLong: "has a chain of more than \(PeerVerifier.maxChainLength) certificates"
         case .wrongHostName: "does not match its host name"
+        case .nameNotPermitted: "is for a name that the name constraints of its CA do not permit"
+        case .notVerified:
+            "was not verified, because NIOSSL skipped Martlet's checks: build on Linux with the "
+                + "NIOSSL version that Martlet's Package.swift names"
         }
     }
 
@@ -63,6 +67,10 @@ package enum CertificateFault: UInt32, Error, Sendable {
 
     /// Returns the fault that made a handshake fail with `error`, or `nil` for another cause.
     package init?(_ error: any Error) {
+        if let fault = error as? CertificateFault {
+            self = fault
+            return
+        }
         let text = "\(error)"
         guard let marker = text.firstRange(of: " at \(Self.marker):"),
             let code = UInt32(text[marker.upperBound...].prefix(while: \.isNumber))

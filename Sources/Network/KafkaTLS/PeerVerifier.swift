@@ -2,31 +2,22 @@ internal import CNIOBoringSSL
 import CertificateFormats
 import Glibc
 import NIOSSL
+import Synchronization
 
 /// Verifies a peer's certificate like Java's PKIX trust manager (ADR 34).
 ///
 /// BoringSSL validates the path to each trust anchor that could have issued it. This type adds
-/// Java's checks of the anchor, the key usage, the algorithms and the host name. It is immutable,
-/// and runs inside the handshake on any event loop.
+/// Java's checks of the anchor, the key usage, the algorithms, the name constraints and the host
+/// name. It runs inside the handshake on any event loop.
 final class PeerVerifier {
     /// The maximum number of certificates that a peer may send, as in Java 17.
     static let maxChainLength = 10
 
-    /// The name or IP address that a client connects to.
-    final class Host {
-        private let text: String
-
-        init(_ text: String) { self.text = text }
-
-        fileprivate func matches(_ certificate: X509Certificate) -> Bool {
-            for (family, size) in [(AF_INET, 4), (AF_INET6, 16)] {
-                var address = [UInt8](repeating: 0, count: size)
-                if inet_pton(family, text, &address) == 1 {
-                    return certificate.matches(address: address)
-                }
-            }
-            return certificate.matches(hostName: text)
-        }
+    /// The other side of a handshake.
+    private struct Peer {
+        let role: TLSRole
+        /// The name or IP address that its certificate must match, if any.
+        var host: String?
     }
 
     private struct Anchor {
@@ -39,6 +30,8 @@ final class PeerVerifier {
     /// The trust anchors by subject; `nil` for the system's, which BoringSSL loads on demand.
     private let anchors: [X500Name: [Anchor]]?
     private let verifiesHostName: Bool
+    /// Whether this verifier ran in every full handshake so far; `nil` before the first.
+    private let hasAlwaysRun = Mutex<Bool?>(nil)
 
     /// - Parameter trusted: the trust anchors; `nil` for those of the context.
     /// - Throws: `StoreError` or `FormatError`.
@@ -63,8 +56,19 @@ final class PeerVerifier {
                     error.report()
                     return 0
                 }
+                X509_STORE_CTX_set_error(request, X509_V_OK)
                 return 1
             }, Attachment.verifier.attach(self, toContext: handle))
+    }
+
+    /// Returns whether a completed handshake with a peer certificate may be used.
+    ///
+    /// A resumed session has no verification of its own. Only this context can have issued it, so
+    /// it is valid unless the verifier was ever skipped.
+    func confirm(_ connection: OpaquePointer, isVerified: Bool) -> Bool {
+        if SSL_session_reused(connection) == 1 { return hasAlwaysRun.withLock { $0 == true } }
+        hasAlwaysRun.withLock { $0 = isVerified && $0 != false }
+        return isVerified
     }
 
     /// - Parameter request: the `X509_STORE_CTX` of a handshake.
@@ -76,23 +80,40 @@ final class PeerVerifier {
         guard let leaf = chain.first,
             let connection = OpaquePointer(X509_STORE_CTX_get_ex_data(request, slot))
         else { throw .malformed }
-        let peer: TLSRole = SSL_is_server(connection) == 1 ? .client : .server
+        let handshake = Attachment.handshake.object(ofConnection: connection) as? VerifiedHandshake
+        var peer = Peer(role: SSL_is_server(connection) == 1 ? .client : .server)
+        if verifiesHostName, peer.role == .server {
+            let serverName = SSL_get_servername(connection, TLSEXT_NAMETYPE_host_name)
+            peer.host = handshake?.host ?? serverName.map { String(cString: $0) } ?? ""
+        }
+        let matchesHost = peer.host.map { host in
+            Self.address(host).map(leaf.matches(address:)) ?? leaf.matches(hostName: host)
+        }
+        // Report a certificate for another host as such, not as a violated constraint.
+        if matchesHost == false { peer.host = nil }
         if let anchors {
             try Self.verify(chain, of: peer, request, anchors)
         } else {
-            try Self.validatePath(request, of: peer)
-        }
-        guard verifiesHostName, peer == .server else { return }
-        let host =
-            Attachment.host.object(ofConnection: connection) as? Host
-            ?? SSL_get_servername(connection, TLSEXT_NAMETYPE_host_name).map {
-                Host(String(cString: $0))
+            X509_STORE_CTX_set_verify_cb(request) { isValid, attempt in
+                isValid == 1 || attempt.map(PeerVerifier.hasNameError) == true ? 1 : 0
             }
-        guard host?.matches(leaf) == true else { throw .wrongHostName }
+            try Self.checkPath(request, of: peer, anchor: nil)
+        }
+        guard matchesHost != false else { throw .wrongHostName }
+        handshake?.isVerified = true
+    }
+
+    /// Returns the bytes of an IPv4 or IPv6 address, or `nil` for any other string.
+    private static func address(_ text: String) -> [UInt8]? {
+        for (family, size) in [(AF_INET, 4), (AF_INET6, 16)] {
+            var address = [UInt8](repeating: 0, count: size)
+            if inet_pton(family, text, &address) == 1 { return address }
+        }
+        return nil
     }
 
     private static func verify(
-        _ chain: [X509Certificate], of peer: TLSRole, _ request: OpaquePointer,
+        _ chain: [X509Certificate], of peer: Peer, _ request: OpaquePointer,
         _ anchors: [X500Name: [Anchor]]
     ) throws(CertificateFault) {
         // Java checks nothing about a certificate that is itself trusted, not even its validity.
@@ -115,7 +136,7 @@ final class PeerVerifier {
 
     /// Validates the peer's certificates with `anchor` as the only trusted one.
     private static func validatePath(
-        _ request: OpaquePointer, of peer: TLSRole, to anchor: Anchor
+        _ request: OpaquePointer, of peer: Peer, to anchor: Anchor
     ) throws(CertificateFault) {
         let (store, attempt, trusted) = (X509_STORE_new(), X509_STORE_CTX_new(), sk_X509_new_null())
         defer {
@@ -134,24 +155,41 @@ final class PeerVerifier {
         X509_STORE_CTX_set_verify_cb(attempt) { isValid, attempt in
             isValid == 1 || attempt.map(PeerVerifier.javaAcceptsError) == true ? 1 : 0
         }
-        try validatePath(attempt, of: peer)
+        try checkPath(attempt, of: peer, anchor: anchor.fields)
         guard anchor.fields.mayBeIssuingAnchor else { throw .issuerNotAuthority }
         guard !anchor.fields.hasWeakKey else { throw .weakAlgorithm }
     }
 
     /// Runs BoringSSL's path validation, followed by Java's checks of the path that it found.
-    private static func validatePath(
-        _ attempt: OpaquePointer, of peer: TLSRole
+    private static func checkPath(
+        _ attempt: OpaquePointer, of peer: Peer, anchor: X509Certificate?
     ) throws(CertificateFault) {
         guard X509_verify_cert(attempt) == 1 else {
             throw CertificateFault(verifyError: X509_STORE_CTX_get_error(attempt))
         }
-        let path = try certificates(X509_STORE_CTX_get0_chain(attempt))
+        var path = try certificates(X509_STORE_CTX_get0_chain(attempt))
+        // BoringSSL's path lacks the anchor if the peer's certificate has the same subject.
+        if let anchor, path.last?.encoded != anchor.encoded { path.append(anchor) }
         // The signature of the anchor, at the end of the path, does not matter.
         let issued = path.prefix(max(1, path.count - 1))
         guard !path.contains(where: \.hasWeakKey), !issued.contains(where: \.hasWeakSignature)
         else { throw .weakAlgorithm }
-        guard path.first?.mayIdentify(peer) == true else { throw .wrongUsage }
+        guard path.first?.mayIdentify(peer.role) == true else { throw .wrongUsage }
+        guard
+            let isPermitted = try? CertificatePath(path)
+                .satisfiesNameConstraints(host: peer.host, parseAddress: address)
+        else { throw .malformed }
+        guard isPermitted else { throw .nameNotPermitted }
+    }
+
+    /// Returns whether the current error is from BoringSSL's check of name constraints, which
+    /// `checkPath` replaces: it supports neither IP addresses nor common names.
+    private static func hasNameError(_ attempt: OpaquePointer) -> Bool {
+        [
+            X509_V_ERR_PERMITTED_VIOLATION, X509_V_ERR_EXCLUDED_VIOLATION,
+            X509_V_ERR_UNSUPPORTED_CONSTRAINT_TYPE, X509_V_ERR_UNSUPPORTED_CONSTRAINT_SYNTAX,
+            X509_V_ERR_UNSUPPORTED_NAME_SYNTAX, X509_V_ERR_NAME_CONSTRAINTS_WITHOUT_SANS,
+        ].contains(X509_STORE_CTX_get_error(attempt))
     }
 
     /// The slot of an `X509_STORE_CTX` that holds its trust anchor.
@@ -177,7 +215,7 @@ final class PeerVerifier {
                 let key = X509_get0_pubkey(anchor)
             else { return false }
             return X509_verify(certificate, key) == 1
-        default: return false
+        default: return hasNameError(attempt)
         }
     }
 

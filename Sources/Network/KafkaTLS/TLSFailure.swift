@@ -15,7 +15,7 @@ package enum TLSFailure {
 
     /// Returns whether the peer's certificate is not trusted or does not match its host name.
     package static func isUntrustedCertificate(_ error: any Error) -> Bool {
-        error as? NIOSSLExtraError == .failedToValidateHostname
+        error as? NIOSSLExtraError == .failedToValidateHostname || error is CertificateFault
             || name(of: error) == "CERTIFICATE_VERIFY_FAILED"
     }
 
@@ -40,7 +40,7 @@ package enum TLSFailure {
         case NIOSSLError.failedToLoadCertificate: return "a certificate cannot be loaded"
         case NIOSSLError.failedToLoadPrivateKey:
             return "the private key cannot be loaded, or does not match the certificate"
-        case is NIOSSLError, is BoringSSLError: break
+        case is NIOSSLError, is BoringSSLError, is CertificateFault: break
         default: return nil
         }
         if let fault = CertificateFault(error) {

@@ -99,12 +99,6 @@ extension TrustStore {
 }
 
 extension NIOSSLClientHandler {
-    /// Creates the handler for a connection to `host`, which is a name or an IP address.
-    package convenience init(context: NIOSSLContext, host: String) throws {
-        try self.init(context: context, serverHostname: Self.name(forHost: host))
-        Attachment.host.attach(PeerVerifier.Host(host), toConnection: try handle())
-    }
-
     /// Returns the SNI name for `host`, or `nil` for an IP address, which is also checked against
     /// the certificate but is not valid in SNI.
     public static func name(forHost host: String) -> String? {

@@ -121,7 +121,7 @@ package struct HTTPCall: Sendable {
             let pipeline = channel.pipeline.syncOperations
             if endpoint.isEncrypted {
                 let context = try tls ?? NIOSSLContext(configuration: .client())
-                try pipeline.addHandler(NIOSSLClientHandler(context: context, host: endpoint.host))
+                try pipeline.addHandler(context.clientHandler(host: endpoint.host))
             }
             if sharesConnection {
                 try pipeline.addHandler(IdleStateHandler(allTimeout: Self.idleTimeout))

@@ -14,6 +14,8 @@ private func fuzzCertificate(_ bytes: RawSpan) {
     require(!certificate.matches(hostName: "a..b"), "a certificate matches an invalid host name")
     _ = certificate.matches(hostName: "broker-1.example.com")
     _ = (certificate.hasWeakKey, certificate.hasWeakSignature)
+    _ = try? CertificatePath([certificate, certificate, certificate])
+        .satisfiesNameConstraints(host: "broker-1.example.com") { _ in nil }
     _ = try? PSSParameters(algorithm: certificate.signatureAlgorithm)
 }
 

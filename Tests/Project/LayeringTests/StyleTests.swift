@@ -58,6 +58,16 @@ import Testing
         }
     }
 
+    /// Only the handlers of `KafkaTLS` confirm that the peer was verified (ADR 34).
+    /// `CertificateQuery` rejects every handshake.
+    @Test func tlsHandlersComeFromKafkaTLS() {
+        let files = SourceTree.sources.filter {
+            $0.imports.contains("NIOSSL") && $0.target != "KafkaTLS"
+                && $0.name != "CertificateQuery.swift"
+        }
+        expectNone(/NIOSSL(?:ClientHandler|ServerHandler|ClientTLSProvider)\(/, in: files)
+    }
+
     @Test func nothingIsLeftForLater() {
         // Spelled in two halves so that this file passes its own test.
         let marks = ["TO" + "DO", "FIX" + "ME", "XX" + "X:"]

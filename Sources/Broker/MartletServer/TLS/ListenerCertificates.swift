@@ -85,13 +85,12 @@ final class ListenerCertificates: Sendable {
     /// Returns the TLS handler for an incoming connection, or `nil` if this node does not serve the
     /// listener.
     func serverHandler() -> NIOSSLServerHandler? {
-        current.server.map { NIOSSLServerHandler(context: $0) }
+        current.server?.serverHandler()
     }
 
     /// Returns the TLS handler for a connection to another node.
     func clientHandler(for host: String) throws -> NIOSSLClientHandler {
-        try NIOSSLClientHandler(
-            context: current.client, host: host)
+        try current.client.clientHandler(host: host)
     }
 
     /// Reloads files that have changed. Open connections are unaffected, and an unreadable file

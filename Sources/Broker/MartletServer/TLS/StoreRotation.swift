@@ -91,8 +91,8 @@ struct StoreRotation {
                 channel.eventLoop.makeCompletedFuture {
                     let tls: NIOSSLHandler =
                         index == 0
-                        ? try NIOSSLClientHandler(context: clientContext, serverHostname: nil)
-                        : NIOSSLServerHandler(context: serverContext)
+                        ? try clientContext.clientHandler(host: nil)
+                        : serverContext.serverHandler()
                     try channel.pipeline.syncOperations.addHandlers(
                         tls, HandshakeObserver(completed))
                 }

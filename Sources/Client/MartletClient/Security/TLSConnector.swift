@@ -16,7 +16,7 @@ struct TLSConnector {
 
     /// Returns the TLS handler for a connection to `host`. It must be first in the pipeline.
     func handler(for host: String) throws -> NIOSSLClientHandler {
-        try NIOSSLClientHandler(context: context, host: host)
+        try context.clientHandler(host: host)
     }
 }
 

@@ -134,7 +134,7 @@ final class ConnectionPool: Sendable {
     private func prepare(_ channel: any Channel) throws -> StreamingConnection {
         if let tls {
             try channel.pipeline.syncOperations.addHandler(
-                NIOSSLClientHandler(context: tls, host: endpoint.host))
+                tls.clientHandler(host: endpoint.host))
         }
         let connection = StreamingConnection(channel, timeout: timeout, allowsFiles: tls == nil)
         try addHandlers(of: connection)
