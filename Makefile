@@ -47,8 +47,15 @@ MINUTES ?= 3
 # `simulate-seeds` runs so many times as many.
 TIMES ?= 1
 JOBS ?= $(shell nproc)
-# Tests that start nodes run by themselves: beside thousands of CPU-bound tests they would time out.
-WITH_NODES := ^(Martlet[A-Za-z]*|martlet|RegistryService|SharedFetching)Tests[.]
+# The test targets without sockets, timers or `await` (TestPhaseTests). All others run afterwards: beside
+# thousands of CPU-bound tests they would time out.
+CPU_BOUND := AMQPWire BrokerCore BrokerMetrics CertificateFormats ClientCore ClusterController \
+    ClusterSimulator ConfigParity ConnectCore ConnectWorkerCore Coordinators DiskStates FuzzTargets \
+    HistoryChecker KafkaConfig KafkaConnection KafkaProtocol KafkaRecords KafkaSecurity KafkaText KafkaWire \
+    Layering LogStorage MetadataQuorum MySQLSchema MySQLWire ObjectStoreCore Parquet PostgresWire RESTCore \
+    Rebalancing RemoteLog Replication SchemaLanguages SchemaRegistry SharePartitions StreamsCore TLSRecords \
+    protocolgen
+CPU_BOUND_TESTS := ^($(subst $() ,|,$(CPU_BOUND)))Tests[.]
 # Tests of tools block their threads, so the number that run at once is limited.
 FEW_AT_A_TIME := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=8
 # Spares a sub-make the time that SwiftPM takes to find that nothing needs building.
@@ -113,8 +120,8 @@ test-swift: $(if $(TARGET),build-debug-tests,build-tests)
 ifneq ($(FILTER)$(filter-out all,$(TARGET)),)
 	$(FEW_AT_A_TIME) $(UNIT_TESTS) $(if $(FILTER),--filter '$(FILTER)')
 else
-	$(UNIT_TESTS) --skip '$(WITH_NODES)'
-	$(FEW_AT_A_TIME) $(UNIT_TESTS) --filter '$(WITH_NODES)'
+	$(UNIT_TESTS) --filter '$(CPU_BOUND_TESTS)'
+	$(FEW_AT_A_TIME) $(UNIT_TESTS) --skip '$(CPU_BOUND_TESTS)'
 endif
 
 # SwiftPM does not notice that the variable changes the manifest, so a new selection discards its build plan.

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 import pytest
 from xdist.scheduler import LoadScopeScheduling
 
+import fresh_machine
 import suites
 
 MARKERS = {
@@ -71,6 +72,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     suites.available = suites_of(item)
+    is_in_make_test = "core" in suites.available and not item.get_closest_marker("slow")
+    os.environ["PATH"] = fresh_machine.path() if is_in_make_test else fresh_machine.FULL_PATH
 
 
 def omissions(reports: list[pytest.TestReport], selected: str) -> Iterator[tuple[str, str]]:

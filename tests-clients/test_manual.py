@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 import quickstart
+import suites
 from martlet_server import BINARY, ROOT
 
 # A PID namespace, too: nodes that a script leaves running end with it.
@@ -82,7 +83,10 @@ def test_the_secure_node(shell):
     assert "Created topic birds." in output and output.count("swift\n") == 3
 
 
-def test_the_tutorial_of_a_cluster(shell):
+@pytest.mark.prometheus
+def test_the_tutorial_of_a_cluster(shell, tmp_path):
+    for program in ["prometheus", "promtool"]:
+        (tmp_path / "bin" / program).symlink_to(suites.tree("prometheus") / "usr/bin" / program)
     output = shell(commands("getting-started/cluster.md"))
     for result in [
             "Created topic orders.", "ReplicationFactor: 3", "order 7", "{} => 3", "{} => 11",
