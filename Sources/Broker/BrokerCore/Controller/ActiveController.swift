@@ -141,7 +141,9 @@ final class ActiveController {
             return .kafkaStorageError
         }
         var delta = MetadataDelta()
+        var unclean: [PartitionChangeRecord] = []
         for record in records {
+            let elections = delta.uncleanElections
             do throws(ReplayError) {
                 try decider.image.replay(record, noting: &delta)
             } catch {
@@ -149,11 +151,34 @@ final class ActiveController {
                     "a record that the controller generated cannot be applied to the metadata "
                         + "image: \(error)")
             }
+            if delta.uncleanElections > elections, case .partitionChangeRecord(let change) = record
+            {
+                unclean.append(change)
+            }
         }
+        reportUncleanElections(unclean)
         changes.append(Change(lastOffset: lastOffset, image: image, delta: delta))
         if !mayGrowTopics { mayGrowTopics = affectsInternalTopics(delta) }
         timers.recordWrite(clock().monotonicMs)
         return .none
+    }
+
+    /// Reports elections, one event for all partitions with the same leader and replicas.
+    private func reportUncleanElections(_ elections: [PartitionChangeRecord]) {
+        var groups: [[Int32]: [String]] = [:]
+        for change in elections {
+            guard let topic = image.topics[change.topicID],
+                let partition = topic[change.partitionID]
+            else { continue }
+            groups[[change.leader] + partition.replicas.sorted(), default: []]
+                .append("\(topic.name)-\(partition.id)")
+        }
+        for (brokers, names) in groups.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+            let replicas = Array(brokers.dropFirst())
+            report(
+                .controller(
+                    .uncleanElection(partitions: names, leader: brokers[0], replicas: replicas)))
+        }
     }
 
     /// Returns whether a change may let internal topics grow. ISR changes of other topics, which

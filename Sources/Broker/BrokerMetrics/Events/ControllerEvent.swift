@@ -7,6 +7,8 @@ public enum ControllerEvent: Sendable {
     case metadataNotWritten(what: String, reason: String)
     case snapshotNotWritten(reason: String)
     case internalTopicGrown(String)
+    /// `leader` was elected for these partitions although it was neither in sync nor eligible.
+    case uncleanElection(partitions: [String], leader: Int32, replicas: [Int32])
 
     var message: EventMessage {
         switch self {
@@ -44,7 +46,28 @@ public enum ControllerEvent: Sendable {
                 "increasing the replication factor of \(topic), because brokers have joined "
                     + "since it was created",
                 [("topic", topic)])
+        case .uncleanElection(let partitions, let leader, let replicas):
+            Self.election(of: leader, among: replicas, partitions.joined(separator: ", "))
         }
+    }
+
+    private static func election(
+        of leader: Int32, among replicas: [Int32], _ partitions: String
+    ) -> EventMessage {
+        let brokers = replicas.map { "\($0)" }.joined(separator: ",")
+        // An only replica is elected this way after every crash, and no other has more records.
+        let isOnly = replicas.count == 1
+        let effect =
+            isOnly
+            ? "It has the only replica"
+            : "It may lack committed records, which the other replicas then set aside: run "
+                + "martlet set-aside list on them"
+        return EventMessage(
+            "unclean-election", .controller, isOnly ? .info : .warn,
+            "unclean leader election: broker \(leader) now leads \(partitions) (replicas "
+                + "\(brokers)). \(effect)",
+            [("partitions", partitions), ("leader", "\(leader)"), ("replicas", brokers)]
+        ).unlimited
     }
 }
 

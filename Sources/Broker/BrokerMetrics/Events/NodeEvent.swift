@@ -55,6 +55,13 @@ public struct EventMessage: Sendable {
     /// suppressed.
     public var linesPerMinute = 60
 
+    /// This message without a rate limit, for events that each concern different records.
+    var unlimited: EventMessage {
+        var message = self
+        message.linesPerMinute = .max
+        return message
+    }
+
     init(
         _ name: String, _ component: EventComponent, _ level: EventLevel, _ text: String,
         _ fields: [(name: String, value: String)] = []
