@@ -85,6 +85,8 @@ public enum QuorumReport: Sendable, Equatable {
     case truncatesLog(at: Offset)
     case fetchesSnapshot(String)
     case cannotReadSnapshot(String)
+    /// This voter starts no election, for the given reason.
+    case abstains(String)
     /// Another member sent invalid data or rejected a request as invalid. Carries the description.
     case refuses(String)
 }

@@ -17,6 +17,10 @@ public enum QuorumError: Error, Sendable {
     case notLeader
     /// The leader epoch has reached its maximum value, so no further election is possible.
     case lastEpoch
+    /// The leader's log does not continue the committed records in the given directory.
+    case differentHistory(String, leader: Int32, reason: String)
+    /// The log in the given directory has lost committed records, and no other voter has them.
+    case lostRecords(String, end: Offset, committed: Offset)
 }
 
 extension QuorumError: CustomStringConvertible {
@@ -30,6 +34,17 @@ extension QuorumError: CustomStringConvertible {
         case .batch(let error): "cannot build a metadata batch: \(error)"
         case .notLeader: "this node is not the leader of the metadata quorum"
         case .lastEpoch: "the quorum's leader epoch has reached its maximum value"
+        case .differentHistory(let path, let leader, let reason):
+            "the quorum's leader, node \(leader), has a different metadata history than \(path): "
+                + "\(reason). Controllers were probably formatted again or restored from older "
+                + "disks. No record was changed. Stop all nodes, find the correct log with martlet "
+                + "metadata-shell, and copy it to the others as described under \"Recovering the "
+                + "metadata quorum\" in docs/operations/running-a-cluster.md"
+        case .lostRecords(let path, let end, let committed):
+            "the metadata log in \(path) is readable only up to offset \(end), but was committed "
+                + "up to offset \(committed), and this is the only voter. Restore the directory "
+                + "from a backup or from a broker. To start without those records, delete "
+                + "\(path)/\(CommittedOffsetFile.name)"
         }
     }
 }

@@ -33,6 +33,7 @@ public final class QuorumReplica {
     /// One past the last record known to be committed. It never decreases.
     public private(set) var highWatermark: Offset = .zero
     var requests = OutgoingRequests()
+    var history = HistoryState()
     /// The time of the current call.
     var now: QuorumTime
     /// The number of role changes so far, used to detect whether a step changed the role.
@@ -247,6 +248,7 @@ public final class QuorumReplica {
         role = next
         transitions += 1
         requests.forgetAll()
+        history.setChecked(false)
     }
 
     /// Persists the election state, then makes it current.
@@ -304,15 +306,16 @@ extension QuorumReplica {
                 "the log starts at offset \(log.startOffset), and no snapshot covers the records "
                     + "before it")
         }
-        var next = highWatermark
-        while next < log.endOffset {
-            let bytes = try log.read(from: next, maxBytes: MetadataLog.readLimit)
-            let batches = try MetadataBatch.all(in: bytes, path: directory)
-            guard let last = batches.last else {
-                throw .corrupt(directory, "no record batch can be read at offset \(next)")
-            }
-            for batch in batches where batch.lastOffset >= highWatermark { take(batch) }
-            next = last.lastOffset + 1
+        try log.forEachBatch(from: highWatermark, upTo: log.endOffset) { take($0) }
+        // A controller writes metadata records only once the first batch of its epoch is committed.
+        let lastActive = uncommitted.last { !$0.records.isEmpty }?.epoch
+        let start = uncommitted.first { $0.epoch == lastActive }
+        if let start, case .leaderChange? = start.controls.first {
+            history.provenEnd = start.lastOffset + 1
+        }
+        if endOffset < log.committed.offset, isVoter, voters.count == 1, discoveryEndpoints.isEmpty
+        {
+            throw .lostRecords(directory, end: endOffset, committed: log.committed.offset)
         }
         if log.lastEpoch > epoch {
             // The log has a newer epoch than `quorum-state`. Move to that epoch, in which this
@@ -349,20 +352,21 @@ extension QuorumReplica {
 
     /// Truncates the records that diverge from the leader's log.
     func truncate(to offset: Offset) throws(QuorumError) {
-        guard offset >= highWatermark else {
-            throw .corrupt(
-                directory,
-                "the leader's log diverges at offset \(offset), below the high watermark "
-                    + "\(highWatermark); committed records cannot be truncated")
+        guard offset >= committedEnd else {
+            throw conflict(
+                "its log diverges at offset \(offset), below the high watermark \(committedEnd)")
         }
+        emit(.report(.truncatesLog(at: offset)))
         try log.truncate(to: offset)
         uncommitted.removeAll { $0.lastOffset >= log.endOffset }
         controls.truncate(to: log.endOffset)
     }
 
     /// Advances the high watermark and emits the newly committed batches.
-    func commit(upTo offset: Offset) {
+    func commit(upTo offset: Offset) throws(QuorumError) {
+        history.hasJoined = true
         guard offset > highWatermark else { return }
+        try log.noteCommitted(upTo: offset)
         highWatermark = offset
         let count = uncommitted.prefix { $0.lastOffset < offset }.count
         guard count > 0 else { return }

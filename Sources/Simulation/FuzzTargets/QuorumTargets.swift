@@ -6,8 +6,13 @@ import MetadataQuorum
 /// Fuzz targets for the files of a metadata quorum member, and the image built from them.
 let quorumTargets = [
     FuzzTarget("quorum-state", fuzzQuorumState), FuzzTarget("snapshot", fuzzSnapshot),
-    FuzzTarget("metadata-image", fuzzImage),
+    FuzzTarget("metadata-image", fuzzImage), FuzzTarget("committed-offset", fuzzCommittedOffset),
 ]
+
+private func fuzzCommittedOffset(_ bytes: RawSpan) {
+    guard let offset = CommittedOffsetFile.decode(bytes.toArray()) else { return }
+    require(offset >= .zero, "a committed offset is negative")
+}
 
 private func fuzzQuorumState(_ bytes: RawSpan) {
     let text = String(decoding: bytes.toArray(), as: UTF8.self)

@@ -247,11 +247,27 @@ import Testing
         for cut in [1, 10, 60] {
             let copy = disk.afterKill()
             try copy.open(path, .readWrite).truncate(to: size - cut)
+            // The batch was committed, so an interrupted write cannot explain its loss.
+            let error = #expect(throws: QuorumError.self) { _ = try open(copy.afterKill()) }
+            #expect(error?.description.contains("was committed up to offset 5") == true)
+            try copy.remove("\(Self.logPath)/committed-offset")
             let next = try open(copy)
             #expect(next.topics == expected(3))
             try append(3..<4, to: next.quorum)
             #expect(try open(copy.afterKill()).topics == expected(4))
         }
+    }
+
+    /// After a restart, the log starts at its first segment, which may be before every snapshot.
+    @Test func offersSnapshotBelowTheFirstSegment() throws {
+        let disk = try makeDisk()
+        _ = try snapshots(9, on: disk) {
+            $0.retentionBytes = 0
+            $0.segmentBytes = 500
+        }
+        let log = try open(disk.afterKill()).quorum.log
+        try #require(log.startOffset > Offset(1) && log.startOffset < log.snapshots[0].endOffset)
+        #expect(log.position(of: Offset(1), LeaderEpoch(1)) == .snapshot(log.snapshots[1]))
     }
 
     /// The records before the log's start existed only in the snapshots.

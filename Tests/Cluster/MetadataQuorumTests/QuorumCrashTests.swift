@@ -169,7 +169,7 @@ private final class QuorumScenario {
             let partial = try PartialSnapshot(id, in: log)
             try partial.append(Array(bytes[..<(bytes.count / 2)]))
             try partial.append(Array(bytes[(bytes.count / 2)...]))
-            _ = try partial.finish(in: log)
+            _ = try partial.finish(in: log) { _ in }
             try log.start(behind: id)
         }
         try log.clean(now: Self.now.wall)

@@ -75,6 +75,8 @@ final class SimulatedQuorum {
     var island: Set<BrokerID> = []
     var checks = QuorumChecks()
     var failures: [String] = []
+    /// The reasons that members have reported for not starting elections.
+    private(set) var abstentions: [String] = []
     /// The range of `kraft.version` that all members advertise.
     var kraftVersions: ClosedRange<Int16> = 0...1
     /// Timeouts and sizes for all members.
@@ -213,6 +215,7 @@ final class SimulatedQuorum {
                 node.leadership = (leader, epoch, isSelf)
                 if isSelf { checks.leads(node.id, epoch) }
             case .failed(let reason): failures.append("node \(node.id.rawValue): \(reason)")
+            case .report(.abstains(let reason)): abstentions.append(reason)
             case .report: break
             }
         }

@@ -24,6 +24,7 @@ extension Seeds {
             "t-0\na-b-12\nt-0.0123456789abcdef0123456789abcdef-delete\n"
                 + "t-1.0123456789abcdef0123456789abcdef-future",
         ],
+        "committed-offset": ["00000000000000001234 0764201115\n"],
         "quorum-state": [
             "{\"leaderId\":1,\"leaderEpoch\":5,\"votedId\":-1,"
                 + "\"votedDirectoryId\":\"AAAAAAAAAAEAAAAAAAAAAg\",\"data_version\":1}",

@@ -19,7 +19,8 @@ public enum NodeStart {
         var random = SplitMix64(seed: seed)
         // Until the directories are opened, no file is changed or created.
         let fileSystem = environment.fileSystem
-        let stored = try StoredMetadata(in: options.metadataDirectory, fileSystem)
+        let stored = try StoredMetadata(
+            in: options.metadataDirectory, fileSystem, isAlone: options.isAlone)
         let tiered = TieredTopics(directories: options.logDirectories, fileSystem)
         if let reason = TieredTopics.startFailure(stored.replicasLackingStore(tiered, environment))
         {

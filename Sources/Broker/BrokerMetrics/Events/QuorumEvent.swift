@@ -9,6 +9,8 @@ public enum QuorumEvent: Sendable {
     case logTruncated(at: Offset)
     case snapshotFetched(String)
     case snapshotNotRead(reason: String)
+    /// This voter starts no election, because its log is incomplete.
+    case abstains(reason: String)
     /// A message from another member was rejected.
     case messageRejected(reason: String)
 
@@ -49,6 +51,13 @@ public enum QuorumEvent: Sendable {
             Self.message(
                 "metadata-snapshot-not-read", .warn,
                 "cannot read a snapshot, so nodes that need it cannot catch up: \(reason)",
+                [("reason", reason)])
+        case .abstains(let reason):
+            Self.message(
+                "voter-abstains", .warn,
+                "this voter does not start an election, because \(reason). Start the controllers "
+                    + "that have the complete log. If a majority is lost, see \"Recovering the "
+                    + "metadata quorum\" in docs/operations/running-a-cluster.md",
                 [("reason", reason)])
         case .messageRejected(let reason):
             Self.message(

@@ -73,6 +73,24 @@ public struct MetadataBatch: Sendable {
         return (decoded, batches.position)
     }
 
+    /// Returns the headers of the complete batches in `bytes`, verifying every checksum.
+    static func headers(in bytes: [UInt8], path: String) throws(QuorumError) -> [RecordBatchHeader]
+    {
+        var headers: [RecordBatchHeader] = []
+        // Safe because `UInt8` has no padding.
+        let span = unsafe bytes.span.bytes
+        var batches = BatchIterator(span)
+        do throws(BatchError) {
+            while let batch = try batches.next() {
+                try RecordBatchHeader.verifyCRC(span.extracting(batch.range), header: batch.header)
+                headers.append(batch.header)
+            }
+        } catch {
+            throw .corrupt(path, "invalid batch: \(error)")
+        }
+        return headers
+    }
+
     init(
         baseOffset: Offset, lastOffset: Offset, epoch: LeaderEpoch, timestamp: Int64,
         byteCount: Int, records: [MetadataRecord] = [], controls: [QuorumControlRecord] = []

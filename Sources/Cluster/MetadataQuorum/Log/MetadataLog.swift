@@ -25,6 +25,9 @@ final class MetadataLog {
     private(set) var snapshots: [SnapshotID]
     /// Whether records have been appended since the last flush.
     private(set) var hasUnflushedRecords = false
+    private(set) var committed: CommittedOffsetFile
+    /// Whether the directory has `QuorumFormat.replacementFileName`.
+    private(set) var isReplacement: Bool
 
     /// The maximum size of one read, in bytes.
     static let readLimit = 4 << 20
@@ -48,6 +51,8 @@ final class MetadataLog {
             }
             snapshots = names.compactMap { SnapshotID(fileName: $0) }
                 .filter { $0.endOffset > .zero }.sorted()
+            committed = try CommittedOffsetFile(in: directory, fileSystem)
+            isReplacement = names.contains(QuorumFormat.replacementFileName)
         } catch {
             throw .io(error)
         }
@@ -101,11 +106,12 @@ final class MetadataLog {
     private var base: SnapshotID? { snapshots.last { $0.endOffset <= startOffset } }
 
     func position(of offset: Offset, _ epoch: LeaderEpoch) -> LogPosition {
-        if offset == .zero, let latest = snapshots.last { return .snapshot(latest) }
+        if offset == .zero || offset < startOffset, let latest = snapshots.last {
+            return .snapshot(latest)
+        }
         if offset == .zero, startOffset == .zero { return .valid }
         if let latest = snapshots.last, let base,
-            offset < startOffset || offset == startOffset && epoch != base.epoch
-                || epoch < base.epoch
+            offset == startOffset && epoch != base.epoch || epoch < base.epoch
         {
             return .snapshot(latest)
         }
@@ -148,7 +154,31 @@ final class MetadataLog {
         try flush()
     }
 
-    /// Returns the batches from `offset` to `end`, or to the end of the log.
+    /// Records that the log is committed below `offset`.
+    func noteCommitted(upTo offset: Offset) throws(QuorumError) {
+        do throws(FileError) { try committed.raise(to: offset) } catch { throw .io(error) }
+    }
+
+    /// Durably creates or removes `QuorumFormat.replacementFileName`.
+    func setReplacement(_ isSet: Bool) throws(QuorumError) {
+        guard isSet != isReplacement else { return }
+        let path = "\(directory)/\(QuorumFormat.replacementFileName)"
+        try onDisk { () throws(FileError) in
+            if isSet {
+                try fileSystem.open(path, .create).close()
+            } else {
+                try fileSystem.removeTree(path)
+            }
+            try fileSystem.syncDirectory(directory)
+        }
+        isReplacement = isSet
+    }
+
+    // MARK: Reading
+
+    /// Returns batches from `offset` to `end`, or to the end of the log. The range must not be empty.
+    ///
+    /// - Throws: `corrupt` unless there is a batch, and all are intact and contiguous.
     func read(
         from offset: Offset, upTo end: Offset? = nil, maxBytes: Int
     ) throws(QuorumError) -> [UInt8] {
@@ -159,7 +189,32 @@ final class MetadataLog {
         } catch {
             throw .log(error)
         }
-        return try onDisk { () throws(FileError) in try read.slice?.bytes() ?? [] }
+        let bytes = try onDisk { () throws(FileError) in try read.slice?.bytes() ?? [] }
+        let headers = try MetadataBatch.headers(in: bytes, path: directory)
+        var next = offset
+        let isContiguous = headers.allSatisfy { header in
+            guard header.baseOffset <= next, next <= header.lastOffset else { return false }
+            next = header.lastOffset + 1
+            return true
+        }
+        guard isContiguous, !headers.isEmpty else {
+            throw .corrupt(directory, "no record batch can be read at offset \(next)")
+        }
+        return bytes
+    }
+
+    /// Calls `body` for each batch that has records from `start` up to `end`.
+    func forEachBatch(
+        from start: Offset, upTo end: Offset, _ body: (MetadataBatch) -> Void
+    ) throws(QuorumError) {
+        var next = start
+        while next < end {
+            let bytes = try read(from: next, maxBytes: Self.readLimit)
+            for batch in try MetadataBatch.all(in: bytes, path: directory) where next < end {
+                body(batch)
+                next = batch.lastOffset + 1
+            }
+        }
     }
 
     // MARK: Snapshots
@@ -251,10 +306,7 @@ final class MetadataLog {
     /// Resets the log to the end of the newest snapshot if that snapshot is ahead of it.
     func startBehindNewestSnapshot() throws(QuorumError) {
         guard let newest = snapshots.last else { return }
-        let isAhead =
-            newest.epoch > lastLogEpoch
-            || newest.epoch == lastLogEpoch && newest.endOffset > endOffset
-        if isAhead {
+        if newest.epoch > lastLogEpoch || newest.endOffset > endOffset {
             try start(behind: newest)
         }
     }
@@ -277,5 +329,6 @@ final class MetadataLog {
     func close() throws(LogError) {
         if hasUnflushedRecords { try log.flush() }
         try log.close()
+        do throws(FileError) { try committed.sync() } catch { throw .io(error) }
     }
 }

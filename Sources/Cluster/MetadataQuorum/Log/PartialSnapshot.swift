@@ -9,7 +9,7 @@ final class PartialSnapshot {
     let id: SnapshotID
     /// The number of snapshot bytes fetched and written so far.
     private(set) var size = 0
-    private let path: String
+    let path: String
     private let file: any StorageFile
 
     init(_ id: SnapshotID, in log: MetadataLog) throws(FileError) {
@@ -27,13 +27,16 @@ final class PartialSnapshot {
 
     /// Verifies the file, durably renames it to the snapshot's name, and returns its contents.
     ///
-    /// - Throws: `corrupt` if the fetched bytes are not a complete snapshot.
-    func finish(in log: MetadataLog) throws(QuorumError) -> SnapshotContents {
+    /// - Throws: `corrupt` if the fetched bytes are not a complete snapshot, or the error of `check`.
+    func finish(
+        in log: MetadataLog, check: (SnapshotContents) throws(QuorumError) -> Void
+    ) throws(QuorumError) -> SnapshotContents {
         let bytes = try log.onDisk { () throws(FileError) in
             try file.sync()
             return try file.readBytes(at: 0, count: size)
         }
         let contents = try SnapshotContents(decoding: bytes, path: path)
+        try check(contents)
         file.close()
         try log.onDisk { () throws(FileError) in
             try log.fileSystem.rename(path, to: log.path(of: id))

@@ -18,6 +18,7 @@ extension QuorumReplica {
         if requested.lastOffset < 0 || requested.lastOffsetEpoch < 0 || isImpossible {
             return voteResponse(.invalidRequest, false, version)
         }
+        notePeerLog(of: requested.replicaID, end: requested.lastOffset)
         if let rejection = rejection(of: requested.replicaID, in: requested.replicaEpoch) {
             sometimes(.voteOfOldEpoch, when: rejection == .fencedLeaderEpoch)
             return voteResponse(rejection, false, version)
@@ -30,9 +31,10 @@ extension QuorumReplica {
             return voteResponse(.invalidVoterKey, false, version)
         }
         let candidate = MemberKey(BrokerID(requested.replicaID), requested.replicaDirectoryID)
+        let end = Offset(requested.lastOffset)
         let isUpToDate =
-            (LeaderEpoch(requested.lastOffsetEpoch), Offset(requested.lastOffset))
-            >= (log.lastEpoch, endOffset) || PlantedBug.staleCandidate.isPlanted
+            (LeaderEpoch(requested.lastOffsetEpoch), end) >= (log.lastEpoch, endOffset)
+            && objection(toLogEndingAt: end) == nil || PlantedBug.staleCandidate.isPlanted
         sometimes(.candidateLacksRecords, when: !isUpToDate)
         let isGranted =
             requested.preVote

@@ -59,6 +59,7 @@ extension QuorumReplica {
         guard request.maxWaitMs >= 0, requested.fetchOffset >= 0, requested.lastFetchedEpoch >= 0,
             requested.lastFetchedEpoch <= requested.currentLeaderEpoch, replica != nodeID.rawValue
         else { return fetchResponse(.invalidRequest, version) }
+        notePeerLog(of: replica, end: requested.fetchOffset, highWatermark: requested.highWatermark)
         if let rejection = rejection(byLeaderOf: requested.currentLeaderEpoch) {
             return fetchResponse(rejection, version)
         }

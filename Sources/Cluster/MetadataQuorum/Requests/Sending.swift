@@ -39,8 +39,10 @@ extension QuorumReplica {
                 // The voter does not support pre-vote, so start a real election.
                 return try becomeCandidate()
             }
-        case .disconnected: handleDisconnect(ended)
-        case .failed: break
+        case .disconnected, .failed:
+            if case .disconnected = outcome { handleDisconnect(ended) }
+            // The next connection may reach another process that claims the same epoch.
+            if fetcher != nil, ended.target.endpoint == leaderEndpoint { history.setChecked(false) }
         }
         guard !isGood else { return }
         fetcher?.isFetching = false
@@ -76,9 +78,9 @@ extension QuorumReplica {
         case .endQuorumEpoch(let voter):
             guard let response = decoded(EndQuorumEpochResponse.self) else { return false }
             return try take(response, from: voter)
-        case .fetch:
+        case .fetch(let check):
             guard let response = decoded(FetchResponse.self) else { return false }
-            return try take(response, in: body)
+            return try take(response, in: body, from: ended.target.endpoint, check)
         case .leaderCheck:
             guard let response = decoded(FetchResponse.self) else { return false }
             return try takeLeaderCheck(response)

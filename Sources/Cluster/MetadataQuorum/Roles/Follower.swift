@@ -59,24 +59,28 @@ extension QuorumReplica {
             return try becomeProspective()
         }
         if now.monotonic >= leaderCheckDue(role) { checkLeader(role) }
-        guard let leaderEndpoint else { return fetchFromRandomEndpoint() }
+        guard let leaderEndpoint else { return try fetchFromRandomEndpoint() }
         if now.monotonic >= role.voterUpdateDue { maintainOwnVoterEntry(role, leaderEndpoint) }
         if requests.isPausing(leaderEndpoint, now: now.monotonic) {
             // A request to the leader has just failed, so fetch from another member, which may know
             // of a newer leader.
-            return fetchFromRandomEndpoint()
+            return try fetchFromRandomEndpoint()
         }
         guard !requests.isBusy(.fetch) else { return }
         if let snapshot = role.snapshot {
             send(
                 fetchSnapshotRequest(snapshot), to: leaderEndpoint, role.leader,
                 for: .fetchSnapshot, lane: .fetch)
+        } else if let check = try dueHistoryCheck() {
+            send(
+                fetchRequest(for: check), to: leaderEndpoint, role.leader, for: .fetch(check),
+                lane: .fetch)
         } else {
             let isLong = role.mayLongPoll && settings.longPollMs > settings.fetchMaxWaitMs
             role.isLongPolling = isLong
             send(
                 fetchRequest(waitMs: isLong ? settings.longPollMs : nil), to: leaderEndpoint,
-                role.leader, for: .fetch, lane: .fetch,
+                role.leader, for: .fetch(nil), lane: .fetch,
                 timeoutMs: isLong ? settings.longPollTimeoutMs : nil)
         }
     }
@@ -84,14 +88,16 @@ extension QuorumReplica {
     // MARK: Requests
 
     /// Sends a fetch to a random known endpoint to discover the leader.
-    func fetchFromRandomEndpoint() {
+    func fetchFromRandomEndpoint() throws(QuorumError) {
         guard !requests.isBusy(.fetch) else { return }
         let ready = discoveryEndpoints.filter {
             requests.isReady(.init(endpoint: $0.endpoint, lane: .fetch), now: now.monotonic)
         }
         guard !ready.isEmpty else { return }
         let (node, endpoint) = ready[Int.random(in: 0..<ready.count, using: &random)]
-        send(fetchRequest(), to: endpoint, node, for: .fetch, lane: .fetch)
+        let check = try dueHistoryCheck()
+        let request = check.map { fetchRequest(for: $0) } ?? fetchRequest()
+        send(request, to: endpoint, node, for: .fetch(check), lane: .fetch)
     }
 
     /// The bootstrap servers and voters, excluding this member.
@@ -133,12 +139,19 @@ extension QuorumReplica {
 
     // MARK: Responses
 
-    func take(_ response: FetchResponse, in body: [UInt8]) throws(QuorumError) -> Bool {
+    func take(
+        _ response: FetchResponse, in body: [UInt8], from sender: QuorumEndpoint,
+        _ check: HistoryCheck?
+    ) throws(QuorumError) -> Bool {
         guard response.errorCode == KafkaError.none.rawValue,
             let reply = response.responses.first?.partitions.first
         else { return false }
         let endpoints = response.nodeEndpoints.map {
             ($0.nodeID, QuorumEndpoint(host: $0.host, port: UInt16(clamping: $0.port)))
+        }
+        let named = BrokerID(reply.currentLeader.leaderID)
+        if sender == endpoint(of: named) || sender == endpoints.first?.1 {
+            try noteClaim(of: named, toLead: reply.currentLeader.leaderEpoch)
         }
         let common = try applyLeaderAndEpoch(
             reply.errorCode, leader: reply.currentLeader.leaderID,
@@ -147,7 +160,12 @@ extension QuorumReplica {
         guard reply.errorCode == KafkaError.none.rawValue, let role = role.follower else {
             return false
         }
-        guard try handleFetchedLog(reply, in: body, role) else { return false }
+        if let check {
+            guard try handle(reply, in: body, of: check) else { return false }
+        } else {
+            history.setChecked(true)
+            guard try handleFetchedLog(reply, in: body, role) else { return false }
+        }
         recordSuccessfulFetch(role)
         return true
     }
@@ -166,6 +184,7 @@ extension QuorumReplica {
     func recordSuccessfulFetch(_ role: FollowerRole) {
         role.hasFetched = true
         role.isFetching = true
+        history.outdatedLeader = nil
         lastLeaderContact = now.monotonic
         role.fetchDeadline = now.monotonic + settings.fetchTimeoutMs
     }
@@ -180,13 +199,17 @@ extension QuorumReplica {
             let cut = log.divergence(
                 from: LeaderEpoch(diverging.epoch), end: Offset(diverging.endOffset))
             guard diverging.epoch >= 0, cut < endOffset, cut >= .zero else { return false }
-            emit(.report(.truncatesLog(at: cut)))
             sometimes(.metadataCut)
             try truncate(to: cut)
             return true
         }
         let snapshot = reply.snapshotID
         if snapshot.epoch >= 0 || snapshot.endOffset >= 0 {
+            if (1..<max(1, committedEnd.rawValue)).contains(snapshot.endOffset) {
+                throw conflict(
+                    "its snapshot at offset \(snapshot.endOffset) would replace the committed "
+                        + "records up to offset \(committedEnd)")
+            }
             guard snapshot.epoch >= 0, Offset(snapshot.endOffset) > highWatermark else {
                 return false
             }
@@ -203,9 +226,12 @@ extension QuorumReplica {
         guard let records = reply.records.bytes(in: body), try appendFetched(records) else {
             return false
         }
-        commit(upTo: min(Offset(reply.highWatermark), endOffset))
+        try commit(upTo: min(Offset(reply.highWatermark), endOffset))
         role.isCaughtUp = reply.highWatermark >= 0 && highWatermark >= Offset(reply.highWatermark)
-        if role.isCaughtUp { caughtUpMs = now.wall }
+        if role.isCaughtUp {
+            caughtUpMs = now.wall
+            try endAbstention()
+        }
         return true
     }
 

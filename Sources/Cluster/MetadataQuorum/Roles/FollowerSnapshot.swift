@@ -71,9 +71,13 @@ extension QuorumReplica {
         guard Int64(partial.size) == reply.size else { return true }
         let contents: SnapshotContents
         do throws(QuorumError) {
-            contents = try partial.finish(in: log)
+            contents = try partial.finish(in: log) { (fetched) throws(QuorumError) in
+                try checkHistory(of: fetched)
+            }
         } catch {
-            guard case .corrupt(_, let reason) = error else { throw error }
+            guard case .corrupt(let path, let reason) = error, path == partial.path else {
+                throw error
+            }
             emit(
                 .report(
                     .refuses("The snapshot fetched from the quorum leader is corrupt: \(reason)")))

@@ -251,7 +251,7 @@ extension QuorumReplica {
     /// Commits the records that a majority has replicated.
     func advance(_ role: LeaderRole) throws(QuorumError) {
         guard role.advance(), let highWatermark = role.highWatermark else { return }
-        commit(upTo: highWatermark)
+        try commit(upTo: highWatermark)
         finishVoterChange(role, highWatermark)
         if let offset = controls.votersOffset, highWatermark > offset, !isVoter {
             sometimes(.removedLeaderResigns)

@@ -39,6 +39,7 @@ extension QuorumReplica {
         role.mayLongPoll = false
         guard role.isLongPolling else { return }
         role.isLongPolling = false
+        history.setChecked(false)
         perform(now) { self.requests.forget(.fetch) }
     }
 

@@ -8,6 +8,7 @@ import KafkaWire
 /// the next epoch, vote for itself and request votes.
 extension QuorumReplica {
     func becomeProspective() throws(QuorumError) {
+        if abstains() { return }
         let former = leaderEndpoint == nil ? nil : state.leader
         let nominee = nominee(formerLeader: former)
         enter(.prospective(nominee))
@@ -41,6 +42,7 @@ extension QuorumReplica {
 
     func poll(prospective role: NomineeRole) throws(QuorumError) {
         guard mayStartElection else { return try becomeUnattached(in: epoch) }
+        if abstains() { return }
         if now.monotonic >= role.electionDeadline || role.votes.isLost {
             return try endLostPreVote(role)
         }
@@ -49,6 +51,7 @@ extension QuorumReplica {
 
     func poll(candidate role: NomineeRole) throws(QuorumError) {
         guard mayStartElection else { return try becomeUnattached(in: epoch) }
+        if abstains() { return }
         // Start over with a pre-vote only once the election times out, even if it is already lost.
         // The rest of the timeout serves as the backoff.
         if now.monotonic >= role.electionDeadline {

@@ -5,7 +5,8 @@ enum RequestPurpose: Equatable {
     case vote(BrokerID, isPreVote: Bool)
     case beginQuorumEpoch(BrokerID)
     case endQuorumEpoch(BrokerID)
-    case fetch
+    /// A fetch of new records or, with a check, of records to compare.
+    case fetch(HistoryCheck?)
     /// A fetch from another voter, only to find out whether the leader has been replaced.
     case leaderCheck
     case fetchSnapshot

@@ -60,6 +60,6 @@ extension QuorumReplica {
         if mayStartElection, now.monotonic >= role.electionDeadline {
             return try becomeProspective()
         }
-        fetchFromRandomEndpoint()
+        try fetchFromRandomEndpoint()
     }
 }

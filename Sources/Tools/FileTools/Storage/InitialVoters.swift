@@ -20,6 +20,8 @@ struct InitialVoters {
     private(set) var voters: [Voter] = []
     /// Whether the quorum is static, with its voters listed in `controller.quorum.voters`.
     let isStatic: Bool
+    /// Whether the node replaces a lost voter (`--replacement`).
+    let isReplacement: Bool
     private let nodeID: Int32
 
     /// Parses `--standalone`, `--initial-controllers` and `--no-initial-controllers`.
@@ -28,6 +30,8 @@ struct InitialVoters {
         for choice in choices {
             try options.forbid(choice, with: choices.filter { $0 != choice })
         }
+        try options.forbid("--replacement", with: ["--standalone"])
+        isReplacement = options.has("--replacement")
         nodeID = node.nodeID
         isStatic = !node.staticVoters.isEmpty
         if isStatic, options.has("--standalone") || options.has("--initial-controllers") {

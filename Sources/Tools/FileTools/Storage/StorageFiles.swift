@@ -14,11 +14,16 @@ extension InitialVoters {
         _ node: NodeProperties, _ fileSystem: any FileSystem
     ) throws {
         let now = Clocks.wall
+        let log = "\(directory)/\(QuorumReplica.topicPartition)"
+        if isReplacement {
+            try fileSystem.createDirectory(log)
+            try fileSystem.replaceFile(
+                "\(log)/\(QuorumFormat.replacementFileName)", with: [], syncingDirectory: log)
+        }
         if !isStatic {
             let first = SnapshotContents(
                 kraftVersion: KRaftVersionRecord(kRaftVersion: 1),
                 voters: voters.isEmpty ? nil : record(node))
-            let log = "\(directory)/\(QuorumReplica.topicPartition)"
             try fileSystem.createDirectory(log)
             let id = SnapshotID(endOffset: .zero, epoch: LeaderEpoch(0))
             try fileSystem.replaceFile(

@@ -36,6 +36,10 @@ enum StorageTool: Tool {
                     help: "Format without initial voters, for a node that joins an existing "
                         + "dynamic quorum."),
                 .flag(
+                    "--replacement",
+                    help: "This controller replaces a lost voter. It takes no part in elections "
+                        + "until it has caught up with a leader."),
+                .flag(
                     "--ignore-formatted", "-g", help: "Skip directories that are already formatted."
                 ),
                 .value(

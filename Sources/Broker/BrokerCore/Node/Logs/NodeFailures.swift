@@ -79,8 +79,8 @@ extension QuorumError {
     /// Whether the error was caused by the disk rather than by the record being written.
     var isDiskError: Bool {
         switch self {
-        case .io, .log, .append, .corrupt: true
-        case .encode, .batch, .notLeader, .lastEpoch: false
+        case .io, .log, .append, .corrupt, .lostRecords: true
+        case .encode, .batch, .notLeader, .lastEpoch, .differentHistory: false
         }
     }
 }

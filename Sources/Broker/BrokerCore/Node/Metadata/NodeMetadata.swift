@@ -41,7 +41,9 @@ extension NodeController {
             }
         case .report(let report):
             // The events of a single-voter quorum are not worth reporting.
-            if quorum.voters.count > 1 { environment.report(NodeEvent(report)) }
+            let isStuck = if case .abstains = report { true } else { false }
+            if quorum.voters.count > 1 || isStuck { environment.report(NodeEvent(report)) }
+        case .failed(let reason) where quorum.hasHistoryConflict: end(reason)
         case .failed(let reason): metadataFailed(reason)
         }
     }
@@ -266,6 +268,7 @@ extension NodeEvent {
             case .truncatesLog(let offset): .quorum(.logTruncated(at: offset))
             case .fetchesSnapshot(let name): .quorum(.snapshotFetched(name))
             case .cannotReadSnapshot(let reason): .quorum(.snapshotNotRead(reason: reason))
+            case .abstains(let reason): .quorum(.abstains(reason: reason))
             case .refuses(let reason): .quorum(.messageRejected(reason: reason))
             }
     }

@@ -17,15 +17,16 @@ struct StoredMetadata {
     /// Reads the metadata log in `directory`, including records that are not committed.
     ///
     /// - Throws: if a record is of an unknown type or version, or a file cannot be read.
-    init(in directory: String, _ fileSystem: any FileSystem) throws(NodeError) {
+    init(in directory: String, _ fileSystem: any FileSystem, isAlone: Bool) throws(NodeError) {
         do throws(QuorumError) {
             bootstrap = try QuorumFormat.readBootstrap(in: directory, fileSystem)
-            try StoredRecords.forEach(in: directory, fileSystem) { apply($0) }
+            try StoredRecords.forEach(in: directory, fileSystem, isAlone: isAlone) { apply($0) }
         } catch .corrupt(let path, let reason) {
             throw NodeError(
                 "\(path) is damaged or was written by a newer version of Kafka: \(reason). "
                     + "No file was changed; start the version that wrote it, or restore the file")
         } catch {
+            if case .lostRecords = error { throw NodeError(error.description) }
             throw NodeError("cannot read the metadata log in \(directory): \(error)")
         }
         guard featureLevels.isEmpty else { return }

@@ -1,0 +1,70 @@
+import KafkaWire
+
+/// A peer's evidence of how long the log of the next leader must be.
+struct LongerLog {
+    let node: BrokerID
+    let end: Offset
+    let expiry: QuorumInstant
+
+    /// How long the evidence counts after the peer's last request, so that a node that is gone
+    /// cannot prevent elections forever.
+    static let lifetimeMs: Int64 = 30_000
+}
+
+/// Keeps voters that have lost records from electing a leader without them (ADR 53).
+///
+/// Raft assumes that disks never forget, and then a candidate that lacks committed records cannot
+/// win. These rules therefore prevent no election among intact voters.
+extension QuorumReplica {
+    /// Records the log end offset and the high watermark that a peer's request reports.
+    func notePeerLog(of node: Int32, end: Int64, highWatermark: Int64 = -1) {
+        // Records that are not known to be committed rule out only an empty leader.
+        let required = Offset(max(min(end, 1), highWatermark == .max ? 0 : highWatermark))
+        guard node >= 0, role.leader == nil, required > .zero,
+            required >= longerLog?.end ?? .zero
+        else { return }
+        history.longerLog = LongerLog(
+            node: BrokerID(node), end: required, expiry: now.monotonic + LongerLog.lifetimeMs)
+    }
+
+    private var longerLog: LongerLog? {
+        history.longerLog.flatMap { $0.expiry > now.monotonic ? $0 : nil }
+    }
+
+    /// Returns why this member must not help to elect a log that ends at `end`, or `nil` if it may.
+    func objection(toLogEndingAt end: Offset) -> String? {
+        if log.isReplacement {
+            return "it has not caught up with a leader since "
+                + "\(directory)/\(QuorumFormat.replacementFileName) was created"
+        }
+        if end < log.committed.offset {
+            return "its metadata log ends at offset \(end), but was committed up to offset "
+                + "\(log.committed.offset)"
+        }
+        guard let longerLog, end < longerLog.end else { return nil }
+        return "its metadata log ends at offset \(end), and node \(longerLog.node.rawValue) has "
+            + "a longer one"
+    }
+
+    /// Searches for a leader for another election timeout if this member must not be elected.
+    /// Returns whether it does.
+    func abstains() -> Bool {
+        guard let reason = objection(toLogEndingAt: endOffset),
+            !PlantedBug.staleCandidate.isPlanted
+        else { return false }
+        // The first time is routine for a voter that lags during a failover.
+        if history.abstentions % 30 == 1 { emit(.report(.abstains(reason))) }
+        history.abstentions += 1
+        leaderEndpoint = nil
+        let deadline = max(electionDeadline(), now.monotonic + 1)
+        enter(.unattached(UnattachedRole(electionDeadline: deadline)))
+        return true
+    }
+
+    /// Lets this member take part in elections again, because it has all committed records.
+    func endAbstention() throws(QuorumError) {
+        history.longerLog = nil
+        history.abstentions = 0
+        try log.setReplacement(false)
+    }
+}
