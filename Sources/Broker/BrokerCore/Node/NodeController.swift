@@ -81,6 +81,7 @@ public final class NodeController {
     var producerIDs = ProducerIDBlock()
     var isrProposals = IsrProposals()
     var pendingDeletions = PendingDeletions()
+    var removals = ReplicaRemovals()
     /// The queued operations on the partitions' files.
     var logOperations = LogOperationQueue()
     /// Whether the partitions on disk have been opened. No partition is created before that.

@@ -61,7 +61,7 @@ extension NodeController {
         for directory in directories.online where !failed.contains(directory.path) {
             do throws(FileError) {
                 try directory.cleanShutdownFile(in: environment.fileSystem)
-                    .write(brokerEpoch: brokerEpoch)
+                    .write(brokerEpoch: lifecycle.hasFalseClaim ? -1 : brokerEpoch)
             } catch {
                 environment.report(.directory(.notClosed(directory.path, reason: "\(error)")))
             }

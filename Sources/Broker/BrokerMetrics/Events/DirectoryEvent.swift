@@ -6,6 +6,13 @@ public enum DirectoryEvent: Sendable {
     case fileDamaged(String)
     /// A file could not be opened for lack of a file descriptor; the operation is retried.
     case outOfDescriptors(reason: String)
+    /// A replica's log ends below its checkpointed high watermark. `end` is `nil` if its directory
+    /// is missing.
+    case replicaIncomplete(path: String, end: Int64?, highWatermark: Int64)
+    /// A replica that was deleted or moved while the broker was down is being removed.
+    case replicaRemoved(path: String, reason: String)
+    /// A removed replica's set-aside records remain in this directory.
+    case setAsideKept(path: String)
 
     var message: EventMessage {
         switch self {
@@ -27,6 +34,25 @@ public enum DirectoryEvent: Sendable {
                 "cannot close log directory \(path) cleanly: \(reason); its logs will be "
                     + "recovered at the next startup",
                 [("directory", path), ("reason", reason)])
+        case .replicaIncomplete(let path, let end, let highWatermark):
+            EventMessage(
+                "replica-incomplete", .storage, .warn,
+                "\(path) \(end.map { "ends at offset \($0)" } ?? "is missing"), but its "
+                    + "checkpointed high watermark is \(highWatermark). Start the brokers with the "
+                    + "other replicas, from which the lost records are copied, and check the disk",
+                [("path", path), ("highWatermark", "\(highWatermark)")]
+            ).unlimited
+        case .replicaRemoved(let path, let reason):
+            EventMessage(
+                "replica-removed", .storage, .info, "deleting \(path), because \(reason)",
+                [("path", path), ("reason", reason)]
+            ).unlimited
+        case .setAsideKept(let path):
+            EventMessage(
+                "set-aside-kept", .storage, .warn,
+                "kept the set-aside records of a moved replica in \(path); inspect and remove them "
+                    + "with martlet set-aside", [("path", path)]
+            ).unlimited
         case .fileDamaged(let text): EventMessage("file-damaged", .storage, .warn, text)
         case .outOfDescriptors(let reason):
             EventMessage(

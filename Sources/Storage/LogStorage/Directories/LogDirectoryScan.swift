@@ -44,7 +44,7 @@ public struct LogDirectoryPlan: Sendable {
     public let future: [Load]
     /// Directories marked for deletion. Remove them after `file.delete.delay.ms`.
     public let deleted: [String]
-    /// Replicas previously marked as stray. They are not touched.
+    /// Replicas previously marked as stray.
     public let stray: [String]
     /// Whether the directory holds the metadata log, which the quorum opens itself.
     public let holdsMetadataLog: Bool
@@ -52,6 +52,8 @@ public struct LogDirectoryPlan: Sendable {
     public let unknown: [String]
     /// The partitions listed in any checkpoint, whether or not their log exists.
     public let checkpointed: Set<TopicPartition>
+    /// The checkpointed high watermarks, whether or not the logs exist.
+    public let highWatermarks: [TopicPartition: Offset]
     /// The errors of corrupt checkpoints, which were treated as empty.
     public let damage: [LogDirectoryError]
 }
@@ -89,7 +91,8 @@ public enum LogDirectoryScan {
             current: contents.current.map(load), future: contents.future.map(load),
             deleted: contents.deleted, stray: contents.stray,
             holdsMetadataLog: contents.holdsMetadataLog, unknown: contents.unknown,
-            checkpointed: checkpoints.names, damage: checkpoints.damage)
+            checkpointed: checkpoints.names, highWatermarks: checkpoints.highWatermark,
+            damage: checkpoints.damage)
     }
 
     /// Returns the broker epoch that proves a clean shutdown of the whole node, or `nil` unless all

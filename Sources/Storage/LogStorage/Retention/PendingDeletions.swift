@@ -26,7 +26,11 @@ public struct PendingDeletions: Sendable {
     ///
     /// Continues after a failure and returns the first one. Takes no lock; intended for an I/O
     /// thread.
-    public mutating func removeDue(_ now: Int64, in fileSystem: any FileSystem) -> FileError? {
+    ///
+    /// - Parameter kept: receives each `-stray` directory in which set-aside records remain.
+    public mutating func removeDue(
+        _ now: Int64, in fileSystem: any FileSystem, kept: (String) -> Void = { _ in }
+    ) -> FileError? {
         let due = items.prefix { $0.due <= now }
         items.removeFirst(due.count)
         var failure: FileError?
@@ -34,7 +38,7 @@ public struct PendingDeletions: Sendable {
             do throws(FileError) {
                 guard try fileSystem.status(item.path) != nil else { continue }
                 if item.isDirectory {
-                    try fileSystem.removeTree(item.path)
+                    if let stray = try RemovedReplica.delete(item.path, fileSystem) { kept(stray) }
                 } else {
                     try fileSystem.remove(item.path)
                 }

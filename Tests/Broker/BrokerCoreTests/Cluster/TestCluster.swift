@@ -11,7 +11,8 @@ import Testing
 final class TestCluster {
     let clock = VirtualClock()
     private(set) var nodes: [Int32: TestNode] = [:]
-    private var disks: [Int32: MemoryFileSystem] = [:]
+    /// The disk on which each node starts next.
+    private(set) var disks: [Int32: MemoryFileSystem] = [:]
     private var stores: [Int32: TestStores] = [:]
     private var lines: [LineID: Line] = [:]
     private let voters: [Int32]

@@ -235,7 +235,7 @@ import Testing
         node.fileSystem.fail(nil)
         let back = try node.restartedAfterPowerCut()
         #expect(back.view.directories.statuses().map(\.error) == [.none, .none])
-        #expect(try back.fileSystem.list("/b").count { $0.hasSuffix("-stray") } == lost.count)
+        #expect(try back.fileSystem.list("/b").count { $0.hasSuffix("-delete") } == lost.count)
     }
 
     /// The stale checkpoints would make the new log start at the old log's offsets.

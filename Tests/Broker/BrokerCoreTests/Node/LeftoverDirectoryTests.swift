@@ -43,15 +43,16 @@ import Testing
         let node = try Self.node(in: "/b")
         node.stop()
         let files = node.fileSystem
-        // One copy belongs to a deleted topic; the other is in the same log directory as its source
-        // replica.
+        // One copy belongs to an unknown topic; the other is in the same log directory as its
+        // source replica.
         try files.createDirectory("/b/\(future("gone"))")
         try files.createDirectory("/b/\(future("words"))")
         let next = try start(files, after: node)
         let names = try files.list("/b").filter { $0.contains("-delete") }
-        #expect(names.count == 2)
+        #expect(names.count == 1)
         next.removeDueFiles()
-        #expect(try files.list("/b").filter { $0.contains("-0") } == ["words-0"])
+        #expect(try files.list("/b").filter { $0.hasPrefix("words") } == ["words-0"])
+        #expect(try files.list("/b").count { $0.hasSuffix("-stray") } == 1)
         #expect(try ReplicaMoveTests.texts(next) == texts)
         #expect(errors(next) == [.none, .none])
     }

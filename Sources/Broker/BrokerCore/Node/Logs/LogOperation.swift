@@ -49,7 +49,7 @@ struct PlannedCreation: Sendable {
     let config: LogConfig
 }
 
-/// A replica directory to rename for deletion, so that it no longer belongs to a replica.
+/// A replica directory to rename, so that it no longer belongs to a replica.
 struct PlannedDiscard: Sendable {
     /// The open replica whose directory is renamed; `nil` if the log was created but never put in
     /// service.
@@ -57,6 +57,7 @@ struct PlannedDiscard: Sendable {
     let name: TopicPartition
     let directory: String
     let target: String
+    let cause: RemovalCause
     /// The delay before its files are deleted (`file.delete.delay.ms`).
     let delayMs: Int64
 }
@@ -94,7 +95,9 @@ public struct DiskJob: Sendable {
             settleDirectories(&results)
             return DiskJobResult(outcome: .steps(steps, results))
         case .removals(var due):
-            return DiskJobResult(outcome: .removals(due.removeDue(.max, in: fileSystem)))
+            var strays: [String] = []
+            let error = due.removeDue(.max, in: fileSystem) { strays.append($0) }
+            return DiskJobResult(outcome: .removals(error, strays: strays))
         case .snapshot(let draft, let image):
             return DiskJobResult(outcome: .snapshot(draft, write(draft, of: image)))
         }
@@ -192,6 +195,9 @@ public struct DiskJob: Sendable {
     private func rename(_ plan: PlannedDiscard) throws(LogError) {
         do throws(FileError) {
             try fileSystem.rename("\(plan.directory)/\(plan.name)", to: plan.target)
+            if plan.cause == .topicDeleted {
+                try RemovedReplica.releaseSetAside(in: plan.target, fileSystem)
+            }
         } catch {
             throw .io(error)
         }
@@ -222,7 +228,7 @@ public struct DiskJobResult: @unchecked Sendable {
     // Sendable: the I/O thread stops using the logs when it hands them over.
     enum Outcome {
         case steps([LogOperation], [LogOperationResult])
-        case removals(FileError?)
+        case removals(FileError?, strays: [String])
         case snapshot(SnapshotDraft, QuorumError?)
     }
     let outcome: Outcome

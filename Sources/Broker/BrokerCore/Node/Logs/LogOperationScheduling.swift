@@ -58,7 +58,11 @@ extension NodeController {
 
     private func take(_ result: DiskJobResult) {
         switch result.outcome {
-        case .removals(let error):
+        case .removals(let error, let strays):
+            for path in strays {
+                environment.report(.directory(.setAsideKept(path: path)))
+                noteStray(path)
+            }
             if let error { environment.report(.log(.filesNotRemoved(reason: "\(error)"))) }
         case .snapshot(let draft, let error): snapshotEnded(draft, error)
         case .steps(let steps, let results):
@@ -78,10 +82,16 @@ extension NodeController {
         switch result {
         case .opened(let plan, let opened?): adopt(opened, plan)
         case .opened(let plan, nil):
-            setAsideStray(
+            removeUnserved(
                 plan.load, in: plan.directory,
                 "belongs to a deleted topic with the same name, or has records but no topic ID")
         case .created(let plan, let log): adopt(log, plan)
+        case .discarded(let plan) where plan.cause == .unexplained:
+            let path = "\(plan.directory)/\(plan.name)"
+            let reason = "is not in the metadata snapshot, and no record of its deletion was seen"
+            environment.report(
+                .recovery(.logSetAside(path: path, reason: reason, name: plan.target)))
+            directories.countPartitions(-1, in: plan.directory)
         case .discarded(let plan):
             pendingDeletions.add(
                 plan.target, due: clock().wallMs.saturatingSum(plan.delayMs), isDirectory: true)
@@ -93,6 +103,11 @@ extension NodeController {
     private func adopt(_ opened: OpenedPartition, _ plan: PlannedOpen) {
         if let found = opened.log.setAside { environment.report(NodeEvent(found)) }
         guard directories.isOnline(plan.directory) else { return }
+        if opened.log.logEndOffset < plan.load.highWatermark {
+            reportIncomplete(
+                opened.log.topicPartition, in: plan.directory, end: opened.log.logEndOffset,
+                highWatermark: plan.load.highWatermark)
+        }
         opened.log.config = config(of: plan.topic.name)
         if opened.log.hasRemoteHead, controller.tieringMode(of: plan.topic.name) == nil {
             opened.log.dropRemoteHead()
@@ -113,7 +128,7 @@ extension NodeController {
         else {
             // The partition was removed from this node while its log was being created.
             return logOperations.addFirst(
-                .discard(discard(nil, of: plan.name, in: plan.directory, delayMs: 0)))
+                .discard(discard(nil, of: plan.name, in: plan.directory, .reassigned, delayMs: 0)))
         }
         // If the directory has failed in the meantime, the log is not adopted and `update` picks
         // another directory.
@@ -144,13 +159,15 @@ extension NodeController {
     }
 
     func discard(
-        _ cell: PartitionCell?, of name: TopicPartition, in directory: String, delayMs: Int64
+        _ cell: PartitionCell?, of name: TopicPartition, in directory: String,
+        _ cause: RemovalCause, delayMs: Int64
     ) -> PlannedDiscard {
         let renamed = PartitionDirectoryName(
-            name, role: .delete, uniqueID: KafkaUUID.random(using: &random))
+            name, role: cause == .unexplained ? .stray : .delete,
+            uniqueID: KafkaUUID.random(using: &random))
         return PlannedDiscard(
             cell: cell, name: name, directory: directory, target: "\(directory)/\(renamed.name)",
-            delayMs: delayMs)
+            cause: cause, delayMs: delayMs)
     }
 
     // MARK: Files
@@ -178,7 +195,7 @@ extension NodeController {
     // MARK: Stop
 
     /// Finishes the queued work at shutdown. Deleted logs are renamed now, because the next startup
-    /// would not know that they were deleted. Pending creations and opens are left to the next
+    /// might not know that they were deleted. Pending creations and opens are left to the next
     /// startup.
     func finishLogOperations() {
         let discards = logOperations.takeAll().filter {

@@ -131,7 +131,11 @@ extension NodeController {
         let (cells, wakes) = table.remove(topic)
         effects.wakes += wakes
         for cell in cells { discard(cell) }
-        coordinators.topicDeleted(topic.name, topic.id)
+        // The offsets of a topic that a snapshot merely lacks are left to expire, unless they would
+        // apply to a new topic with the same name.
+        if removals.deletedTopics.contains(topic.id) || controller.image.topics[topic.name] != nil {
+            coordinators.topicDeleted(topic.name, topic.id)
+        }
     }
 
     /// Deletes the log of a partition that a reassignment has removed from this node.
@@ -146,19 +150,18 @@ extension NodeController {
         discard(cell)
     }
 
-    /// Queues the deletion of a log that no longer belongs on this node. Its directory is renamed,
-    /// and its files are deleted after `file.delete.delay.ms`.
+    /// Queues the removal of a log that no longer belongs on this node. Its directory is renamed,
+    /// and its files are deleted after `file.delete.delay.ms` as far as `RemovalCause` allows.
     private func discard(_ cell: PartitionCell) {
         coordinators.remove(cell)
         endMove(of: cell)
         let directory = cell.logDirectory
         let name = cell.topicPartition
         directories.recordCleaned(name, to: nil, in: directory)
-        // Skip the deletion if the log directory is offline; the next startup sets the log aside as
-        // a stray.
+        // Skip the deletion if the log directory is offline; the next startup finds the log.
         guard directories.isOnline(directory) else { return }
         let delay = cell.locked { $0.log.config.fileDeleteDelayMs }
-        logOperations.add(
-            .discard(discard(cell, of: name, in: directory, delayMs: delay)))
+        let cause = removalCause(cell.topicID, name.partition)
+        logOperations.add(.discard(discard(cell, of: name, in: directory, cause, delayMs: delay)))
     }
 }

@@ -1,3 +1,4 @@
+import BrokerMetrics
 import ClusterController
 import Coordinators
 import KafkaWire
@@ -12,7 +13,10 @@ extension NodeController {
         cordonDirectories()
         topicChanges = GroupTopicChanges(since: committedEnd.rawValue - 1)
         var opens: [PlannedOpen] = []
+        let unknown = "does not belong to any topic in this cluster"
+        reportMissingReplicas(plans)
         for plan in plans {
+            for path in plan.stray { noteStray(path) }
             for path in plan.deleted {
                 pendingDeletions.add(path, due: clock().wallMs, isDirectory: true)
             }
@@ -20,15 +24,14 @@ extension NodeController {
                 if let planned = planOpen(load, in: plan.directory) {
                     foundCopies.append(planned)
                 } else {
-                    discardCopy(load.path, of: load.name.topicPartition, in: plan.directory)
+                    removeUnserved(load, in: plan.directory, unknown)
                 }
             }
             for load in plan.current {
                 if let planned = planOpen(load, in: plan.directory) {
                     opens.append(planned)
                 } else {
-                    setAsideStray(
-                        load, in: plan.directory, "does not belong to any topic in this cluster")
+                    removeUnserved(load, in: plan.directory, unknown)
                 }
             }
         }
@@ -48,6 +51,7 @@ extension NodeController {
         for cell in table.cells where !isAssignedHere(cell.topicID, cell.topicPartition.partition) {
             removeReplica(cell)
         }
+        finishTopicDeletions()
         resumeMoves(foundCopies)
         foundCopies = []
         adoptRoles()
@@ -84,19 +88,31 @@ extension NodeController {
         opens.removeAll { chosen[$0.load.name.topicPartition]?.directory != $0.directory }
     }
 
-    /// Renames a log directory that will not be served, keeping it for an operator to inspect.
-    func setAsideStray(
-        _ load: LogDirectoryPlan.Load, in directory: String, _ reason: String
-    ) {
-        let name = PartitionDirectoryName(
-            load.name.topicPartition, role: .stray, uniqueID: KafkaUUID.random(using: &random))
-        do throws(FileError) {
-            try environment.fileSystem.rename(load.path, to: "\(directory)/\(name.name)")
-            environment.report(
-                .recovery(.logSetAside(path: load.path, reason: reason, name: name.name)))
-        } catch {
-            takeOffline(directory, reason: error.description)
+    /// Reports the assigned replicas that had committed records and are in no log directory.
+    private func reportMissingReplicas(_ plans: [LogDirectoryPlan]) {
+        let found = Set(plans.flatMap(\.current).map(\.name.topicPartition))
+        for plan in plans {
+            let missing = plan.highWatermarks.filter { $0.value > .zero && !found.contains($0.key) }
+            for (name, highWatermark) in missing.sorted(by: { $0.key < $1.key }) {
+                reportIncomplete(name, in: plan.directory, end: nil, highWatermark: highWatermark)
+            }
         }
+    }
+
+    /// Reports a replica that has lost committed records. If another broker may have them, this one
+    /// withdraws its claim of a clean shutdown, so that the other is elected (KIP-966).
+    func reportIncomplete(
+        _ name: TopicPartition, in directory: String, end: Offset?, highWatermark: Offset
+    ) {
+        guard let partition = controller.image.topics[name.topic]?[name.partition],
+            partition.hasReplica(on: options.nodeID.rawValue)
+        else { return }
+        environment.report(
+            .directory(
+                .replicaIncomplete(
+                    path: "\(directory)/\(name)", end: end?.rawValue,
+                    highWatermark: highWatermark.rawValue)))
+        if partition.replicas.count > 1 { lifecycle.recordDataLoss() }
     }
 
     /// Creates the image's partitions that are not on disk, and assigns all partitions their roles.

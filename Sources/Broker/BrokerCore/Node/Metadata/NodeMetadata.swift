@@ -56,6 +56,7 @@ extension NodeController {
         var run = openTransaction ?? MetadataRun(controller.image)
         openTransaction = nil
         for batch in batches {
+            if options.isBroker { removals.note(batch.records) }
             let change = active?.takeChange(endingAt: batch.lastOffset)
             if let change, !run.image.isInTransaction, !change.image.isInTransaction {
                 adopt(run, upTo: batch.baseOffset)
@@ -78,6 +79,7 @@ extension NodeController {
             openTransaction = run
         } else {
             adopt(run, upTo: last.lastOffset + 1)
+            finishTopicDeletions()
             snapshotIfDue()
         }
     }

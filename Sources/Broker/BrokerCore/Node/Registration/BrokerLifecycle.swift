@@ -18,12 +18,14 @@ struct BrokerLifecycle {
     var stage = Stage.unregistered
     /// The broker epoch of the registration; -1 before registering.
     var epoch: Int64 = -1
-    let incarnationID: KafkaUUID
+    private(set) var incarnationID: KafkaUUID
     /// The contents of the log directories, kept until they are opened.
     var plans: [LogDirectoryPlan]
     /// The broker epoch in the clean shutdown markers of the previous process; `nil` if they do not
     /// prove a clean shutdown.
-    private let provenEpoch: Int64?
+    private var provenEpoch: Int64?
+    /// Whether the registration claimed a clean shutdown, but a replica has lost records.
+    private(set) var hasFalseClaim = false
     /// The previous broker epoch to send in BrokerRegistration, as proof that no data was lost
     /// since: this process's epoch if it has registered, else that of the last clean shutdown, else
     /// -1.
@@ -79,6 +81,18 @@ struct BrokerLifecycle {
     /// in flight or after shutdown.
     var nextAction: Int64 { isAsking || stage == .gone ? .max : nextAttempt }
 
+    /// Records that a replica lacks records that it had at the last shutdown.
+    mutating func recordDataLoss() { hasFalseClaim = provenEpoch != nil }
+
+    /// Registers again as after an unclean shutdown, which takes a new incarnation. The controller
+    /// accepts it once the session of the first has expired.
+    mutating func withdrawClaim(as incarnationID: KafkaUUID, now: Int64) {
+        self.incarnationID = incarnationID
+        (stage, epoch, provenEpoch, hasFalseClaim) = (.unregistered, -1, nil, false)
+        registrationDeadline = now + registrationTimeoutMs
+        nextAttempt = now
+    }
+
     /// Schedules the retry of a failed request.
     mutating func backOff(now: Int64, using random: inout SplitMix64) {
         failures += 1
@@ -101,6 +115,7 @@ extension NodeController {
         switch lifecycle.stage {
         case .gone: return false
         case .registered where stepOpening(now: now): return true
+        case .unregistered where !quorum.sharesHistory: return false
         case .unregistered, .registered, .serving, .leaving: break
         }
         guard now >= lifecycle.nextAttempt, knowsController else { return false }
@@ -124,6 +139,10 @@ extension NodeController {
             return true
         }
         guard hasOpenedPartitions, logOperations.isEmpty else { return false }
+        if lifecycle.hasFalseClaim {
+            lifecycle.withdrawClaim(as: KafkaUUID.random(using: &random), now: now)
+            return true
+        }
         lifecycle.stage = .serving
         if !lifecycle.hasServed { effects.serves = true }
         lifecycle.hasServed = true

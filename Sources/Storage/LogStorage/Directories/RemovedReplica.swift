@@ -1,0 +1,47 @@
+import KafkaWire
+
+/// File operations on the directory of a replica that a node no longer serves.
+///
+/// Its `set-aside-*` subdirectories may hold the only copy of records, so they outlive the replica
+/// unless its topic is deleted.
+package enum RemovedReplica {
+    private static let setAsidePrefix = "set-aside-"
+
+    /// Deletes a directory. A `-delete` directory with set-aside records is instead reduced to those
+    /// and its topic ID, and renamed to `-stray`. An interrupted call can be repeated.
+    ///
+    /// - Returns: The path of the `-stray` directory, if any.
+    static func delete(_ path: String, _ fileSystem: any FileSystem) throws(FileError) -> String? {
+        let suffix = PartitionDirectoryName.Role.delete.rawValue
+        let names = try path.hasSuffix(suffix) ? fileSystem.list(path) : []
+        guard names.contains(where: { $0.hasPrefix(setAsidePrefix) }) else {
+            try fileSystem.removeTree(path)
+            return nil
+        }
+        for name in names
+        where !name.hasPrefix(setAsidePrefix) && name != PartitionMetadataFile.fileName {
+            try fileSystem.removeTree("\(path)/\(name)")
+        }
+        let stray = String(path.dropLast(suffix.count)) + PartitionDirectoryName.Role.stray.rawValue
+        try fileSystem.rename(path, to: stray)
+        try fileSystem.syncDirectory(SmallFile.parent(of: path))
+        return stray
+    }
+
+    /// Renames the set-aside subdirectories of a deleted topic's replica, so that they are deleted
+    /// with it.
+    package static func releaseSetAside(
+        in path: String, _ fileSystem: any FileSystem
+    ) throws(FileError) {
+        for name in try fileSystem.list(path) where name.hasPrefix(setAsidePrefix) {
+            try fileSystem.rename("\(path)/\(name)", to: "\(path)/deleted-\(name)")
+        }
+    }
+
+    /// Returns the latest leader epoch in the checkpoint of an unopened log, or `nil` if it has none.
+    package static func latestEpoch(
+        in path: String, _ fileSystem: any FileSystem
+    ) throws(LogError) -> LeaderEpoch? {
+        try LeaderEpochCache.read(path, fileSystem).entries.last?.epoch
+    }
+}
